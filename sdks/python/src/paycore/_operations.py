@@ -4,9 +4,10 @@ from collections.abc import Generator, Iterator
 from typing import Any, Unpack
 
 from . import models as m
+from ._call import Options, StreamOptions, WriteOptions
 from ._request import Request
 from ._sse import Message
-from ._transport import Options, StreamOptions, Transport, WriteOptions
+from ._transport import Transport
 
 
 class Operations:
@@ -15,7 +16,7 @@ class Operations:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    def accelerate_credit(self, id: str, credit_line: str, body: m.AccelerateCredit | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def accelerate_credit(self, id: str, credit_line: str = "", body: m.AccelerateCredit | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Makes the unbilled principal of every plan overdue."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:accelerate", "keyed", [id, credit_line], body=body or {}), options)
 
@@ -43,7 +44,7 @@ class Operations:
         """Puts the customer on the blacklist."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/score:blacklist", "keyed", [id], body=body), options)
 
-    def bounce_credit_repayment(self, id: str, credit_line: str, activitie: str, body: m.BounceCreditRepayment | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def bounce_credit_repayment(self, id: str, credit_line: str = "", activitie: str = "", body: m.BounceCreditRepayment | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Records that the bank took a card repayment back."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:bounce", "keyed", [id, credit_line, activitie], body=body or {}), options)
 
@@ -51,16 +52,16 @@ class Operations:
         """Withdraws a notice and lifts its freeze."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/closure:cancel", "keyed", [id], body=body or {}), options)
 
-    def cancel_credit_draw(self, id: str, credit_line: str, body: m.CancelCreditDraw | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def cancel_credit_draw(self, id: str, credit_line: str = "", body: m.CancelCreditDraw | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Returns today's draw or loan from the wallet, at no cost."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:cancel-draw", "keyed", [id, credit_line], body=body or {}), options)
 
-    def cancel_repayment_plan(self, id: str, card: str, body: m.CancelRepaymentPlan | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def cancel_repayment_plan(self, id: str, card: str = "", body: m.CancelRepaymentPlan | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Removes a card's repayment plan."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:cancel-plan", "keyed", [id, card], body=body or {}), options)
 
     def cancel_service_order(self, id: str, body: m.CancelServiceOrder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Cancels an order that is not completed, and returns its deposit."""
+        """Cancels an order that is not paid, and returns its deposit."""
         return self._transport.json(Request("POST", "/v1/service-orders/{id}:cancel", "keyed", [id], body=body or {}), options)
 
     def check_password(self, id: str, body: m.CheckPassword, **options: Unpack[WriteOptions]) -> m.Posted:
@@ -87,7 +88,7 @@ class Operations:
         """Closes an unpaid charge so that it can no longer be paid."""
         return self._transport.json(Request("POST", "/v1/charges/{id}:close", "keyed", [id], body=body or {}), options)
 
-    def close_credit_line(self, id: str, credit_line: str, body: m.CloseCreditLine | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def close_credit_line(self, id: str, credit_line: str = "", body: m.CloseCreditLine | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Closes a line for good."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:close", "keyed", [id, credit_line], body=body or {}), options)
 
@@ -247,11 +248,11 @@ class Operations:
         """Returns an account's balance at a given time."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/balance", "read", [id], query=query), options)
 
-    def get_card(self, id: str, card: str, **options: Unpack[Options]) -> m.Card:
+    def get_card(self, id: str, card: str = "", **options: Unpack[Options]) -> m.Card:
         """Reads a card."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/cards/{card}", "read", [id, card]), options)
 
-    def get_card_bill(self, id: str, card: str, **options: Unpack[Options]) -> m.CardBill:
+    def get_card_bill(self, id: str, card: str = "", **options: Unpack[Options]) -> m.CardBill:
         """Fetches a card's current bill from its bank."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/cards/{card}/bill", "read", [id, card]), options)
 
@@ -267,7 +268,7 @@ class Operations:
         """Reads how far the closing of a wallet has come."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/closure", "read", [id]), options)
 
-    def get_credit_activity(self, id: str, credit_line: str, activitie: str, **options: Unpack[Options]) -> m.CreditActivity:
+    def get_credit_activity(self, id: str, credit_line: str = "", activitie: str = "", **options: Unpack[Options]) -> m.CreditActivity:
         """Reads a purchase, draw, refund or repayment."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}", "read", [id, credit_line, activitie]), options)
 
@@ -275,11 +276,11 @@ class Operations:
         """Quotes everything that a wallet owes, dearest first."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-debts", "read", [id]), options)
 
-    def get_credit_line(self, id: str, credit_line: str, **options: Unpack[Options]) -> m.CreditLine:
+    def get_credit_line(self, id: str, credit_line: str = "", **options: Unpack[Options]) -> m.CreditLine:
         """Reads a line as of today."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}", "read", [id, credit_line]), options)
 
-    def get_credit_plan(self, id: str, credit_line: str, plan: str, **options: Unpack[Options]) -> m.CreditPlan:
+    def get_credit_plan(self, id: str, credit_line: str = "", plan: str = "", **options: Unpack[Options]) -> m.CreditPlan:
         """Reads a plan and its schedule."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/plans/{plan}", "read", [id, credit_line, plan]), options)
 
@@ -372,7 +373,7 @@ class Operations:
         return self._transport.json(Request("GET", "/v1/endpoint/secret", "read"), options)
 
     def get_transfer(self, id: str, **options: Unpack[Options]) -> m.TransferDetails:
-        """Get a transfer Takes any transfer name from a statement."""
+        """Get a transfer Takes any transfer name from a statement, or from the answer to a request that moved money."""
         return self._transport.json(Request("GET", "/v1/transfers/{id}", "read", [id]), options)
 
     def get_wallet_defaults(self, **options: Unpack[Options]) -> m.WalletDefaults:
@@ -423,19 +424,19 @@ class Operations:
         """Every row of `list_charges`, page after page."""
         return self._transport.rows(Request("GET", "/v1/charges", "read", query=query), options)
 
-    def list_credit_activities(self, id: str, credit_line: str, query: m.ListCreditActivitiesQuery | None = None, **options: Unpack[Options]) -> m.ListCreditActivitiesResponse:
+    def list_credit_activities(self, id: str, credit_line: str = "", query: m.ListCreditActivitiesQuery | None = None, **options: Unpack[Options]) -> m.ListCreditActivitiesResponse:
         """Lists a line's statement."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/activities", "read", [id, credit_line], query=query), options)
 
-    def iter_credit_activities(self, id: str, credit_line: str, query: m.ListCreditActivitiesQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditActivity]:
+    def iter_credit_activities(self, id: str, credit_line: str = "", query: m.ListCreditActivitiesQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditActivity]:
         """Every row of `list_credit_activities`, page after page."""
         return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/activities", "read", [id, credit_line], query=query), options)
 
-    def list_credit_bills(self, id: str, credit_line: str, query: m.ListCreditBillsQuery | None = None, **options: Unpack[Options]) -> m.ListCreditBillsResponse:
+    def list_credit_bills(self, id: str, credit_line: str = "", query: m.ListCreditBillsQuery | None = None, **options: Unpack[Options]) -> m.ListCreditBillsResponse:
         """Lists a line's bills."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills", "read", [id, credit_line], query=query), options)
 
-    def iter_credit_bills(self, id: str, credit_line: str, query: m.ListCreditBillsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditBill]:
+    def iter_credit_bills(self, id: str, credit_line: str = "", query: m.ListCreditBillsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditBill]:
         """Every row of `list_credit_bills`, page after page."""
         return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills", "read", [id, credit_line], query=query), options)
 
@@ -447,11 +448,11 @@ class Operations:
         """Every row of `list_credit_lines`, page after page."""
         return self._transport.rows(Request("GET", "/v1/credit-lines", "read", query=query), options)
 
-    def list_credit_marks(self, id: str, credit_line: str, query: m.ListCreditMarksQuery | None = None, **options: Unpack[Options]) -> m.ListCreditMarksResponse:
+    def list_credit_marks(self, id: str, credit_line: str = "", query: m.ListCreditMarksQuery | None = None, **options: Unpack[Options]) -> m.ListCreditMarksResponse:
         """Lists a line's credit record, which survives closing."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/marks", "read", [id, credit_line], query=query), options)
 
-    def iter_credit_marks(self, id: str, credit_line: str, query: m.ListCreditMarksQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditMark]:
+    def iter_credit_marks(self, id: str, credit_line: str = "", query: m.ListCreditMarksQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditMark]:
         """Every row of `list_credit_marks`, page after page."""
         return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/marks", "read", [id, credit_line], query=query), options)
 
@@ -667,7 +668,7 @@ class Operations:
         """Pays unclaimed funds to a different account."""
         return self._transport.json(Request("POST", "/v1/unclaimed/{id}:release", "keyed", [id], body=body), options)
 
-    def remind_card(self, id: str, card: str, body: m.SetReminder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def remind_card(self, id: str, card: str = "", body: m.SetReminder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets a reminder before a card's bill is due, with or without autopay."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:remind", "keyed", [id, card], body=body or {}), options)
 
@@ -711,7 +712,7 @@ class Operations:
         """Reverses a transfer in full."""
         return self._transport.json(Request("POST", "/v1/transfers/{id}:reverse", "keyed", [id], body=body or {}), options)
 
-    def review_appeal(self, id: str, score_incident: str, body: m.ReviewAppeal | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def review_appeal(self, id: str, score_incident: str = "", body: m.ReviewAppeal | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Notes that a reviewer has taken up an appeal."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/score/incidents/{score_incident}:review", "keyed", [id, score_incident], body=body or {}), options)
 
@@ -723,7 +724,7 @@ class Operations:
         """Revokes an API key."""
         return self._transport.json(Request("POST", "/v1/api-keys/{id}:revoke", "keyed", [id], body=body or {}), options)
 
-    def revoke_authorization(self, id: str, authorization: str, body: m.RevokeAuthorization | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def revoke_authorization(self, id: str, authorization: str = "", body: m.RevokeAuthorization | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Ends a bound or standing authorization."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/authorizations/{authorization}:revoke", "keyed", [id, authorization], body=body or {}), options)
 
@@ -736,7 +737,7 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/endpoint:rotate", "keyed", body=body or {}), options)
 
     def run_audit(self, body: m.Audit | None = None, **options: Unpack[Options]) -> m.AuditResponse:
-        """Audits a consistent snapshot (a "cut") of all shards without pausing payments."""
+        """Audits a consistent snapshot (a \"cut\") of all shards without pausing payments."""
         return self._transport.json(Request("POST", "/v1/audit:run", "unkeyed", body=body or {}), options)
 
     def set_account_metadata(self, id: str, body: m.SetAccountMetadata | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
@@ -815,11 +816,11 @@ class Operations:
         """Settles the charge now: pays the remainder to the merchant, less the fee."""
         return self._transport.json(Request("POST", "/v1/charges/{id}:settle", "keyed", [id], body=body or {}), options)
 
-    def settle_credit_plan(self, id: str, credit_line: str, plan: str, body: m.SettleCreditPlan | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def settle_credit_plan(self, id: str, credit_line: str = "", plan: str = "", body: m.SettleCreditPlan | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Pays off a plan early."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/plans/{plan}:settle", "keyed", [id, credit_line, plan], body=body or {}), options)
 
-    def share_card_reminder(self, id: str, card: str, body: m.ShareCardReminder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def share_card_reminder(self, id: str, card: str = "", body: m.ShareCardReminder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Shares a card's bill reminders."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:share-reminder", "keyed", [id, card], body=body or {}), options)
 
@@ -851,7 +852,7 @@ class Operations:
         """Starts a rush of transfers and red envelopes among the wallets of tenant 888."""
         return self._transport.json(Request("POST", "/v1/faults:start-rush", "unkeyed", body=body), options)
 
-    def stop_autopay(self, id: str, card: str, body: m.StopAutopay | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def stop_autopay(self, id: str, card: str = "", body: m.StopAutopay | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Cancels a card's autopay."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:stop-autopay", "keyed", [id, card], body=body or {}), options)
 
@@ -899,7 +900,7 @@ class Operations:
         """Moves money from one account to another."""
         return self._transport.json(Request("POST", "/v1/transfers", "keyed", body=body), options)
 
-    def unbind_card(self, id: str, card: str, body: m.UnbindCard | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def unbind_card(self, id: str, card: str = "", body: m.UnbindCard | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Unbinds a card and cancels its autopay."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/cards/{card}:unbind", "keyed", [id, card], body=body or {}), options)
 
@@ -943,6 +944,6 @@ class Operations:
         """Books an unsolicited bank payment to suspense until its owner is identified: a payout as a receivable, a collection as a payable."""
         return self._transport.json(Request("POST", "/v1/suspense:write-down", "keyed", body=body), options)
 
-    def write_off_credit(self, id: str, credit_line: str, body: m.WriteOffCredit | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+    def write_off_credit(self, id: str, credit_line: str = "", body: m.WriteOffCredit | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Writes off all debt of an overdue line, and closes it."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:write-off", "keyed", [id, credit_line], body=body or {}), options)

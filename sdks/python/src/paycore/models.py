@@ -6,11 +6,14 @@ from typing import Literal, NotRequired, TypeAlias, TypedDict
 
 
 class AccelerateCredit(TypedDict):
-    pass
+    """Calls in all plans."""
 
 
 class AcceptOffer(TypedDict):
+    """Accepts an offer."""
+
     receiver_account: str
+    """The accepting account. Must be the offer's receiver."""
 
 
 AccountKind: TypeAlias = Literal[
@@ -33,36 +36,103 @@ AccountKind: TypeAlias = Literal[
     "endpoint",
     "reserve",
 ]
+"""
+The kind of account. Callers can open only wallets; all other kinds are system accounts.
+
+- `unspecified`: In a request, defaults to a wallet.
+- `wallet`: Customer funds. Credits increase the balance, which is never negative.
+- `opening`: The shard's contra account for opening balances.
+- `due_to`: What this shard owes another shard.
+- `due_from`: What another shard owes this shard.
+- `suspense`: Funds without an owner to credit, such as money returned to a closed account.
+- `envelope`: Funds in red envelopes.
+- `unclaimed`: Payouts that could not be credited to their receivers. The credit is retried daily.
+- `offer`: Funds in offers awaiting acceptance.
+- `repayment`: Card repayments in transit to banks.
+- `bank_out`: Payable to a bank for its payouts.
+- `late`: Receivable for bank payouts made after the payer was refunded.
+- `charge`: Paid charges not yet settled to merchants.
+- `fees`: Fee income.
+- `customer`: The control account for customer profiles. Always zero.
+- `bank_in`: Receivable from a bank for its collections.
+- `endpoint`: The control account for webhook endpoints. Always zero.
+- `reserve`: A bank's net settlements: inflows less outflows.
+"""
 
 
 AccountState: TypeAlias = Literal["unspecified", "open", "closed"]
+"""
+The state of an account.
+
+- `unspecified`: Not set.
+- `open`: Open, and possibly frozen.
+- `closed`: Permanently closed.
+"""
 
 
 class AdvanceClock(TypedDict):
+    """Moves a test clock forward, at most to the start of the year 2200."""
+
     duration_ms: NotRequired[int]
+    """Advance by this duration, at least 1 ms. Not idempotent: every call advances the clock."""
     to_time: NotRequired[str]
+    """
+    Advance to this time, cut to milliseconds. Has no effect if the clock is already past it, so it is safe to
+    retry.
+    """
 
 
 class Alias(TypedDict):
+    """A human-readable name for an account."""
+
     account: str
+    """The account: `accounts/acc_…`."""
     alias: str
+    """`acc_` followed by 1 to 64 letters, digits, `_`, `-` or `.`, but not by exactly 32 hexadecimal digits."""
 
 
 Anomaly: TypeAlias = Literal[
     "unspecified", "collection_failed", "defaulted", "near_risk_cap", "burst"
 ]
+"""
+Why an order is abnormal.
+
+- `unspecified`: Not set.
+- `collection_failed`: Its first attempt to collect failed.
+- `defaulted`: It counts as a default.
+- `near_risk_cap`: It was paid with at least 90% of the service's risk cap.
+- `burst`: It is at least its customer's fifth in ten minutes.
+"""
 
 
 ApiKeyScope: TypeAlias = Literal["unspecified", "read", "tenant", "admin"]
+"""
+The permissions of an API key.
+
+- `unspecified`: Not set.
+- `read`: Read its tenant's accounts, holds and outcomes.
+- `tenant`: Read access, plus moving the tenant's money.
+- `admin`: Operator access: all tenants, and cluster-wide operations.
+"""
 
 
 AppealState: TypeAlias = Literal[
     "unspecified", "submitted", "reviewing", "upheld", "rejected", "finally_rejected"
 ]
+"""
+The state of an appeal.
+
+- `unspecified`: Not set.
+- `submitted`: It waits for a reviewer.
+- `reviewing`: A reviewer has taken it up.
+- `upheld`: The incident is struck out. Final.
+- `rejected`: The incident stands. The customer may appeal again.
+- `finally_rejected`: The third review rejected it. Final.
+"""
 
 
 class Audit(TypedDict):
-    pass
+    """Starts an audit."""
 
 
 AuditAction: TypeAlias = Literal[
@@ -80,278 +150,552 @@ AuditAction: TypeAlias = Literal[
     "clock",
     "service",
     "credit",
+    "operator_write",
 ]
+"""
+The kind of a privileged action.
+
+- `unspecified`: Not set.
+- `opening_balance`: An account was opened with money.
+- `freeze`: A freeze was placed or lifted.
+- `password_reset`: A payment password was set or removed without the old one.
+- `api_key`: An API key was created or revoked.
+- `table`: A table was published or withdrawn.
+- `tenant`: A tenant's settings or permissions were changed.
+- `suspense`: Money was booked to suspense or out of it, or unclaimed money was released.
+- `bank`: An operator entered a bank's verdict or settlement.
+- `membership`: A group's members or leader were changed, or a node was drained, restarted or retired.
+- `level`: The feature level was raised.
+- `clock`: A jump of the clock was accepted, or a test clock was advanced.
+- `service`: A merchant's service was reviewed, configured, promoted or suspended, or its gates were waived.
+- `credit`: A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
+- `operator_write`: The operator made any other write for a tenant. Needs feature level 3.
+"""
 
 
 class AuditDiscrepancy(TypedDict):
+    """An imbalance found by an audit."""
+
     currency_code: str
+    """ISO 4217 currency code."""
     detail: str
+    """A human-readable description."""
     peer: NotRequired[int]
+    """The creditor shard. Absent if the imbalance is within one shard."""
     shard: int
+    """The shard whose books do not balance, or the debtor shard."""
 
 
 class AuditPart(TypedDict):
+    """One shard's position in the snapshot."""
+
     cut_time: NotRequired[str]
+    """The shard's log time at that index."""
     log_index: int
+    """The log index at which the snapshot was taken."""
     shard: int
+    """The shard."""
 
 
 class AuditRecord(TypedDict):
+    """One privileged action."""
+
     action: AuditAction
+    """Its kind."""
     actor: str
+    """`key:NAME`, `certificate:SHA256`, or `anonymous` if the server required neither. Empty if it is not known."""
     create_time: NotRequired[str]
+    """The log time."""
     detail: str
+    """What was done."""
     id: str
+    """Its place in the log: `aud_SHARD-INDEX-NUMBER`."""
     reason: str
+    """The caller's reason, or empty."""
     subject: str
+    """What it was done to: an id, `keys/NAME`, `tables/NAME`, `tenants/N`, `shards/N`, `nodes/N` or `cluster`."""
     tenant: int
+    """The tenant that it concerns; 0 for the operator or the cluster."""
 
 
 Authority: TypeAlias = Literal["unspecified", "user", "risk", "judicial"]
+"""
+The authority behind a freeze. Each can lift only its own freeze.
 
-
-class AuthorizeService(TypedDict):
-    authorization_code: NotRequired[str]
-    password: NotRequired[str]
+- `unspecified`: Not valid in a request.
+- `user`: The account holder.
+- `risk`: The risk department.
+- `judicial`: A court. Also blocks posting existing holds.
+"""
 
 
 AuthorizedKind: TypeAlias = Literal[
     "unspecified", "payment", "top_up", "offer", "envelope"
 ]
+"""
+What an authorized payment is.
+
+- `unspecified`: In a request: a payment.
+- `payment`: Money to `payee`, by any call.
+- `top_up`: A top-up from the bound card in `payee`.
+- `offer`: An offer to the account in `payee`.
+- `envelope`: A red envelope. It has no `payee`.
+"""
 
 
 AutopayEnd: TypeAlias = Literal[
     "unspecified", "repaid", "nothing_owed", "missed", "told"
 ]
+"""
+The result of a monthly autopay run.
+
+- `unspecified`: No run has finished yet.
+- `repaid`: A repayment was created. Read the repayment for its result.
+- `nothing_owed`: Nothing was due.
+- `missed`: No funding source could pay during the retry period, or the bank did not respond.
+- `told`: The customer was notified of the amount due.
+"""
 
 
 AutopayPart: TypeAlias = Literal["unspecified", "full", "minimum", "fixed", "nothing"]
+"""
+How much of the bill autopay repays.
+
+- `unspecified`: Not valid in a request.
+- `full`: The full amount due.
+- `minimum`: The minimum payment.
+- `fixed`: A fixed amount each month, regardless of the bill.
+- `nothing`: No payment. An event notifies the customer of the amount due.
+"""
 
 
 class Balance(TypedDict):
+    """An amount of one currency, in whole minor units."""
+
     amount: int
+    """
+    The amount in minor units, such as fen, cents or yen. In a request, 1 to 10^15. Balances can be 0, and those of
+    system accounts can be negative.
+    """
     currency: str
+    """ISO 4217 currency code in upper case, such as `CNY`."""
 
 
 class BalanceAt(TypedDict):
+    """An account's balance at a given time."""
+
     account: str
+    """The account: `accounts/acc_…`."""
     balance: Balance
+    """The posted balance. Past held amounts are not recorded."""
     post_time: NotRequired[str]
+    """The time of the last posting up to the requested time. Absent if there is none."""
 
 
 BankVerdict: TypeAlias = Literal["paid", "not_paid"]
+"""
+A bank's definite result for a payment.
+
+- `paid`: The bank made the payment.
+- `not_paid`: The bank did not and will not make the payment. Rejected with `BANK_MAY_STILL_PAY` while the payment is open and
+the bank's cut-off has not passed.
+"""
 
 
 class BatchListPostings(TypedDict):
+    """Reads the newest page of several statements."""
+
     limit: NotRequired[int]
+    """
+    Maximum number of postings per account. 0 means 100. It is capped at 1,000, and at 16,000 divided by the number of
+    accounts, which keeps the response under 4 MiB.
+    """
     parents: list[str]
+    """1 to 1,000 accounts, in any order: `accounts/acc_…`."""
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class Bill(TypedDict):
+    """A daily bill's location and checksum."""
+
     download_url: str
+    """The path to download the CSV file from."""
     rows: int
+    """The number of rows, excluding the header."""
     sha256: str
+    """The SHA-256 of the file, in hexadecimal."""
 
 
 BillKind: TypeAlias = Literal["trade", "funds"]
+"""The kind of bill."""
 
 
 class BindCard(TypedDict):
+    """Binds a card."""
+
     bank: str
+    """The issuing bank's name in the cluster configuration."""
     is_others: NotRequired[bool]
+    """Whether the card belongs to a third party. Such cards have a lower limit per repayment."""
     label: NotRequired[str]
+    """The customer's label for the card, at most 64 bytes."""
     number: str
+    """The card number: 12 to 19 digits, optionally separated by spaces or hyphens."""
 
 
 class BlacklistCustomer(TypedDict):
+    """Blacklists a customer."""
+
     decision_id: str
+    """The id of a person's decision in the tenant's systems."""
 
 
 class BounceCreditRepayment(TypedDict):
-    pass
+    """Undoes a card repayment."""
 
 
 class BreakerSettings(TypedDict):
+    """When a circuit breaker opens and closes. A response has every field."""
+
     failure_percent: NotRequired[int]
+    """The share of failures that opens it. Default: 50."""
     min_calls: NotRequired[int]
+    """The fewest collections in the window that can open it. Default: 50."""
     open_seconds: NotRequired[int]
+    """How long it stays open. Default: 30."""
     probes: NotRequired[int]
+    """The orders that it admits while half open, and the successes that close it. Default: 5."""
     window_seconds: NotRequired[int]
+    """The length of the window. Default: 10."""
 
 
 class BreakerSettingsObject(TypedDict):
+    """When a circuit breaker opens and closes. A response has every field."""
+
     failure_percent: NotRequired[int]
+    """The share of failures that opens it. Default: 50."""
     min_calls: NotRequired[int]
+    """The fewest collections in the window that can open it. Default: 50."""
     open_seconds: NotRequired[int]
+    """How long it stays open. Default: 30."""
     probes: NotRequired[int]
+    """The orders that it admits while half open, and the successes that close it. Default: 5."""
     window_seconds: NotRequired[int]
+    """The length of the window. Default: 10."""
 
 
 BreakerState: TypeAlias = Literal["unspecified", "closed", "open", "half_open"]
+"""
+The state of a circuit breaker.
+
+- `unspecified`: Not set.
+- `closed`: Orders are admitted.
+- `open`: No order is admitted.
+- `half_open`: A few orders are admitted as probes.
+"""
 
 
 class CallerInfo(TypedDict):
+    """The caller, as the gateway sees it."""
+
     is_demo: bool
+    """Whether this is the gateway of `paycore demo`, which also serves the fault routes."""
     key_name: str
+    """The key's name. Empty on a gateway without keys."""
     scope: ApiKeyScope
+    """The key's scope. On a gateway without keys, every caller has the scope `admin`."""
     tenant: int
+    """The tenant that the call acts for. 0 is the operator."""
 
 
 class CancelClosure(TypedDict):
-    pass
+    """Withdraws a notice."""
 
 
 class CancelRepaymentPlan(TypedDict):
-    pass
+    """Removes a repayment plan."""
 
 
 class CancelServiceOrder(TypedDict):
+    """Cancels a service order."""
+
     reason: NotRequired[str]
+    """Optional reason of up to 160 bytes."""
 
 
 class CardBill(TypedDict):
+    """A credit card bill, as reported by the bank."""
+
     amount: Balance
+    """The full amount due."""
     due_date: str
+    """The due date, such as `2026-12-31`."""
     fetch_time: str
+    """When the bill was fetched from the bank."""
     minimum: Balance
+    """The minimum payment."""
     name: str
+    """The card: `accounts/acc_…/cards/card_…`."""
     value_date: str
+    """
+    The date on which the bank would credit a repayment made now, such as `2026-12-31`. If it is after `due_date`, the
+    repayment is late.
+    """
 
 
 class CardVerification(TypedDict):
+    """A card that waits for its one-time code."""
+
     attempts_left: int
+    """How many more codes may be tried."""
     card: str
+    """The card: `accounts/acc_…/cards/card_…`."""
     expire_time: NotRequired[str]
+    """When the code expires, in log time."""
     label: str
+    """The customer's label for the card."""
     last_four: str
+    """The last four digits of its number."""
 
 
 ChargeState: TypeAlias = Literal["unspecified", "unpaid", "closed", "paid", "settled"]
+"""
+The state of a charge.
+
+- `unspecified`: Not set.
+- `unpaid`: Awaiting payment.
+- `closed`: Closed or expired without payment. Final.
+- `paid`: Paid but not yet settled.
+- `settled`: Settled to the merchant.
+"""
 
 
 class CheckPassword(TypedDict):
+    """Checks a payment password."""
+
     password: str
+    """The password that the customer entered."""
 
 
 class CircuitBreaker(TypedDict):
+    """A service's circuit breaker."""
+
     half_open_time: NotRequired[str]
+    """When an open breaker becomes half open."""
     settings: BreakerSettingsObject
+    """Its settings."""
     state: BreakerState
+    """Its state."""
 
 
 class ClaimEnvelope(TypedDict):
+    """Claims a share of an envelope."""
+
     receiver_account: str
+    """The receiver."""
 
 
 class ClearSuspense(TypedDict):
+    """Clears a suspense item against an account."""
+
     account: str
+    """The account to credit or debit: `accounts/acc_…`."""
     bank: str
+    """The bank's name in the cluster configuration."""
     is_collected: NotRequired[bool]
+    """True to debit the account for a bank payout, false to credit it."""
     reference: str
+    """The payment's reference, as listed by reconciliation."""
 
 
 class ClockReading(TypedDict):
+    """A reading of the cluster clock."""
+
     is_test_clock: bool
+    """Whether the cluster has a test clock."""
     time: str
+    """The cluster's time."""
 
 
 class CloseAccount(TypedDict):
-    pass
+    """Permanently closes an account with no balance and no holds. Has no fields."""
 
 
 class CloseCharge(TypedDict):
-    pass
+    """Closes a charge."""
 
 
 class CloseCreditLine(TypedDict):
-    pass
+    """Closes a line."""
+
+    password: NotRequired[str]
+    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
 
 
 ClosureCause: TypeAlias = Literal["unspecified", "dormancy", "risk"]
+"""
+Why a wallet is closed by force.
+
+- `unspecified`: Not stated.
+- `dormancy`: It was not used for its idle period.
+- `risk`: The operator decided so.
+"""
 
 
 class ClosureNotice(TypedDict):
+    """The announcement of a forced close. An event has only the fields that it changes."""
+
     blockers: NotRequired[list[str]]
+    """What blocked the last attempt: the names in `ACCOUNT_IN_USE`, or `court_order`."""
     cause: NotRequired[ClosureCause]
+    """Why."""
     close_time: NotRequired[str]
+    """The earliest time of the close."""
     objection: NotRequired[str]
+    """The owner's objection."""
     review_time: NotRequired[str]
+    """When the objection is upheld without a decision. Absent once it is dismissed."""
 
 
 ClosureState: TypeAlias = Literal[
     "unspecified", "open", "notified", "objected", "closing", "closed"
 ]
+"""
+How far the closing of a wallet has come.
+
+- `unspecified`: Never sent.
+- `open`: There is no notice.
+- `notified`: The wallet is frozen, and the notice period runs.
+- `objected`: An objection waits for the operator.
+- `closing`: The notice has run out, but something blocks the close. It is tried again each day.
+- `closed`: The wallet is closed.
+"""
 
 
 class ClusterChange(TypedDict):
+    """The result of a change to the cluster."""
+
     is_new: bool
+    """False if the requested state was already in effect."""
 
 
 class ClusterNode(TypedDict):
+    """A node. If it is down, only its id and address are set."""
+
     address: str
+    """The address at which the gateway reaches it, as host:port."""
     clock_alarm: str
+    """The current clock alarm, or empty."""
     free_bytes: int
+    """Free disk space in bytes. 0 if unknown."""
     is_drained: bool
+    """Whether it is drained, by an operator or for a restart."""
     is_up: bool
+    """Whether it answered and has finished starting."""
     node_id: int
+    """The node id."""
     release: str
+    """The release that it runs."""
     uptime_ms: NotRequired[int]
+    """The time since it started."""
 
 
 class ClusterReplica(TypedDict):
+    """A member of a Raft group."""
+
     is_voter: bool
+    """Whether it votes."""
     lag: NotRequired[int]
+    """How many of the leader's log entries it lacks. Absent without a leader."""
     node_id: int
+    """The node id."""
 
 
 class ClusterShard(TypedDict):
+    """A Raft group, as its leader reports it. Without a leader, as the replica with the latest term does."""
+
     committed_index: int
+    """The last committed log index."""
     is_meta: bool
+    """Whether this is the meta group."""
     leader: NotRequired[int]
+    """The leader's node id. Absent if no node that answered leads."""
     replicas: list[ClusterReplica]
+    """The members. Empty if none answered."""
     shard: int
+    """The shard number. For the meta group, the shard count."""
     term: int
+    """The Raft term."""
 
 
 class CollectServiceOrder(TypedDict):
-    pass
+    """Starts a collection attempt."""
 
 
 class ConfigureService(TypedDict):
+    """Changes at least one setting. The others stay as they are."""
+
     breaker: NotRequired[BreakerSettings]
+    """Replaces the circuit breaker with a closed one."""
     gray_one_in: NotRequired[int]
+    """The gray release serves one customer in this many. It is 10 at first."""
     gray_users: NotRequired[int]
+    """The users that the conversion gate needs. It is 50,000 at first."""
     risk_cap_minor: NotRequired[int]
+    """The largest risk fund of one order, in minor units."""
     threshold: NotRequired[int]
+    """The lowest Pay Score that is served on trust."""
 
 
 class ConfirmCard(TypedDict):
+    """Completes a verified binding."""
+
     code: str
+    """The one-time code: 4 to 10 letters or digits."""
 
 
 class ConfirmServiceOrder(TypedDict):
+    """Confirms a service order."""
+
     customer_account: str
+    """The customer: `accounts/acc_…`."""
     password: NotRequired[str]
+    """The payment password, if the customer has one."""
 
 
 class CorrectRepayment(TypedDict):
+    """Reports the amount that a bank's settlement files list for a payment."""
+
     bank: str
+    """The bank's name in the cluster configuration."""
     is_funding: NotRequired[bool]
+    """True for the funding card's bank, false for the receiving card's bank."""
     listed_minor: int
+    """The listed amount, in minor units of the repayment's currency. 0 if no file lists the payment."""
 
 
 class CreateAlias(TypedDict):
+    """Creates an alias."""
+
     account: str
+    """The account that it stands for."""
     alias: str
+    """`acc_` followed by 1 to 64 letters, digits, `_`, `-` or `.`, but not by exactly 32 hexadecimal digits."""
 
 
 class CreateApiKeyResponse(TypedDict):
+    """A new API key."""
+
     secret: str
+    """The secret, `pk_…`. It cannot be retrieved again."""
 
 
 class CreatePaymentCode(TypedDict):
+    """Creates a payment code."""
+
     credit_product: NotRequired[str]
+    """Pay with the account's credit line of this product, such as `pay-later`, instead of its balance."""
 
 
 CreditActivityKind: TypeAlias = Literal[
@@ -363,14 +707,53 @@ CreditActivityKind: TypeAlias = Literal[
     "repayment",
     "conversion",
 ]
+"""
+What an activity does.
+
+- `unspecified`: Not set.
+- `purchase`: Pays a merchant.
+- `draw`: Draws cash, or pays out a loan.
+- `cancellation`: Returns a draw or loan on its first day.
+- `refund`: Takes a merchant's refund.
+- `repayment`: Repays debt, or settles or prepays a plan.
+- `conversion`: Turns debt into a plan.
+"""
 
 
 CreditActivityState: TypeAlias = Literal[
     "unspecified", "pending", "done", "failed", "bounced"
 ]
+"""
+How far an activity is.
+
+- `unspecified`: Not set.
+- `pending`: It waits for a bank or another shard.
+- `done`: It has changed the debt.
+- `failed`: It was declined or returned, and has changed nothing.
+- `bounced`: The bank took the repayment back.
+"""
 
 
 CreditAutopay: TypeAlias = Literal["unspecified", "off", "minimum", "full"]
+"""
+What is collected on a due date, together with anything past due.
+
+- `unspecified`: Not set.
+- `off`: Nothing at all.
+- `minimum`: The minimum payment.
+- `full`: The whole bill.
+"""
+
+
+class CreditAutopayStatus(TypedDict):
+    """The autopay of a credit line."""
+
+    autopay: CreditAutopay
+    """What is collected on each due date."""
+    card: NotRequired[str]
+    """The card that is debited instead of the wallet."""
+    line: str
+    """The line: `accounts/acc_…/credit-lines/PRODUCT`."""
 
 
 CreditBillState: TypeAlias = Literal[
@@ -384,23 +767,61 @@ CreditBillState: TypeAlias = Literal[
     "merged",
     "written_off",
 ]
+"""
+Where a bill stands. All but the first two are final.
+
+- `unspecified`: Not set.
+- `billed`: It can still be paid on time.
+- `overdue`: Its minimum was not paid on time.
+- `paid`: Paid on time, within the tolerance.
+- `minimum_paid`: The minimum was paid, and the rest revolves.
+- `settled`: Paid late.
+- `converted`: Turned into a plan.
+- `merged`: Added to the oldest overdue bill.
+- `written_off`: Written off.
+"""
 
 
 CreditDebtKind: TypeAlias = Literal[
     "unspecified", "bill", "unbilled", "plan", "written_off"
 ]
+"""
+Where a debt stands.
+
+- `unspecified`: Not set.
+- `bill`: On a bill.
+- `unbilled`: In the open cycle.
+- `plan`: In a plan's unbilled periods.
+- `written_off`: Written off.
+"""
 
 
 class CreditEventData(TypedDict):
+    """The details of a credit event."""
+
     activity: NotRequired[str]
+    """The name of the activity concerned."""
     bill: NotRequired[int]
+    """The number of the bill concerned."""
     days_past_due: NotRequired[int]
+    """The step of the arrears ladder: 1, 3, 7, 30 or 90."""
     plan: NotRequired[int]
+    """The number of the plan concerned."""
 
 
 CreditLineState: TypeAlias = Literal[
     "unspecified", "active", "suspended", "frozen", "closed_with_debt", "closed"
 ]
+"""
+Only an active line lends. Every line accepts repayments and refunds.
+
+- `unspecified`: Not set.
+- `active`: In good standing.
+- `suspended`: A bill is overdue.
+- `frozen`: Stopped by the lender.
+- `closed_with_debt`: Closed. The debt still accrues and is billed.
+- `closed`: Closed, with no debt on the books.
+"""
 
 
 CreditMarkKind: TypeAlias = Literal[
@@ -415,53 +836,117 @@ CreditMarkKind: TypeAlias = Literal[
     "recovered",
     "closed",
 ]
+"""
+What a mark records.
+
+- `unspecified`: Not set.
+- `granted`: A limit was set.
+- `overdue`: A bill was 30 or 90 days overdue.
+- `cured`: The arrears were cleared.
+- `bounced`: A repayment bounced.
+- `restructured`: Overdue principal became a plan.
+- `accelerated`: Unbilled principal was called in.
+- `written_off`: The debt was written off.
+- `recovered`: Written-off debt was paid.
+- `closed`: The line was closed.
+"""
 
 
 CreditPlanState: TypeAlias = Literal[
     "unspecified", "active", "completed", "settled_early", "cancelled", "written_off"
 ]
+"""
+Where a plan stands.
+
+- `unspecified`: Not set.
+- `active`: Something is unpaid.
+- `completed`: Repaid, refunded or restructured in full.
+- `settled_early`: Paid off early.
+- `cancelled`: Returned on its first day.
+- `written_off`: Written off.
+"""
 
 
 class CreditReceipt(TypedDict):
+    """The parts of a repayment."""
+
     excess: Balance
+    """The overpayment, which is in the wallet."""
     fees: Balance
+    """Fees and penalties."""
     interest: Balance
+    """Interest."""
     principal: Balance
+    """Principal."""
     recovered: Balance
+    """Written-off debt."""
 
 
 class CreditSum(TypedDict):
+    """
+    Consumer credit in one currency across all shards, in minor units.
+    Lender funding and own funds are paid into the reserve, so `banks_minor` and `reserve_minor` count them.
+    """
+
     clearing_minor: int
+    """Refunds and repayments that no line has applied yet, less payouts that none has booked yet."""
     fees_minor: int
+    """Fees and penalties that borrowers owe."""
     funding_due_minor: int
+    """What the lender and the operator would have to add to the reserve if the day ended now. Negative if they would take money out."""
     interest_income_minor: int
+    """Income from interest."""
     interest_minor: int
+    """Posted interest that borrowers owe."""
     lender_funding_minor: int
+    """The lender's funding: the principal at the end of the previous business day."""
     net_minor: int
+    """Funding, income and clearing, less receivables and write-offs. With it, the sums of `AuditSum` add up to the opening balances."""
     own_funds_minor: int
+    """The operator's cover for the losses that income did not cover at that time."""
     penalty_income_minor: int
+    """Income from penalties and late fees."""
     principal_minor: int
+    """Principal that borrowers owe."""
     written_off_minor: int
+    """Debt that was written off, less what was recovered."""
 
 
 DayCount: TypeAlias = Literal[
     "unspecified", "thirty_360", "actual_365", "actual_actual"
 ]
+"""
+A period's share of an annual rate.
+
+- `unspecified`: In a request: 30/360.
+- `thirty_360`: A twelfth.
+- `actual_365`: Its days over 365.
+- `actual_actual`: Each of its days over the length of that day's year.
+"""
 
 
 class DaySeal(TypedDict):
+    """One day of a shard's hash chain."""
+
     date: str
+    """The business date, such as `2026-12-31`."""
     hash: str
+    """The SHA-256 hash in hexadecimal. It covers this day and all earlier ones."""
     shard: int
+    """The shard. For the meta group, the shard count."""
 
 
 class DecideAppeal(TypedDict):
+    """Decides an appeal."""
+
     decision_id: str
+    """The id of a person's decision in the tenant's systems."""
     is_upheld: bool
+    """Whether the customer is right."""
 
 
 class DeleteAlias(TypedDict):
-    pass
+    """Deletes an alias."""
 
 
 DeliveryFailure: TypeAlias = Literal[
@@ -478,70 +963,155 @@ DeliveryFailure: TypeAlias = Literal[
     "retry_queue_full",
     "unknown",
 ]
+"""
+Why a delivery failed.
+
+- `unspecified`: The delivery succeeded.
+- `http_status`: The response had a status other than 2xx.
+- `timeout`: No response came within the time-out, 15 seconds by default.
+- `connection_refused`: Nothing listens on the port.
+- `connection_failed`: The host was unreachable, closed the connection, or did not speak HTTP.
+- `dns`: The host name did not resolve.
+- `tls`: The TLS handshake failed, for example on an expired or untrusted certificate.
+- `blocked_address`: The address is private, or has no TLS.
+- `proxy`: The cluster's egress proxy was unreachable, or refused the tunnel.
+- `internal`: The node could not build the request.
+- `retry_queue_full`: The event was given up to make room in the retry queue.
+- `unknown`: There was no response, and the cause was not recorded (feature level 1).
+"""
 
 
 class DescribeBillQuery(TypedDict):
     kind: BillKind
+    """The kind of bill"""
 
 
 class DirectoryNode(TypedDict):
+    """A node, as it reported itself."""
+
     address: str
+    """The listen address, as host:port."""
     disk: str
+    """The 16-byte id assigned to its data directory at creation."""
     is_retired: bool
+    """Whether an operator has removed the node from the cluster."""
     level_max: int
+    """The highest feature level that the node supports."""
     node_id: int
+    """The node id."""
 
 
 class DirectoryShard(TypedDict):
+    """A shard's replicas, as reported by its leader."""
+
     heard_time: NotRequired[str]
+    """When the shard last acknowledged an update from the meta group. Absent for the meta group."""
     heard_version: int
+    """The version of the last directory change that the shard received. Only changes that affect shards are sent."""
     learners: list[int]
+    """The node ids of the learners."""
     shard: int
+    """The shard number. For the meta group, this equals the shard count."""
     voters: list[int]
+    """The node ids of the voters."""
 
 
 class DismissObjection(TypedDict):
-    pass
+    """Dismisses an objection."""
 
 
 class DownloadBillQuery(TypedDict):
     kind: BillKind
+    """The kind of bill"""
 
 
 class DrainNode(TypedDict):
+    """Drains a node."""
+
     node_id: int
+    """The node."""
 
 
 class EncryptedEventData(TypedDict):
+    """An `EventData` object as JSON, encrypted with AES-256-GCM."""
+
     algorithm: str
+    """`AEAD_AES_256_GCM`."""
     associated_data: str
+    """The event's type."""
     ciphertext: str
+    """The encrypted bytes followed by the 16-byte tag, in base64."""
     nonce: str
+    """12 bytes in base64, new in each attempt."""
 
 
 class EndpointHeader(TypedDict):
+    """A custom HTTP header."""
+
     name: str
+    """The name, such as `Authorization`: 1 to 64 letters, digits, `-`, `_` or `.`."""
     value: str
+    """The value: 1 to 2,048 printable ASCII characters. It is stored encrypted and never returned."""
 
 
 class EndpointSecret(TypedDict):
+    """The keys that verify and decrypt an endpoint's webhooks."""
+
     sealing_keys: list[str]
+    """
+    AES-256-GCM keys in base64, newest first. For 24 hours after a rotation there are two, and the older one
+    encrypts.
+    """
     signing_secrets: list[str]
+    """
+    Standard Webhooks secrets, `whsec_…`, newest first. For 24 hours after a rotation there are two, and both
+    sign.
+    """
 
 
 EndpointState: TypeAlias = Literal["unspecified", "on", "off", "gone"]
+"""
+The state of a webhook endpoint.
+
+- `unspecified`: Not used.
+- `on`: Events are delivered.
+- `off`: Deliveries were stopped through the API.
+- `gone`: Deliveries stopped because the receiver returned 410 Gone.
+"""
 
 
 class EnvelopeShare(TypedDict):
+    """A share that was claimed."""
+
     account: str
+    """The receiver: `accounts/acc_…`."""
     amount: Balance
+    """The amount."""
     is_luckiest: bool
+    """Whether this is the largest share so far. The earliest claim wins a tie."""
 
 
 EnvelopeSplit: TypeAlias = Literal["unspecified", "even", "lucky", "directed"]
+"""
+How an envelope is divided.
+
+- `unspecified`: Not valid in a request.
+- `even`: Equal shares. The last share includes the remainder.
+- `lucky`: Random shares. Each is at least 1 minor unit and less than twice the average of the remaining shares.
+- `directed`: A fixed amount for each named receiver.
+"""
 
 
 EnvelopeState: TypeAlias = Literal["unspecified", "unpaid", "open", "empty", "expired"]
+"""
+The state of an envelope.
+
+- `unspecified`: Not set.
+- `unpaid`: Created but not yet funded. Expires after 15 minutes.
+- `open`: Shares can be claimed.
+- `empty`: Every share was claimed.
+- `expired`: Expired. The remainder was refunded.
+"""
 
 
 ExportBooksQuery = TypedDict(
@@ -555,9 +1125,14 @@ ExportBooksQuery = TypedDict(
 
 
 class ExportBooksResponse(TypedDict):
+    """A page of an export."""
+
     data: list[str]
+    """Lines of JSON, without line breaks."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The next page's token. Empty on the last page. An empty value is `null`."""
 
 
 ExportBooksRow: TypeAlias = str
@@ -565,98 +1140,163 @@ ExportBooksRow: TypeAlias = str
 
 class ExportCreditReportsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
 
 
 class FindChargeQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class ForceClose(TypedDict):
-    pass
+    """Gives notice."""
 
 
 FreezeScope: TypeAlias = Literal["unspecified", "debit", "all"]
+"""
+What a freeze blocks.
+
+- `unspecified`: No freeze. Not valid in a request.
+- `debit`: Debits.
+- `all`: Debits and credits.
+"""
 
 
 class FundingOrder(TypedDict):
+    """The sources from which a customer's service orders are collected."""
+
     account: str
+    """The customer."""
     sources: list[str]
+    """Every source, in the order in which an attempt tries them."""
 
 
 class GetAccountQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class GetBalanceQuery(TypedDict):
     at: NotRequired[str]
+    """The log time, inclusive to the millisecond. An absent or future time returns the current balance."""
 
 
 class GetChargeQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class GetCustomerQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class GetEndpointQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the result includes every write acknowledged before the call."""
 
 
 class GetEnvelopeQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class GetHoldQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class GetOfferQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class GetPendingBalanceQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class GetRepaymentQuery(TypedDict):
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
 class GetSummaryQuery(TypedDict):
     since: str
+    """Start of the period in log time, inclusive."""
     until: str
+    """End of the period in log time, exclusive."""
 
 
 class GetTableQuery(TypedDict):
     at: NotRequired[str]
+    """The time. Defaults to now."""
 
 
 class GrayRelease(TypedDict):
+    """A release to a sample of the customers."""
+
     conversions: int
+    """Those of them who have paid for an order."""
     gate_met: bool
+    """Whether there are enough users, and at least 15% of them have paid."""
     one_in: int
+    """One customer in this many is in the sample."""
     users: int
+    """The distinct customers of the sample who were admitted."""
     users_needed: int
+    """The users that the gate needs."""
 
 
 HoldState: TypeAlias = Literal["unspecified", "active", "posted", "voided", "expired"]
+"""
+The state of a hold.
+
+- `unspecified`: Not set.
+- `active`: Funds are reserved.
+- `posted`: Posted, with nothing left reserved.
+- `voided`: Released by request.
+- `expired`: Released on expiry.
+"""
 
 
 IncidentKind: TypeAlias = Literal["unspecified", "default", "complaint", "blacklist"]
+"""
+What counts against a customer.
+
+- `unspecified`: Not set.
+- `default`: An unpaid service order or credit bill.
+- `complaint`: A complaint.
+- `blacklist`: A blacklisting.
+"""
 
 
 class InstalmentPeriod(TypedDict):
+    """One payment of a schedule."""
+
     due_date: str
+    """Such as `2027-02-09`."""
     fee: Balance
+    """Its part of a flat fee."""
     interest: Balance
+    """Its interest."""
     number: int
+    """Its place in this schedule, from 1."""
     payment: Balance
+    """The three together."""
     principal: Balance
+    """What it repays."""
 
 
 InstalmentPricing: TypeAlias = Literal[
@@ -668,20 +1308,62 @@ InstalmentPricing: TypeAlias = Literal[
     "annuity",
     "equal_principal",
 ]
+"""
+What a plan costs. On a line, only the lender may choose other than `listed` and `daily`.
+
+- `unspecified`: In a request to a line: the listed fee.
+- `listed`: The product's flat fee for that number of periods.
+- `merchant_paid`: The same fee, borne by the merchant of a new purchase.
+- `daily`: Equal principal with the line's daily interest. It is free to repay early.
+- `flat_fee`: A fee of `rate_ppm` on the principal, for the whole plan.
+- `annuity`: Equal payments at an annual rate of `rate_ppm`.
+- `equal_principal`: Equal principal at an annual rate of `rate_ppm`.
+"""
 
 
 class InstalmentSchedule(TypedDict):
+    """A repayment schedule and its annual rate of charge."""
+
     apr_compound_percent: str
+    """The same rate, compounded."""
     apr_simple_percent: str
+    """Twelve times the monthly internal rate of return, such as `13.57`."""
     periods: list[InstalmentPeriod]
+    """The payments."""
     total_cost: Balance
+    """All interest and fees."""
 
 
 class InstalmentTerms(TypedDict):
+    """The length and price of a plan."""
+
     day_count: NotRequired[DayCount]
+    """Only for `annuity` and `equal_principal`."""
     periods: NotRequired[int]
+    """The number of monthly periods."""
     pricing: NotRequired[InstalmentPricing]
+    """The kind of price."""
     rate_ppm: NotRequired[int]
+    """
+    In parts per million: 49000 is 4.9%. Required for `flat_fee`, `annuity` and `equal_principal`, and not allowed
+    otherwise.
+    """
+
+
+class InstalmentTermsObject(TypedDict):
+    """The length and price of a plan."""
+
+    day_count: DayCount
+    """Only for `annuity` and `equal_principal`."""
+    periods: int
+    """The number of monthly periods."""
+    pricing: InstalmentPricing
+    """The kind of price."""
+    rate_ppm: NotRequired[int]
+    """
+    In parts per million: 49000 is 4.9%. Required for `flat_fee`, `annuity` and `equal_principal`, and not allowed
+    otherwise.
+    """
 
 
 JournalKind: TypeAlias = Literal[
@@ -698,246 +1380,486 @@ JournalKind: TypeAlias = Literal[
     "refund",
     "unclaimed",
 ]
+"""
+The kind of posting. This enum never gains values, because released clients cannot read a statement with an unknown
+one. New kinds appear in `Posting.exact_kind`.
+
+- `unspecified`: Not set.
+- `opening`: An opening balance.
+- `transfer`: A single-leg or multi-leg transfer.
+- `post`: A posted (captured) hold.
+- `reversal`: A reversal of a transfer.
+- `return`: A transfer returned to the payer because the payee's shard rejected it.
+- `envelope`: A payment into or out of a red envelope.
+- `offer`: An offer that was sent or accepted.
+- `repayment`: A payment to or from a card.
+- `charge`: A payment into or out of a charge.
+- `refund`: Money back to the payer of an envelope, offer, repayment or charge, after a refund, expiry, return or failed
+payout.
+- `unclaimed`: Unclaimed funds that could not be credited earlier.
+"""
 
 
 class LabelCard(TypedDict):
+    """Changes a card's label."""
+
     label: str
+    """The customer's label for the card, at most 64 bytes."""
 
 
 class LatencyBucket(TypedDict):
+    """The calls that took longer than the previous bucket's bound, and at most this one's."""
+
     calls: int
+    """The number of calls."""
     max_micros: int
+    """The upper bound, in microseconds. The last bucket also has all slower calls."""
 
 
 class ListAbnormalOrdersQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
 
 
 class ListAccountsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     metadata: NotRequired[dict[str, str]]
+    """Only accounts that have this metadata pair. At most one."""
     state: NotRequired[AccountState]
+    """Only accounts in this state."""
 
 
 class ListAliasesQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page."""
 
 
 class ListAliasesResponse(TypedDict):
+    """A page of aliases."""
+
     data: list[Alias]
+    """The aliases."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The next page's token. Empty on the last page. An empty value is `null`."""
 
 
 class ListAuditRecordsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     action: NotRequired[AuditAction]
+    """Only actions of this kind."""
     tenant: NotRequired[int]
+    """Only actions that concern this tenant."""
     subject: NotRequired[str]
+    """Only actions on this subject."""
     actor: NotRequired[str]
+    """Only actions by this actor."""
 
 
 class ListAuditRecordsResponse(TypedDict):
+    """A page of audit records."""
+
     data: list[AuditRecord]
+    """The records."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The next page's token. Empty on the last page. An empty value is `null`."""
 
 
 class ListChargesQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only charges with this merchant or payer: `accounts/acc_…`."""
     metadata: NotRequired[dict[str, str]]
+    """Only charges that have this metadata pair. At most one."""
     state: NotRequired[ChargeState]
+    """Only charges in this state."""
 
 
 class ListCreditActivitiesQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
 
 
 class ListCreditBillsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
 
 
 class ListCreditLinesQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only this wallet's lines."""
     state: NotRequired[CreditLineState]
+    """Only lines in this state."""
 
 
 class ListCreditMarksQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
 
 
 class ListEnvelopesQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only envelopes with this sender: `accounts/acc_…`."""
     metadata: NotRequired[dict[str, str]]
+    """Only envelopes that have this metadata pair. At most one."""
     state: NotRequired[EnvelopeState]
+    """Only envelopes in this state."""
 
 
 class ListEventsQuery(TypedDict):
     cursor: NotRequired[str]
+    """Start after this event, `evt_…`. Default: from the first event."""
     limit: NotRequired[int]
+    """Maximum number of events. Default: 100. Values above 1,000 count as 1,000."""
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the result includes every write acknowledged before the call."""
     without_postings: NotRequired[bool]
+    """Whether postings are omitted."""
 
 
 class ListHoldsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only holds with this payer or payee: `accounts/acc_…`."""
     metadata: NotRequired[dict[str, str]]
+    """Only holds that have this metadata pair. At most one."""
     state: NotRequired[HoldState]
+    """Only holds in this state."""
 
 
 class ListRefundsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only refunds with this merchant or payer: `accounts/acc_…`."""
     metadata: NotRequired[dict[str, str]]
+    """Only refunds that have this metadata pair. At most one."""
     charge: NotRequired[str]
+    """Only refunds of this charge: `charges/chg_…`."""
 
 
 class ListRepaymentsQuery(TypedDict):
     card: NotRequired[str]
+    """Only repayments from or to this bound card, `card_…`. Empty for all."""
     cursor: NotRequired[str]
+    """Only repayments created after this event, `evt_…`. Empty to start from the oldest."""
     limit: NotRequired[int]
+    """The number of account events to scan. 0 means 100; values above 1,000 are treated as 1,000."""
 
 
 class ListScoreChangesQuery(TypedDict):
     limit: NotRequired[int]
+    """Maximum number of results: 100 by default, and at most 1,000."""
     cursor: NotRequired[str]
+    """The token from the previous page."""
 
 
 class ListSealsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
 
 
 class ListSealsResponse(TypedDict):
+    """A page of the hash chains."""
+
     data: list[DaySeal]
+    """The days."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The next page's token. Empty on the last page. An empty value is `null`."""
 
 
 class ListServiceAuthorizationsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only those with this customer or merchant: `accounts/acc_…`."""
 
 
 class ListSuspenseQuery(TypedDict):
     currency_code: str
+    """ISO 4217 currency code."""
     limit: NotRequired[int]
+    """Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000."""
     cursor: NotRequired[str]
+    """The previous page's `next_cursor`; empty for the first page."""
 
 
 class ListTenantEventsQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only events of this account: `accounts/acc_…`."""
     without_postings: NotRequired[bool]
+    """Leave out the events that are postings."""
 
 
 class ListUnclaimedQuery(TypedDict):
     limit: NotRequired[int]
+    """Maximum number of results, up to 1,000."""
     cursor: NotRequired[str]
+    """The previous page's `next_cursor`; empty for the first page."""
 
 
 class Money(TypedDict):
+    """An amount with its currency."""
+
     amount: int
+    """
+    The amount in minor units, such as fen, cents or yen: an integer from 1 to 10^15. A decimal point is refused,
+    even in `1.0`.
+    """
     currency: str
+    """ISO 4217 currency code in upper case."""
 
 
 class MoveLeader(TypedDict):
+    """Moves a shard's leadership."""
+
     node_id: int
+    """The new leader."""
     shard: int
+    """The shard number. For the meta group, the shard count."""
 
 
 class NewPlanEntry(TypedDict):
+    """One repayment of a new plan."""
+
     amount: Money
+    """The amount, in the account's currency."""
     due_time: str
+    """When to repay: in the future, and at most 400 days ahead."""
 
 
 NodeCondition: TypeAlias = Literal["unspecified", "running", "stopped", "cut_off"]
+"""
+The condition that a node was put in.
+
+- `unspecified`: Not set.
+- `running`: It runs and can be reached.
+- `stopped`: It is shut down without handing over its leadership. It keeps its data.
+- `cut_off`: It runs, but has no connection in either direction.
+"""
 
 
 class NodeFault(TypedDict):
+    """A node's condition."""
+
     condition: NodeCondition
+    """Its condition."""
     node_id: int
+    """The node id."""
 
 
 class ObjectToClosure(TypedDict):
+    """Objects to a notice."""
+
     statement: str
+    """The owner's reasons: 1 to 1,024 bytes without control characters."""
 
 
 class OffboardService(TypedDict):
-    pass
+    """Offboards a service."""
 
 
 OfferState: TypeAlias = Literal["unspecified", "unpaid", "open", "accepted", "returned"]
+"""
+The state of an offer.
+
+- `unspecified`: Not set.
+- `unpaid`: Created but not yet funded. Expires after 15 minutes.
+- `open`: Waiting for the receiver.
+- `accepted`: Accepted by the receiver.
+- `returned`: Refunded to the sender.
+"""
 
 
 class OpenCreditLine(TypedDict):
+    """Opens a line."""
+
     bill_day: int
+    """The billing day. A shorter month uses its last day."""
     decision_id: str
+    """The id of the lender's decision, for the credit record."""
     limit: Money
+    """The limit, in the wallet's currency."""
     product: str
+    """`pay-later`, `cash-loan`, or any NAME with a table `credit.NAME`."""
 
 
 OpenKind: TypeAlias = Literal["wallet"]
+"""The kinds of account that a caller can open."""
 
 
 Operation: TypeAlias = Literal[
@@ -958,154 +1880,343 @@ Operation: TypeAlias = Literal[
     "change_endpoint",
     "set_account_metadata",
 ]
+"""
+The operation that an idempotency key was used for.
+
+- `unspecified`: Not valid in a request.
+- `open_account`: `OpenAccount`. Subject: the account.
+- `freeze_account`: `FreezeAccount`. Subject: the account.
+- `unfreeze_account`: `UnfreezeAccount`. Subject: the account.
+- `close_account`: `CloseAccount`. Subject: the account.
+- `transfer`: `Transfer` or `MultiTransfer`. Subject: the debit account or the initiator, respectively.
+- `place_hold`: `PlaceHold`. Subject: the debit account.
+- `post_hold`: `PostHold`. Subject: the hold.
+- `void_hold`: `VoidHold`. Subject: the hold.
+- `reverse_transfer`: `ReverseTransfer`. Subject: the credited account.
+- `claim_envelope`: `ClaimEnvelope`. Subject: the envelope.
+- `answer_offer`: `AcceptOffer` or `ReturnOffer`. Subject: the offer.
+- `change_charge`: `CloseCharge`, `RefundCharge`, `ShareCharge` or `SettleCharge`. Subject: the charge. `PayCharge` counts as a
+transfer.
+- `change_customer`: Any customer or card operation, including top-ups, withdrawals and repayments of bound cards. Subject: the account.
+- `change_endpoint`: Any webhook endpoint operation. Subject: the account.
+- `set_account_metadata`: `SetAccountMetadata`. Subject: the account.
+"""
 
 
 Part: TypeAlias = Literal["full", "minimum", "fixed", "nothing"]
+"""
+How much of the bill autopay repays.
+
+- `full`: The full amount due.
+- `minimum`: The minimum payment.
+- `fixed`: A fixed amount each month, regardless of the bill.
+- `nothing`: No payment. An event notifies the customer of the amount due.
+"""
 
 
 class PasswordStatus(TypedDict):
+    """The state of a payment password."""
+
     attempts_left: int
+    """How many wrong attempts in a row would lock it. 0 if it is locked or not set."""
     is_set: bool
+    """Whether one is set."""
     unlock_time: NotRequired[str]
+    """When its lock ends. Absent unless it is locked."""
 
 
 class Pay(TypedDict):
+    """Makes a customer payment."""
+
     amount: Money
+    """The amount. When paying a charge, it must equal the charge's amount."""
     from_card: NotRequired[str]
+    """
+    The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The card is debited first, and the
+    response names a repayment that tracks the result. If the payee can no longer be paid by then, the money stays in
+    the payer's account.
+    """
     is_confirmed: NotRequired[bool]
+    """
+    Whether the payer confirmed the payment, for example by fingerprint. This raises the QR code limit. It does not
+    replace the payment password.
+    """
     payee: str
+    """
+    The payee: `accounts/acc_…` or `charges/chg_…`. The prefix `paycore:` marks a scanned QR code. An account's code is
+    static, and paying it creates a charge. A charge's code is dynamic and made for one payment. QR code payments have
+    daily limits.
+    """
 
 
 class PayCharge(TypedDict):
+    """Pays a charge."""
+
     amount: Money
+    """The amount that the payer agreed to. Must equal the charge's amount."""
     payer_account: str
+    """
+    The payer. Like a transfer, this call acts on the tenant's authority: no payment password or customer limit
+    applies. Use `Customers/Pay` for payments that a customer initiates.
+    """
 
 
 class PayServiceOrder(TypedDict):
+    """Pays a service order."""
+
     password: NotRequired[str]
+    """The payment password, if the customer has one."""
     source: NotRequired[str]
+    """`wallet`, `credit`, or one of the customer's cards: `card_…`. Default: `wallet`."""
 
 
 class PayWithCredit(TypedDict):
+    """Pays a merchant."""
+
     amount: Money
+    """The price."""
     instalments: NotRequired[InstalmentTerms]
+    """Set to pay in instalments."""
     is_confirmed: NotRequired[bool]
+    """Whether the payer has confirmed it, as in `Pay`."""
     payee: str
+    """A charge, a merchant's account, or a scanned `paycore:` code."""
 
 
 class PaymentCode(TypedDict):
+    """A single-use code that a merchant scans from the payer's phone."""
+
     code: str
+    """The QR code's content: `paycore:payers/…`."""
     expire_time: str
+    """When the code expires, in log time."""
 
 
 class PayrollRow(TypedDict):
+    """One transfer of a payroll."""
+
     account: str
+    """The payee: `accounts/acc_…`."""
     amount: NotRequired[Money]
+    """The amount with its currency, which must match. An alternative to `units_minor`: do not send both."""
     id: str
+    """The row's id within the batch, such as an employee number: 1 to 64 bytes, without white space."""
     units_minor: NotRequired[int]
+    """The amount, in minor units of the batch's currency."""
 
 
 class PlaceHold(TypedDict):
+    """Reserves funds until the hold is posted, is voided or expires."""
+
     amount: Money
+    """The amount to reserve. Both accounts must have this currency."""
     credit_account: str
+    """The payee."""
     debit_account: str
+    """The payer."""
     hold: NotRequired[str]
+    """
+    The new hold: `holds/hold_…` or `hold_…`. Its last three digits must match those of the debit account. If
+    absent, the id is derived from the debit account and the idempotency key. The response's `resource` has the
+    name.
+    """
     memo: NotRequired[str]
+    """A text for the hold and the transfers that it posts, at most 256 bytes."""
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
     ttl_ms: int
+    """The hold's lifetime in milliseconds of log time: 1 ms to 400 days."""
 
 
 PlanEntryState: TypeAlias = Literal[
     "unspecified", "scheduled", "under_way", "repaid", "missed", "declined"
 ]
+"""
+The state of a plan's entry.
+
+- `unspecified`: Never sent.
+- `scheduled`: It waits for its time, or for a retry.
+- `under_way`: Its repayment waits for a bank.
+- `repaid`: The card was repaid.
+- `missed`: All 16 attempts were rejected, for example for lack of funds.
+- `declined`: A bank declined its repayment.
+"""
 
 
 Portion: TypeAlias = Literal["full", "minimum", "partial", "free"]
+"""
+How the payer chose the repayment amount. It is not verified, because the bill may have changed since the payer saw
+it.
+
+- `full`: The full amount due.
+- `minimum`: The minimum payment.
+- `partial`: Part of the amount due.
+- `free`: A custom amount, independent of the bill.
+"""
 
 
 class Position(TypedDict):
+    """The point in a shard's log that a response reflects."""
+
     index: int
+    """The log index of the shard that answered."""
     log_time: str
+    """Log time at that index."""
 
 
 class PostHold(TypedDict):
+    """Posts (captures) held funds. A hold can be posted in several parts."""
+
     amount: NotRequired[Money | None]
+    """The amount with its currency, which must match. Cannot be combined with `units_minor`."""
     release_rest: NotRequired[bool]
+    """Release the remainder after posting. By default it stays held."""
     units_minor: NotRequired[int | None]
+    """The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount."""
 
 
 Power: TypeAlias = Literal["user", "risk", "judicial"]
+"""The authority behind a freeze. Each can lift only its own freeze."""
 
 
 class PrepayCreditPlan(TypedDict):
+    """Repays part of a plan."""
+
     amount: Money
+    """The principal. Any charges come on top."""
     card: NotRequired[str]
+    """A bound card to pay from. Defaults to the wallet."""
     lower_payment: NotRequired[bool]
+    """Keep the plan's end and lower its payment, instead of shortening it."""
 
 
 class PromoteService(TypedDict):
-    pass
+    """Promotes a service."""
 
 
 class ProtectWallet(TypedDict):
-    pass
+    """Switches protection on."""
 
 
 QuotedOperation: TypeAlias = Literal[
     "unspecified", "pay", "draw", "repay", "convert", "settle", "prepay", "restructure"
 ]
+"""
+What a quote is for, and the fields that it takes.
+
+- `unspecified`: Not set.
+- `pay`: `amount_minor`, and optionally instalments.
+- `draw`: `amount_minor`, and optionally instalments.
+- `repay`: `amount_minor` and `dearest_first`.
+- `convert`: Instalments, and `amount_minor` for unbilled purchases.
+- `settle`: `plan`.
+- `prepay`: `plan`, `amount_minor` and `lower_payment`.
+- `restructure`: Instalments, and `amount_minor` for a waiver.
+"""
 
 
 class RecordComplaint(TypedDict):
+    """Records a complaint."""
+
     case_id: str
+    """The complaint's id in the tenant's systems."""
 
 
 class RecordSandboxRun(TypedDict):
+    """Records a sandbox run. The fields are the `summary` of `paycore sandbox run -o json`."""
+
     calls: int
+    """The calls to the merchant's receiver."""
     failures: int
+    """The calls that it answered wrongly or not at all."""
     passed: int
+    """The scenarios that passed."""
 
 
 class Refund(TypedDict):
+    """A completed refund. It never changes. Refunds made at feature level 1 are only counted in their charge."""
+
     amount: Balance
+    """The amount refunded."""
     charge: str
+    """The refunded charge: `charges/chg_…`."""
     create_time: str
+    """When it was made, in log time."""
     memo: NotRequired[str]
+    """The memo, if any."""
     merchant_account: str
+    """The merchant."""
     metadata: NotRequired[dict[str, str]]
+    """The metadata, if any."""
     name: str
+    """The refund: `refunds/ref_…`."""
     out_refund_no: NotRequired[str]
+    """The merchant refund number, if any."""
     out_trade_no: NotRequired[str]
+    """The charge's merchant order number, if any."""
     payer_account: str
+    """The account that paid the charge and got the refund."""
     reason: NotRequired[str]
+    """The reason, if any."""
     returned_fee: Balance
+    """
+    The part of the amount that came out of the merchant's fee. It is zero before settlement, which then takes a
+    smaller fee.
+    """
     transfer: str
+    """The transfer that paid it: `transfers/tr_…`."""
 
 
 class RefundCharge(TypedDict):
+    """Refunds all or part of a charge."""
+
     amount: NotRequired[Money]
+    """The amount with its currency, which must match. An alternative to `units_minor`: do not send both."""
     memo: NotRequired[str]
+    """Optional text of up to 256 bytes. Needs feature level 2."""
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2."""
     out_refund_no: NotRequired[str]
+    """
+    Optional merchant refund number: 1 to 64 letters, digits or `_-|*`. It refunds once per merchant, regardless of
+    idempotency key. Repeating it replays the first refund, or returns `REFUND_NO_CONFLICT` if the charge or the
+    amount differs. Needs feature level 2.
+    """
     reason: NotRequired[str]
+    """Optional reason of up to 80 bytes. Needs feature level 2."""
     units_minor: NotRequired[int]
+    """The amount, in minor units of the charge's currency."""
 
 
 class Rejected(TypedDict):
+    """A final rejection by the ledger."""
+
     code: str
+    """The error code. See `/docs/errors`."""
     message: str
+    """A human-readable message in English."""
     metadata: dict[str, str]
+    """Machine-readable details. Amounts are in minor units."""
     replayed: bool
+    """Whether this is the stored outcome of an earlier request with the same key."""
 
 
 class ReleaseUnclaimed(TypedDict):
+    """Pays unclaimed funds to a different account."""
+
     credit_account: str
+    """The payee: `accounts/acc_…`."""
 
 
 class RepayCredit(TypedDict):
+    """Repays debt."""
+
     amount: Money
+    """The amount."""
     card: NotRequired[str]
+    """A bound card to pay from. Defaults to the wallet."""
     dearest_first: NotRequired[bool]
+    """Pay the debt with the highest rate first, instead of the oldest bill."""
 
 
 RepaymentKind: TypeAlias = Literal[
@@ -1120,114 +2231,211 @@ RepaymentKind: TypeAlias = Literal[
     "unlisted",
     "settlement",
 ]
+"""
+The kind of repayment.
+
+- `unspecified`: Not set.
+- `repayment`: A credit card repayment.
+- `withdrawal`: A withdrawal from an account to a card.
+- `top_up`: A top-up from a card to an account.
+- `payment`: A payment funded by a card.
+- `unasked`: An unsolicited bank payment.
+- `refund`: A refund to a card. If the bank declines it, the money stays in the card's account.
+- `clearing`: An operator's clearing of a suspense item. Its state is unpaid until the item is cleared.
+- `unlisted`: All or part of a booked payment that is missing from the bank's settlement files, held in suspense.
+- `settlement`: A bank's settlement of one day's collections or payouts. The business day appears in place of the card.
+"""
 
 
 RepaymentStage: TypeAlias = Literal[
     "unspecified", "funding", "not_funded", "under_way", "paying", "done", "refunded"
 ]
+"""
+A stage in the progress of a repayment.
+
+- `unspecified`: Not set.
+- `funding`: Waiting for the funding card's bank.
+- `not_funded`: The funding card's bank did not pay. Final.
+- `under_way`: The money is in transit, waiting for the receiving side to accept it.
+- `paying`: The money has passed through the payer's account and is in transit to the payee.
+- `done`: The money reached its destination. Final.
+- `refunded`: The payer was refunded. Final.
+"""
 
 
 RepaymentState: TypeAlias = Literal[
     "unspecified", "unpaid", "under_way", "done", "refunded"
 ]
+"""
+The state of a repayment.
+
+- `unspecified`: Not set.
+- `unpaid`: Created but not yet funded. Expires after 15 minutes.
+- `under_way`: In progress: waiting for a definite result from a bank.
+- `done`: The money reached its destination.
+- `refunded`: The payer was refunded, or was never debited.
+"""
 
 
 class ReplayEvents(TypedDict):
+    """Redelivers events."""
+
     after: NotRequired[str]
+    """Redeliver the events after this one, `evt_…`. Default: all events."""
 
 
 class ReplayTenantEvents(TypedDict):
+    """Redelivers the tenant's events."""
+
     since_time: str
+    """Events at or after this log time are sent again."""
 
 
 class RequestRate(TypedDict):
+    """A rate limit."""
+
     burst: int
+    """The maximum burst size, at least 1."""
     requests_per_second: int
+    """Sustained requests per second, at least 1."""
 
 
 class ResolveRepayment(TypedDict):
+    """Records the bank's result for a repayment."""
+
     is_funding: NotRequired[bool]
+    """True for the funding card's bank, false for the receiving card's bank."""
     verdict: BankVerdict
+    """The bank's result."""
 
 
 class RestructureCredit(TypedDict):
+    """Restructures arrears."""
+
     instalments: InstalmentTerms
+    """The plan."""
     waiver: NotRequired[Money]
+    """The most to waive of the penalties."""
 
 
 class ResumeService(TypedDict):
-    pass
+    """Resumes a service."""
 
 
 class Retry(TypedDict):
+    """An event that awaits a retry."""
+
     event: str
+    """The event id, `evt_…`."""
     next_time: str
+    """The time of the next attempt, in log time."""
     tries: int
+    """The number of attempts so far."""
 
 
 class ReturnOffer(TypedDict):
-    pass
+    """Returns an offer to its sender. Has no fields."""
 
 
 class ReturnServiceOrder(TypedDict):
+    """Returns goods of a pay-later order."""
+
     amount_minor: NotRequired[int]
+    """The value of the goods, in minor units. It becomes a discount. Default: the whole total."""
 
 
 class ReturnShare(TypedDict):
+    """Returns a profit share."""
+
     account: str
+    """The account that received the share: `accounts/acc_…`."""
     amount: Money
+    """The amount to return."""
 
 
 class ReverseTransfer(TypedDict):
+    """Reverses a transfer in full. A transfer can be reversed only once, regardless of idempotency key."""
+
     credit_account: NotRequired[str]
+    """An account that the transfer credited. Optional from feature level 2 on."""
 
 
 class ReviewAppeal(TypedDict):
-    pass
+    """Takes up an appeal."""
 
 
 class RevokeApiKey(TypedDict):
-    pass
+    """Revokes an API key."""
 
 
 class RevokeAuthorization(TypedDict):
-    pass
+    """Ends an authorization."""
 
 
 class RiskDecision(TypedDict):
+    """A decision of the risk engine."""
+
     amount: NotRequired[Balance]
+    """The amount of a challenged or held payment."""
     decide_time: NotRequired[str]
+    """When it was recorded, in log time."""
     subject: str
+    """The transfer, hold, order or card, or else `requests/` and the key that the engine was sent."""
     verdict: str
+    """`allowed`, `allowed_by_default`, `challenged`, `held` or `denied`."""
 
 
 RiskFundKind: TypeAlias = Literal[
     "unspecified", "deposit", "advance", "cash_deposit", "estimate_order_cost"
 ]
+"""
+What an order's risk fund stands for. All but the estimate are waived or paid at confirmation, and cap the total.
+
+- `unspecified`: Not set.
+- `deposit`: A deposit.
+- `advance`: An advance payment.
+- `cash_deposit`: A cash guarantee.
+- `estimate_order_cost`: The estimated cost. The service's risk cap limits the total.
+"""
 
 
 class RotateEndpointSecret(TypedDict):
-    pass
+    """Rotates an endpoint's keys. The previous keys stay in use for 24 hours."""
 
 
 class RotateTenantEndpointSecret(TypedDict):
-    pass
+    """Rotates the keys of the tenant's endpoint."""
 
 
 class RushInvariant(TypedDict):
+    """An invariant that a rush checks."""
+
     detail: str
+    """The first violation, or empty."""
     holds: bool
+    """Whether it has held in every check."""
     name: str
+    """
+    `books_balance`: an audit finds no discrepancy. `money_conserved`: the wallets hold what they were opened with.
+    `exactly_once`: each wallet holds what the acknowledged outcomes add up to.
+    """
 
 
 class SandboxGate(TypedDict):
+    """A recorded sandbox run."""
+
     calls: int
+    """The calls to the merchant's receiver."""
     failures: int
+    """The calls that it answered wrongly or not at all."""
     gate_met: bool
+    """Whether all 30 scenarios passed, and fewer than 0.01% of the calls failed."""
     passed: int
+    """The scenarios that passed."""
 
 
 Scope: TypeAlias = Literal["debit", "all"]
+"""What the freeze blocks."""
 
 
 ScoreChangeReason: TypeAlias = Literal[
@@ -1241,108 +2449,239 @@ ScoreChangeReason: TypeAlias = Literal[
     "appeal_upheld",
     "checked",
 ]
+"""
+Why a row of the history was written.
+
+- `unspecified`: Not set.
+- `opened`: The first score.
+- `earlier_payments`: The payments from before the opening were counted.
+- `daily_update`: The update at 03:00 changed something.
+- `default`: A default.
+- `complaint`: A complaint.
+- `blacklist`: A blacklisting.
+- `appeal_upheld`: An upheld appeal.
+- `checked`: A service order asked for a benefit. The score stays as it is.
+"""
 
 
 class ScoreEvidence(TypedDict):
+    """What the ledger saw in the six months before an update."""
+
     active_months: int
+    """Calendar months with at least 10 payments, by the built-in table."""
     busy_months: int
+    """Those with at least 30."""
     complaints: int
+    """Complaints."""
     defaults: int
+    """Defaults."""
     on_time: int
+    """Service orders and credit bills that were paid on time."""
     payments: int
+    """Payments."""
 
 
 class ScoreInputs(TypedDict):
+    """What the tenant knows and the ledger cannot see. An absent number keeps its previous value."""
+
     assets: NotRequired[int]
+    """The assets sub-score before its bonus."""
     good_friends: NotRequired[int]
+    """Friends in good standing."""
     money_fund_minor: NotRequired[int]
+    """Holdings in a money fund, in fen."""
     snapshot_id: NotRequired[str]
+    """The tenant's id for this set of inputs. The history repeats it."""
     social: NotRequired[int]
+    """The social sub-score before its bonus."""
 
 
 class ScoreInputsObject(TypedDict):
+    """What the tenant knows and the ledger cannot see. An absent number keeps its previous value."""
+
     assets: NotRequired[int]
+    """The assets sub-score before its bonus."""
     good_friends: NotRequired[int]
+    """Friends in good standing."""
     money_fund_minor: NotRequired[int]
+    """Holdings in a money fund, in fen."""
     snapshot_id: NotRequired[str]
+    """The tenant's id for this set of inputs. The history repeats it."""
     social: NotRequired[int]
+    """The social sub-score before its bonus."""
 
 
 class ScoreParts(TypedDict):
+    """One number for each of the four parts of a score."""
+
     assets: int
+    """Assets."""
     compliance: int
+    """Keeping agreements."""
     payment: int
+    """Payment behaviour."""
     social: int
+    """Social stability."""
 
 
 ScoreZone: TypeAlias = Literal["unspecified", "green", "yellow", "red"]
+"""
+A band of scores.
+
+- `unspecified`: Not set.
+- `green`: All benefits apply.
+- `yellow`: A warning. Credit limits are not lifted.
+- `red`: Paying later is suspended too.
+"""
 
 
 class ServiceAuthorization(TypedDict):
+    """A customer's authorization of a service."""
+
     account: str
+    """The customer."""
     authorization_code: NotRequired[str]
+    """The merchant's number for the latest authorization, if any."""
     authorize_time: NotRequired[str]
+    """When it was last given."""
     authorized: bool
+    """Whether the service may create orders without confirmation."""
+    day_left: NotRequired[Balance]
+    """What is left of that today. An open order counts with its risk fund."""
+    day_max: NotRequired[Balance]
+    """The daily total, if it has one."""
+    expire_time: NotRequired[str]
+    """When it expires, if it does. It is then withdrawn."""
     open_orders: list[str]
+    """The customer's open orders for the service: at most 64."""
     service: str
+    """The service."""
     withdraw_time: NotRequired[str]
+    """When it was withdrawn, unless it was given again."""
 
 
 class ServiceCollection(TypedDict):
+    """The collection of a service order's total."""
+
     attempts: int
+    """The attempts started so far."""
     defaulted: bool
+    """Whether the order was unpaid for 30 days."""
     due_time: str
+    """When the total is first due."""
     in_progress: bool
+    """Whether an attempt is open. The order cannot be changed meanwhile."""
     next_attempt_time: NotRequired[str]
+    """When the next automatic attempt starts, if the order is unpaid."""
     overdue_day: int
+    """The last step of the overdue ladder that was reached: 0, 1, 3 or 7."""
     paid_by: NotRequired[str]
+    """What paid: `wallet`, `credit`, `card_…`, `deposit` or `elsewhere`. Empty if nothing has."""
 
 
 class ServiceItem(TypedDict):
+    """An item or a discount. Those of one order take at most 3,500 bytes: their texts, and about 6 bytes each."""
+
     amount_minor: NotRequired[int]
+    """The amount of the whole line, in minor units of the order's currency."""
     count: NotRequired[int]
+    """Optional quantity. It does not multiply the amount."""
     description: NotRequired[str]
+    """Optional text of up to 128 bytes."""
     name: str
+    """Its name: 1 to 64 bytes."""
 
 
 class ServiceItemObject(TypedDict):
+    """An item or a discount. Those of one order take at most 3,500 bytes: their texts, and about 6 bytes each."""
+
     amount_minor: int
+    """The amount of the whole line, in minor units of the order's currency."""
     count: NotRequired[int]
+    """Optional quantity. It does not multiply the amount."""
     description: NotRequired[str]
+    """Optional text of up to 128 bytes."""
     name: str
+    """Its name: 1 to 64 bytes."""
 
 
 ServiceMode: TypeAlias = Literal["unspecified", "deposit_free", "use_first"]
+"""
+What happens to a customer whose score is below the threshold.
+
+- `unspecified`: Not set.
+- `deposit_free`: The customer pays a deposit.
+- `use_first`: The customer is refused.
+"""
 
 
 class ServiceOrderCounts(TypedDict):
+    """What has become of a service's orders."""
+
     admitted: int
+    """Confirmations that the service admitted. Pay Score may still have refused them."""
     cancelled: int
+    """Orders that were cancelled after their confirmation."""
     collection_failed: int
+    """Orders whose first attempt to collect failed."""
     defaulted: int
+    """Orders that counted as a default."""
     flagged: int
+    """Findings of the monitor."""
     paid: int
+    """Orders that are paid."""
 
 
 class ServiceOrderEvent(TypedDict):
+    """The details of a `service_order.*` or `service_authorization.*` event."""
+
     attempt: NotRequired[int]
+    """Of `service_order.collection_failed`: the number of the attempt."""
     authorization_code: NotRequired[str]
+    """The merchant's number for the authorization."""
     charge: NotRequired[str]
+    """Of `service_order.paid`: the charge, unless the order was paid elsewhere."""
     customer_account: NotRequired[str]
+    """The customer, once known."""
     deposit_paid: NotRequired[bool]
+    """Of `service_order.confirmed`: whether the customer paid the deposit."""
     merchant_account: str
+    """The merchant."""
     out_order_no: NotRequired[str]
+    """The merchant's order number."""
     overdue_day: NotRequired[int]
+    """Of `service_order.overdue`: 1 for the reminder, 3 for personal contact, 7 for legal recovery."""
     paid_by: NotRequired[str]
+    """Of `service_order.paid`: as in `ServiceCollection`."""
     service: str
+    """The service."""
 
 
 ServiceOrderState: TypeAlias = Literal[
     "unspecified", "created", "confirmed", "completed", "done", "revoked", "expired"
 ]
+"""
+The state of a service order.
+
+- `unspecified`: Not set.
+- `created`: Awaiting the customer's confirmation.
+- `confirmed`: The service is in use. WeChat Pay calls this `DOING` with `USER_CONFIRM`.
+- `completed`: The total is set and unpaid. WeChat Pay calls this `DOING` with `MCH_COMPLETE`.
+- `done`: Paid, here or elsewhere, or the total is 0. Final.
+- `revoked`: Cancelled, refused or fully returned. Final.
+- `expired`: Not confirmed within 30 days. Final.
+"""
 
 
 ServiceReviewStep: TypeAlias = Literal["unspecified", "start", "approve", "reject"]
+"""
+A step of a service's review.
+
+- `unspecified`: Not set.
+- `start`: Start the review.
+- `approve`: Approve the application.
+- `reject`: Reject the application.
+"""
 
 
 ServiceStage: TypeAlias = Literal[
@@ -1357,50 +2696,113 @@ ServiceStage: TypeAlias = Literal[
     "rejected",
     "offboarded",
 ]
+"""
+A stage of onboarding.
+
+- `unspecified`: Not set.
+- `applied`: Waiting for a review.
+- `auditing`: Under review.
+- `to_be_signed`: Approved, and waiting for the contract.
+- `sandbox`: Open to the merchant's testers.
+- `gray`: Open to the testers and a sample of the customers.
+- `live`: Open to all customers.
+- `suspended`: Closed to new orders until it is resumed.
+- `rejected`: Rejected by the review. Final.
+- `offboarded`: Closed to new orders. Final.
+"""
 
 
 class SetAccountMetadata(TypedDict):
+    """Replaces an account's metadata."""
+
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs, with at most 2,048 bytes of keys and values. Pairs that are not listed are removed."""
 
 
 class SetAutopay(TypedDict):
+    """Sets up autopay for a card."""
+
     amount: NotRequired[Money]
+    """The amount with its currency, which must match. An alternative to `units_minor`: do not send both."""
     day: int
+    """The day of the month in China Standard Time (UTC+8), 1 to 31. Shorter months use their last day."""
     hour: NotRequired[int]
+    """The hour of that day, 0 to 23."""
     minute: NotRequired[int]
+    """The minute of that hour, 0 to 59."""
     or_card: NotRequired[str]
+    """
+    Optional fallback card, bound to the same account: `accounts/acc_…/cards/card_…`. It is debited if the account
+    cannot pay, with the fee in effect on that day.
+    """
     part: NotRequired[Part]
+    """How much of the bill autopay repays."""
+    password: NotRequired[str]
+    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
     units_minor: NotRequired[int]
+    """The monthly amount in minor units. Only with `AUTOPAY_PART_FIXED`."""
 
 
 class SetCreditAutopay(TypedDict):
+    """Sets autopay."""
+
     autopay: CreditAutopay
+    """What to collect."""
     card: NotRequired[str]
+    """A bound card to pay from. Defaults to the wallet."""
+    password: NotRequired[str]
+    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
 
 
 class SetCreditFrozen(TypedDict):
+    """Freezes or unfreezes a line."""
+
     is_frozen: bool
+    """Whether it stops lending."""
 
 
 class SetCreditLimit(TypedDict):
+    """Sets a limit."""
+
     decision_id: str
+    """The id of the lender's decision, for the credit record."""
     limit: Money
+    """The new limit. To stop all lending, freeze or close the line."""
 
 
 class SetDormancy(TypedDict):
+    """Sets the dormancy timer."""
+
     idle_days: NotRequired[int]
+    """Days without a change to the wallet that lead to a notice. The default is 365."""
     is_off: NotRequired[bool]
+    """Stops the timer instead."""
 
 
 class SetEndpoint(TypedDict):
+    """Creates a webhook endpoint, or replaces all its settings."""
+
     header: NotRequired[EndpointHeader]
+    """A header for every delivery, for receivers behind authentication. Omitting it removes an earlier one. Needs feature level 2."""
     url: str
+    """The receiver's public `https` URL, at most 512 bytes."""
     without_postings: NotRequired[bool]
+    """
+    Omit postings, which can delay a busy account's other events. If they are enabled again, they resume after the
+    last event sent.
+    """
 
 
 class SetFundingOrder(TypedDict):
+    """Sets a customer's funding order."""
+
     password: NotRequired[str]
+    """The payment password, if the customer has one."""
     sources: NotRequired[list[str]]
+    """
+    The sources to try first: `wallet`, `credit` or `card_…`. The wallet and the customer's other cards follow. Credit
+    is used only if it is listed.
+    """
 
 
 SetIdentity = TypedDict(
@@ -1415,1201 +2817,2434 @@ SetIdentity = TypedDict(
 
 
 class SetLevel(TypedDict):
+    """Sets a customer's level."""
+
     level: int
+    """
+    The level, 1 to 5. The daily limit on repayments and withdrawals is 10,000, 20,000, 50,000, 100,000 or 200,000 yuan
+    respectively, unless the `cards` table overrides it.
+    """
 
 
 class SetLimit(TypedDict):
+    """Sets a daily limit chosen by the customer."""
+
     day_max_minor: NotRequired[int]
+    """
+    The daily limit on payments, repayments and withdrawals, in minor units. If absent, the level's limit applies to
+    repayments and withdrawals.
+    """
 
 
 class SetNodeCondition(TypedDict):
+    """Changes a node's condition."""
+
     condition: NodeCondition
+    """Its new condition."""
     node_id: int
+    """The node."""
 
 
 class SetPassword(TypedDict):
+    """Sets a payment password."""
+
     new_password: NotRequired[str]
+    """The new password, 6 to 64 bytes. Empty removes the password."""
     old_password: NotRequired[str]
+    """The current password. Empty if none is set or the caller is an operator."""
 
 
 class SetReminder(TypedDict):
+    """Sets or removes a card's reminder."""
+
     remind_days: NotRequired[int]
+    """Days before the due date to send the reminder, 1 to 25. 0 removes the reminder."""
 
 
 class SetRepaymentPlan(TypedDict):
+    """Sets a repayment plan."""
+
     entries: list[NewPlanEntry]
+    """The repayments, each at a different time."""
     from_card: NotRequired[str]
+    """Another card of the account that pays, at the fee in force on each day. Empty pays from the balance."""
+    password: NotRequired[str]
+    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
 
 
 class SetScoreInputs(TypedDict):
+    """Supplies inputs."""
+
     inputs: ScoreInputs
+    """The inputs."""
 
 
 class SetTenantEndpoint(TypedDict):
+    """Sets the tenant's endpoint. All earlier settings are replaced."""
+
     header: NotRequired[EndpointHeader]
+    """A header for every delivery. Its value is stored encrypted and never returned."""
     types: NotRequired[list[str]]
+    """Only events of these types, such as `charge.paid` or `charge.*`. None means all."""
     url: str
+    """The receiver's public `https` URL."""
 
 
 class SetWalletDefaults(TypedDict):
+    """Sets the tenant's defaults."""
+
     is_protected: bool
+    """Whether new accounts are protected unless `OpenAccount` says otherwise. Existing accounts do not change."""
 
 
 class SettleBankDay(TypedDict):
+    """Reports a bank's total collections or payouts for a business day."""
+
     amount: Money
+    """The amount."""
     bank: str
+    """The bank's name in the cluster configuration."""
     date: str
+    """A completed business day, at most 399 days ago, such as `2026-12-31`."""
     is_funding: NotRequired[bool]
+    """True for collections from cards, false for payouts."""
 
 
 class SettleCharge(TypedDict):
-    pass
+    """Settles a charge."""
 
 
 class SettleCreditPlan(TypedDict):
+    """Pays off a plan."""
+
     card: NotRequired[str]
+    """A bound card to pay from. Defaults to the wallet."""
     quoted: NotRequired[Money]
+    """The quoted price. A higher one is refused."""
 
 
 class ShareCardReminder(TypedDict):
+    """Shares a card's reminders."""
+
     accounts: NotRequired[list[str]]
+    """Other accounts of the same tenant and currency. They replace the earlier ones, so an empty list stops sharing."""
 
 
 Side: TypeAlias = Literal["unspecified", "debit", "credit"]
+"""
+Whether a posting is a debit or a credit.
+
+- `unspecified`: Not set.
+- `debit`: The account was debited.
+- `credit`: The account was credited.
+"""
 
 
 class SignService(TypedDict):
+    """Records a signed contract."""
+
     contract: str
+    """The contract's number."""
     tester_accounts: NotRequired[list[str]]
+    """The customers who may order from the sandbox stage on: `accounts/acc_…`."""
 
 
 Split: TypeAlias = Literal["even", "lucky", "directed"]
+"""
+How an envelope is divided.
+
+- `even`: Equal shares. The last share includes the remainder.
+- `lucky`: Random shares. Each is at least 1 minor unit and less than twice the average of the remaining shares.
+- `directed`: A fixed amount for each named receiver.
+"""
 
 
 StandingScope: TypeAlias = Literal[
     "unspecified", "payment_code", "account", "autopay", "repayment_plan"
 ]
+"""
+What a standing authorization covers.
+
+- `unspecified`: Not valid.
+- `payment_code`: Charges that merchants collect with the payer's code.
+- `account`: Transfers and holds to one account.
+- `autopay`: One repayment of a card in a month. `SetAutopay` creates it.
+- `repayment_plan`: The dated repayments of a card. Setting the plan creates it.
+"""
 
 
 class StartRush(TypedDict):
+    """Starts a rush."""
+
     duration_ms: int
+    """How long to send, from one second to ten minutes."""
     requests_per_second: int
+    """The rate to aim for, 100 to 20,000. A machine that cannot keep up gets less."""
 
 
 class StopAutopay(TypedDict):
-    pass
+    """Cancels a card's autopay."""
 
 
 class StopEndpoint(TypedDict):
-    pass
+    """Stops webhook deliveries."""
 
 
 class StopRush(TypedDict):
-    pass
+    """Ends the rush."""
 
 
 class StopTenantEndpoint(TypedDict):
-    pass
+    """Stops the tenant's endpoint."""
 
 
 class SubmitAppeal(TypedDict):
+    """Appeals against an incident."""
+
     statement: str
+    """What the customer says, in up to 256 bytes."""
 
 
 class SummaryLine(TypedDict):
+    """The total of the postings of one kind and side."""
+
     amount: Balance
+    """The total amount."""
     count: int
+    """The number of postings."""
     kind: JournalKind
+    """The kind of posting."""
     repayment_kind: NotRequired[RepaymentKind]
+    """The `repayment_kind` of the postings. Each repayment kind has its own lines."""
     side: Side
+    """Debit or credit."""
 
 
 class SuspendService(TypedDict):
+    """Suspends a service."""
+
     note: NotRequired[str]
+    """An explanation for the merchant."""
 
 
 class SuspenseCase(TypedDict):
+    """A bank payment in suspense."""
+
     amount: Balance
+    """The amount."""
     bank: NotRequired[str]
+    """The bank. Empty unless the payment belongs to the operator, or to the tenant that the operator is acting for."""
     book_time: str
+    """When it was booked, in log time."""
     card: NotRequired[str]
+    """The card: `banks/BANK/cards/TOKEN`. Empty in the same cases as `bank`."""
     is_collected: bool
+    """True for a receivable, false for a payable."""
     reference: str
+    """The reference to pass to `ClearSuspense`."""
 
 
 class SuspenseList(TypedDict):
+    """A page of suspense items."""
+
     data: list[SuspenseCase]
+    """The oldest first."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class SweepWallet(TypedDict):
+    """Closes a wallet."""
+
     amount: NotRequired[Money]
+    """With a card: the whole balance, as the owner has confirmed it."""
     card: NotRequired[str]
+    """One of the owner's bound cards. Without it the balance becomes unclaimed money."""
+    password: NotRequired[str]
+    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
 
 
 class SyncServiceOrder(TypedDict):
-    pass
+    """Marks a service order as paid elsewhere."""
 
 
 class Table(TypedDict):
+    """A versioned configuration table, such as fees or limits."""
+
     applied_content: NotRequired[str]
+    """
+    The effective values at the requested time, as JSON: `content` merged over the built-in defaults. Set only by
+    `GetTable`, and only for tables that paycore itself uses.
+    """
     content: str
+    """A JSON document of at most 3,072 bytes."""
     effective_time: NotRequired[str]
+    """When the table takes effect, cut to milliseconds."""
     is_built_in: bool
+    """
+    True if no published table is in effect. `content` then holds the defaults, with no effective time or version. For
+    `charges`, the defaults are the gateway's current configuration, whatever time was requested.
+    """
     name: str
+    """The table name: 1 to 64 letters, digits, `_`, `-` or `.`."""
     version: int
+    """The version of the change that published it."""
 
 
 class Tenant(TypedDict):
+    """A tenant."""
+
     label: str
+    """A display name, at most 64 bytes."""
     rate: NotRequired[RequestRate]
+    """The rate limit. Unlimited if absent."""
     tenant: int
+    """The tenant id, at least 1."""
 
 
 class TenantPair(TypedDict):
+    """Two different tenants, in either order. Tenant 0 is the operator."""
+
     other_tenant: int
+    """The other tenant's number."""
     tenant: int
+    """One tenant's number."""
 
 
 class TopUp(TypedDict):
+    """Tops up an account from a bound card."""
+
     amount: Money
+    """The amount, at most 50,000.00."""
 
 
 class Transfer(TypedDict):
+    """Moves money from one account to another."""
+
     amount: Money
+    """The amount. Both accounts must have this currency."""
     batch: NotRequired[str]
+    """
+    The payroll or import that the transfer belongs to, at most 255 bytes. It is stored as the metadata pair `batch`.
+    Unlike `metadata`, it may differ in a retry, and is ignored below feature level 2.
+    """
     credit_account: str
+    """The payee."""
     debit_account: str
+    """The payer: `accounts/acc_…` or `acc_…`."""
     memo: NotRequired[str]
+    """A text for payer and payee, at most 256 bytes."""
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
 
 
 class TransferLeg(TypedDict):
+    """One debit and one credit."""
+
     amount: NotRequired[Money | None]
+    """The amount with its currency, which must match. Send exactly one of `amount` and `units_minor`."""
     credit_account: str
+    """The payee."""
     debit_account: str
+    """The payer."""
     units_minor: NotRequired[int | None]
+    """1 to 10^15 whole minor units of the request's currency."""
 
 
 TransferState: TypeAlias = Literal["unspecified", "pending", "posted", "returned"]
+"""
+The state of a transfer or of one leg. A reversal does not change it.
+
+- `unspecified`: Not set.
+- `pending`: The payer is debited, and a payee's shard has not answered yet.
+- `posted`: Every payee is credited.
+- `returned`: A payee's shard refused at least one leg, and that leg's money went back.
+"""
 
 
 class UnbindCard(TypedDict):
-    pass
+    """Unbinds a card."""
 
 
 class Unclaimed(TypedDict):
+    """A payout that could not be credited to its receiver."""
+
     amount: Balance
+    """The amount."""
     name: str
+    """The unclaimed funds: `unclaimed/ord_…`."""
     receiver_account: str
+    """The intended receiver: `accounts/acc_…`."""
     retry_time: NotRequired[str]
+    """When the credit is next retried. Absent if the receiver can never be credited; only then can the funds be released."""
 
 
 class UnclaimedList(TypedDict):
+    """A page of unclaimed funds."""
+
     data: list[Unclaimed]
+    """The results."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class UndrainNode(TypedDict):
+    """Undrains a node."""
+
     node_id: int
+    """The node."""
 
 
 class UnfreezeAccount(TypedDict):
+    """Lifts the freeze of one authority."""
+
     authority: Power
+    """The authority whose freeze is lifted."""
 
 
 class UnprotectWallet(TypedDict):
+    """Switches protection off."""
+
     password: str
+    """The payment password."""
 
 
 VerificationMethod: TypeAlias = Literal[
     "unspecified", "password", "one_time_code", "face", "fingerprint"
 ]
+"""
+How a payer was verified. The tenant attests all but the password, and each of those has a daily limit.
+
+- `unspecified`: In a request: the password.
+- `password`: The payment password.
+- `one_time_code`: A one-time code that the tenant has sent and checked.
+- `face`: Face recognition.
+- `fingerprint`: A fingerprint.
+"""
 
 
 class VerifyCard(TypedDict):
+    """Starts a verified binding."""
+
     bank: str
+    """The issuing bank's name in the cluster configuration."""
     holder_name: str
+    """The holder's name as the bank has it, at most 128 bytes."""
     is_others: NotRequired[bool]
+    """Whether the card belongs to a third party, who then gets the code."""
     label: NotRequired[str]
+    """The customer's label for the card, at most 64 bytes."""
     number: str
+    """The card number: 12 to 19 digits, optionally separated by spaces or hyphens."""
 
 
 class VoidHold(TypedDict):
-    pass
+    """Releases the remaining amount of a hold. Has no fields."""
 
 
 class WaiveServiceGates(TypedDict):
+    """Waives a service's gates."""
+
     to: ServiceStage
+    """The new stage: sandbox, gray or live. A service that goes live without a circuit breaker gets the default one."""
 
 
 class WalletDefaults(TypedDict):
+    """A tenant's defaults for new accounts."""
+
     is_protected: bool
+    """Whether they are protected."""
 
 
 class WalletLimit(TypedDict):
+    """One limit in its current period."""
+
     left: NotRequired[Balance]
+    """The difference. An owner with several accounts has less left by what the others have used."""
     max: NotRequired[Balance]
+    """The limit."""
     name: str
+    """
+    What it counts, and for how long: `own_day`, `class_ever`, `class_year`, `top_up_ever`, `top_up_year`, `card_day`,
+    `others_cards_month`, `static_code_day`, `code_day`, `one_time_code_day` or `biometric_day`.
+    """
     used: NotRequired[Balance]
+    """What this account has used, including payments under way."""
 
 
 class WatchFeedQuery(TypedDict):
     cursor: NotRequired[str]
+    """Continue after this cursor"""
     since: NotRequired[str]
+    """Without a cursor, start at this log time instead of the first event"""
     types: NotRequired[list[str]]
+    """Only events of these types, such as `charge.paid` or `charge.*`"""
 
 
 class WebhookEvent(TypedDict):
+    """A CloudEvent whose `data` is encrypted."""
+
     data: EncryptedEventData
     id: str
+    """The unique event id, `evt_…`. It also serves as a cursor."""
     source: str
+    """The account that the event belongs to, `accounts/acc_…`."""
     specversion: str
+    """The version of CloudEvents: `1.0`."""
     subject: str
+    """
+    The resource that changed: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`,
+    `envelopes/env_…`, `offers/off_…`, a transfer, a hold or the account.
+    """
     time: str
+    """When the event occurred, in log time."""
     type: str
+    """
+    The event type, `paycore.RESOURCE.CHANGE.v1`, such as `paycore.charge.paid.v1`. The changes of each resource:
+
+    - `account`: `opened`, `debited`, `credited`, `updated`, `frozen`, `unfrozen`, `closed`. `opened` is the first event, and
+      carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
+      subject.
+    - `account`, when protection is switched: `protected`, `unprotected`.
+    - `authorization`: `created`, `used`, `revoked`.
+    - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
+    - `charge`, to the merchant: `created`, `paid`, `closed`, `refunded`, `shared`, `share_returned`, `settled`.
+    - `repayment`, `withdrawal`, `top_up`, `card_refund`, `payment`: `funding`, `not_funded`, `under_way`, `done`,
+      `refunded`. A `payment` can also be `paying`. A repayment that is created unpaid begins with `created`.
+    - `envelope`: `created`, `paid`, `emptied`, `expired` and `closed` (not paid in time) to the sender; `opened`
+      to the receiver of a share.
+    - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
+      `returned` and `expired` to both.
+    - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
+    - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
+      `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
+    - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
+    - `credit_purchase`, `credit_draw`, `credit_cancellation`, `credit_refund`, `credit_repayment`,
+      `credit_conversion`: `done`, `failed`. A repayment can also be `bounced`.
+    - `customer`, with the account as the subject: `changed`, `password_changed`, `password_locked`.
+    - `service`, to the merchant: each stage that it enters, `configured`, `sandbox_recorded`, `breaker_opened`,
+      `breaker_closed`, `order_flagged`.
+    - `unclaimed`: `kept` to the account that could not be credited; `paid` to the account that finally is.
+    - `suspense`, to the account that clears a bank payment booked for its tenant: `released`, `collected`.
+    - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
+      subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
+      idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
+    """
 
 
 class Withdraw(TypedDict):
+    """Withdraws to a bound card."""
+
     amount: Money
+    """The amount, at most 50,000.00."""
 
 
 class WithdrawServiceAuthorization(TypedDict):
-    pass
+    """Withdraws the authorization of a service."""
 
 
 class WriteDownPayment(TypedDict):
+    """Books an unsolicited bank payment."""
+
     amount: Money
+    """The amount."""
     bank: str
+    """The bank's name in the cluster configuration."""
     is_funding: NotRequired[bool]
+    """True for a collection from a card, false for a payout."""
     reference: str
+    """The bank's reference for the payment: 1 to 64 visible ASCII characters."""
 
 
 class WriteOffCredit(TypedDict):
-    pass
+    """Writes off a line."""
 
 
 class Wrong(TypedDict):
+    """An invalid field. Exactly one of `pointer`, `header` and `parameter` is set."""
+
     detail: str
+    """What is wrong, and what to send instead."""
     header: NotRequired[str]
+    """The name of a header."""
     parameter: NotRequired[str]
+    """The name of a path or query parameter."""
     pointer: NotRequired[str]
+    """The JSON pointer (RFC 6901) of a body field."""
 
 
 class AbnormalOrder(TypedDict):
+    """A finding of a service's monitor."""
+
     amount: Balance
+    """The amount owed or paid. In a burst, the risk fund."""
     anomaly: Anomaly
+    """What is abnormal."""
     create_time: str
+    """When it was flagged, in log time."""
     customer_account: str
+    """Its customer."""
     order: str
+    """The service order."""
 
 
 class ApiKey(TypedDict):
+    """An API key's metadata, without the secret."""
+
     expire_time: NotRequired[str]
+    """When the key expires. If absent, it never does."""
     name: NotRequired[str]
+    """The key's name: 1 to 64 letters, digits, `_`, `-` or `.`."""
     scope: NotRequired[ApiKeyScope]
+    """The permissions of an API key."""
     tenant: NotRequired[int]
+    """The key's tenant. 0 is the operator."""
 
 
 class ApiKeyObject(TypedDict):
+    """An API key's metadata, without the secret."""
+
     expire_time: NotRequired[str]
+    """When the key expires. If absent, it never does."""
     name: str
+    """The key's name: 1 to 64 letters, digits, `_`, `-` or `.`."""
     scope: ApiKeyScope
+    """The permissions of an API key."""
     tenant: int
+    """The key's tenant. 0 is the operator."""
 
 
 class Appeal(TypedDict):
+    """An appeal against an incident."""
+
     decision_id: NotRequired[str]
+    """The reviewer's decision."""
     due_time: str
+    """When the answer is due."""
     is_overdue: bool
+    """Whether that time passed without one."""
     review: int
+    """Which review this is, from 1 to 3."""
     state: AppealState
+    """Its state."""
     statement: str
+    """What the customer says."""
 
 
 class AuditSum(TypedDict):
+    """Totals for one currency across all shards, in minor units."""
+
     banks_minor: int
+    """Bank payouts less bank collections, whether settled or not."""
     credit: NotRequired[CreditSum]
+    """The books of consumer credit. Absent if nothing was ever lent in this currency."""
     currency_code: str
+    """ISO 4217 currency code."""
     customers_minor: int
+    """Customer balances."""
     fees_minor: int
+    """Fee income."""
     opening_minor: int
+    """The sum of opening balances."""
     orders_minor: int
+    """Money in envelopes, offers, repayments and charges, plus unclaimed funds."""
     reserve_minor: int
+    """Bank settlements into the reserve, less settlements out of it. This plus `banks_minor` is still owed to banks."""
     suspense_minor: int
+    """The suspense balance, less what banks paid out after the payer was refunded."""
     under_way_minor: int
+    """Money in transit between shards."""
+
+
+class AuthorizeService(TypedDict):
+    """Authorizes a service."""
+
+    authorization_code: NotRequired[str]
+    """The merchant's optional number for the authorization: up to 32 letters, digits or `_-|*`."""
+    day_max: NotRequired[Money]
+    """
+    The most that the orders of one business day may cost without confirmation. Each such order is then capped at its
+    risk fund. Default: no limit. Needs feature level 3.
+    """
+    password: NotRequired[str]
+    """The payment password, if the customer has one."""
+    ttl_ms: NotRequired[int]
+    """How long it is valid, up to 3,660 days. Default: until it is withdrawn. Needs feature level 3."""
 
 
 class AuthorizedPayment(TypedDict):
+    """One payment of an authorization."""
+
     amount: Money
+    """The exact amount, without fees."""
+    credit_line: NotRequired[str]
+    """
+    The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`.
+    Needs feature level 3.
+    """
+    instalments: NotRequired[InstalmentTerms]
+    """With a line: the exact instalments. Without them it covers only a payment that has none."""
     kind: NotRequired[AuthorizedKind]
+    """Defaults to a payment."""
     order_key: NotRequired[str]
+    """
+    The idempotency key of the call that will create the order. Required for an offer, an envelope, a merchant's
+    printed code and a card that is not bound, and not allowed otherwise.
+    """
     payee: NotRequired[str]
+    """
+    An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
+    If the payment creates an order, responses name that order.
+    """
 
 
 class AuthorizedPaymentObject(TypedDict):
+    """One payment of an authorization."""
+
     amount: Balance
+    """The exact amount, without fees."""
+    credit_line: NotRequired[str]
+    """
+    The payer's line, if credit pays: `accounts/acc_…/credit-lines/PRODUCT`. Responses give the line's `ledger_account`.
+    Needs feature level 3.
+    """
+    instalments: NotRequired[InstalmentTermsObject]
+    """With a line: the exact instalments. Without them it covers only a payment that has none."""
     kind: AuthorizedKind
+    """Defaults to a payment."""
     order_key: NotRequired[str]
+    """
+    The idempotency key of the call that will create the order. Required for an offer, an envelope, a merchant's
+    printed code and a card that is not bound, and not allowed otherwise.
+    """
     payee: str
+    """
+    An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
+    If the payment creates an order, responses name that order.
+    """
 
 
 class Autopay(TypedDict):
+    """A card's autopay settings and status."""
+
     amount: NotRequired[Balance]
+    """The monthly amount, if fixed."""
     day: int
+    """The day of the month."""
     hour: int
+    """The hour of that day."""
     last_end: AutopayEnd
+    """The result of the last run."""
     last_time: NotRequired[str]
+    """When the last run finished, in log time."""
     minute: int
+    """The minute of that hour."""
     next_time: str
+    """The next run or retry, in log time."""
     or_card: NotRequired[str]
+    """The fallback card, debited if the account cannot pay. Empty if there is none."""
     part: AutopayPart
+    """How much of the bill autopay repays."""
 
 
 class Bucket(TypedDict):
+    """A partition of a merchant's charges."""
+
     charges: int
+    """The number of unpaid or unsettled charges."""
     pending: Balance
+    """The money held by those charges."""
     position: Position
+    """The position in that shard's log that these figures reflect."""
     shard: int
+    """The shard that stores the bucket."""
 
 
 class CancelCreditDraw(TypedDict):
+    """Cancels a draw. Set either `amount` or `plan`."""
+
     amount: NotRequired[Money]
+    """How much of today's cash to return."""
     plan: NotRequired[int]
+    """The plan number of today's loan."""
 
 
 class Charge(TypedDict):
+    """A charge."""
+
     amount: Balance
+    """The amount charged."""
     create_time: NotRequired[str]
+    """When it was created, in log time."""
     expire_time: str
+    """The payment deadline in log time, exclusive."""
     fee: Balance
+    """The merchant's fee, net of refunded fees."""
     fee_ppm: int
+    """The fee rate that applied when it was created, in parts per million."""
     memo: NotRequired[str]
+    """The memo, if any."""
     merchant_account: str
+    """The merchant."""
     metadata: NotRequired[dict[str, str]]
+    """The metadata, if any."""
     name: str
+    """The charge: `charges/chg_…`."""
     out_trade_no: NotRequired[str]
+    """The merchant order number, or empty."""
     pay_time: NotRequired[str]
+    """When it was paid, in log time. Absent if it is unpaid, or was paid at feature level 1."""
     payer_account: NotRequired[str]
+    """The payer. Empty until the charge is paid."""
     position: Position
+    """The log position that this response reflects."""
     refunded: Balance
+    """The total refunded to the payer."""
     shared: Balance
+    """The total that profit-sharing receivers hold."""
     state: ChargeState
+    """The current state."""
     ttl_ms: NotRequired[int]
+    """The time from its creation to `expire_time`."""
 
 
 class ChargeShare(TypedDict):
+    """One receiver's profit share."""
+
     account: str
+    """The receiver: `accounts/acc_…`."""
     amount: NotRequired[Money]
+    """The amount with its currency, which must match. An alternative to `units_minor`: do not send both."""
     units_minor: NotRequired[int]
+    """The amount, in minor units of the charge's currency."""
 
 
 class ClaimBalance(TypedDict):
+    """Claims money."""
+
     amount: Money
+    """All or part of the unclaimed money."""
     card: str
+    """One of the owner's bound cards."""
 
 
 class Closure(TypedDict):
+    """The closing of a wallet."""
+
     account: str
+    """The wallet."""
     idle_days: NotRequired[int]
+    """The idle period, while the dormancy timer is set."""
     notice: NotRequired[ClosureNotice]
+    """The notice in force, or the one under which the wallet was closed."""
     payout: NotRequired[str]
+    """The latest withdrawal to a card: `repayments/rep_…`."""
     pending_payouts: int
+    """The number of withdrawals whose outcome is not known yet."""
     state: ClosureState
+    """The state."""
     unclaimed: Balance
+    """The money that the owner can claim."""
 
 
 class CollectCharge(TypedDict):
+    """Charges a customer's payment code."""
+
     amount: Money
+    """The amount."""
     is_shared: NotRequired[bool]
+    """Enable profit sharing. Settlement then waits for `SettleCharge`, for at most 30 days."""
     memo: NotRequired[str]
+    """Optional text of up to 256 bytes. Needs feature level 2."""
     merchant_account: str
+    """The merchant: `accounts/acc_…`."""
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2."""
     out_trade_no: NotRequired[str]
+    """
+    Optional merchant order number, as in `CreateChargeRequest`. A rejected payment closes the charge, and the number
+    cannot be reused.
+    """
     payment_code: str
+    """The scanned payment code: `paycore:payers/…`."""
 
 
 class CompleteServiceOrder(TypedDict):
+    """Completes a service order."""
+
     discounts: NotRequired[list[ServiceItem]]
+    """The discounts."""
     items: NotRequired[list[ServiceItem]]
+    """The items."""
     total_minor: int
+    """The items less the discounts, in minor units."""
 
 
 class ConvertCredit(TypedDict):
+    """Turns debt into instalments."""
+
     amount: NotRequired[Money]
+    """How much of the unbilled purchases to convert. Without it, the current bill is converted."""
     charge: NotRequired[str]
+    """With an amount: the purchase's charge, so that its refunds reduce this plan."""
     instalments: InstalmentTerms
+    """The plan."""
+    password: NotRequired[str]
+    """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
 
 
 class CreateApiKey(TypedDict):
+    """Creates an API key."""
+
     api_key: NotRequired[ApiKey]
+    """The new key's settings."""
 
 
 class CreateAuthorization(TypedDict):
+    """Authorizes payments."""
+
     method: NotRequired[VerificationMethod]
+    """Defaults to the password."""
     password: NotRequired[str]
+    """The payment password. Omit it for another method."""
     payments: list[AuthorizedPayment]
+    """One payment, or one for each leg of a transfer or row of a payroll. At most 64 can wait in a wallet."""
     ttl_ms: NotRequired[int]
+    """How long it is valid. The default and the maximum are five minutes."""
 
 
 class CreateCharge(TypedDict):
+    """Creates a charge."""
+
     amount: Money
+    """The amount."""
     is_shared: NotRequired[bool]
+    """Enable profit sharing. Settlement then waits for `SettleCharge`, for at most 30 days."""
     memo: NotRequired[str]
+    """Optional text of up to 256 bytes. Needs feature level 2."""
     merchant_account: str
+    """The merchant: `accounts/acc_…`."""
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs of the caller's own, 2 KiB in all. Needs feature level 2."""
     out_trade_no: NotRequired[str]
+    """
+    Optional merchant order number: 1 to 32 letters, digits or `_-|*`. It appears on the charge, its events and the
+    trade bill. It is unique per merchant, regardless of idempotency key. Repeating a request returns the existing
+    charge while it is unpaid, and `CHARGE_PAID` or `CHARGE_CLOSED` afterwards. Reusing the number with different
+    fields returns `TRADE_NO_CONFLICT`.
+    """
     ttl_ms: NotRequired[int]
+    """How long the charge can be paid: 1 ms to 30 days. Default: 7 days. Needs feature level 2."""
 
 
 class CreateOffer(TypedDict):
+    """Creates an offer."""
+
     amount: Money
+    """The amount."""
     is_within_limits: NotRequired[bool]
+    """
+    Count the amount against the sender's limits, like a customer payment. Returning the offer does not restore the
+    limit.
+    """
     receiver_account: str
+    """The receiver: `accounts/acc_…`."""
     sender_account: str
+    """The sender: `accounts/acc_…`."""
 
 
 class CreateRepayment(TypedDict):
+    """Creates a repayment."""
+
     amount: Money
+    """The amount, at most 50,000.00."""
     card: str
+    """
+    The card to repay: a bound card, `accounts/acc_…/cards/card_…`, or any card as `banks/BANK/cards/TOKEN`. TOKEN is
+    the bank's token, never the card number. The second form bypasses customer limits and fees, and requires an
+    operator key.
+    """
     from_card: NotRequired[str]
+    """
+    The funding card: another of the payer's cards, `accounts/acc_…/cards/card_…`. Empty to pay from the balance. Only
+    for repaying a bound card. Card-funded repayments above the monthly quota incur a fee, which is also debited from
+    this card.
+    """
     payer_account: str
+    """The payer: `accounts/acc_…`."""
     portion: NotRequired[Portion]
+    """
+    How the payer chose the amount, relative to the bill from `GetCardBill`. Stored with the repayment. Only for
+    repaying a bound card.
+    """
 
 
 class CreateService(TypedDict):
+    """Applies for a service."""
+
     code: str
+    """A name that is unique for the merchant: 1 to 32 letters, digits, `-` or `_`."""
     icp_licence: NotRequired[str]
+    """The merchant's ICP licence number. The application cannot be approved without it."""
     merchant_account: str
+    """The merchant: `accounts/acc_…`."""
     mode: ServiceMode
+    """The mode."""
     risk_cap: Money
+    """The largest risk fund of one order, in the merchant's currency."""
     threshold: int
+    """The lowest Pay Score that is served on trust."""
     title: NotRequired[str]
+    """The name that customers see."""
 
 
 class CreateServiceOrder(TypedDict):
+    """Creates a service order."""
+
     customer_account: NotRequired[str]
+    """
+    A customer who has authorized the service: `accounts/acc_…`. The order then starts without confirmation. If
+    Pay Score refuses the customer, the call is rejected and the order is revoked.
+    """
     description: NotRequired[str]
+    """What the order is for: up to 128 bytes."""
     discounts: NotRequired[list[ServiceItem]]
+    """The expected discounts, if known."""
     items: NotRequired[list[ServiceItem]]
+    """The expected items, if known."""
     out_order_no: str
+    """
+    The merchant's order number: 1 to 32 letters, digits or `_-|*`. Repeating a request returns the same order. Reusing
+    the number with other fields returns `TRADE_NO_CONFLICT`.
+    """
     pay_later: NotRequired[bool]
+    """Buy now, pay later: collect 7 days after completion, and allow returns until then. Only for use-first services."""
     risk_fund: Money
+    """The deposit or the estimated cost, up to the service's risk cap."""
     risk_fund_kind: NotRequired[RiskFundKind]
+    """What the risk fund stands for. Default: a deposit for a deposit-free service, or else the estimated cost."""
     service: str
+    """The service: `services/svc_…`."""
 
 
 class CreateStandingAuthorization(TypedDict):
+    """Allows small payments without the password."""
+
+    credit_line: NotRequired[str]
+    """For payment codes: the line that pays instead of the wallet, `accounts/acc_…/credit-lines/PRODUCT`. Needs feature level 3."""
     day_max: Money
+    """The total in a business day."""
     password: str
+    """The payment password."""
     payee: NotRequired[str]
+    """The account, for that scope only."""
     payment_max: Money
+    """The largest single payment. The `authorizations` table caps it, by default at 1,000.00."""
     scope: StandingScope
+    """Payment codes, or one account."""
     ttl_ms: NotRequired[int]
+    """How long it is valid. The default and the maximum are 366 days."""
 
 
 class CreditActivity(TypedDict):
+    """One line of a credit statement."""
+
     amount: Balance
+    """The amount."""
     card: NotRequired[str]
+    """The card that pays or is paid."""
     date: str
+    """The date on which it counts."""
     kind: CreditActivityKind
+    """What it does."""
     name: str
+    """The activity: `accounts/acc_…/credit-lines/PRODUCT/activities/ID`."""
     payee: NotRequired[str]
+    """The charge or account that was paid, or that refunds."""
     plan: NotRequired[int]
+    """The number of the plan that it starts or changes."""
     receipt: NotRequired[CreditReceipt]
+    """Where a repayment went."""
     repayment: NotRequired[str]
+    """The order that asks that card's bank: `repayments/rep_…`."""
     state: CreditActivityState
+    """How far it is."""
 
 
 class CreditBill(TypedDict):
+    """A monthly bill."""
+
     bill_date: NotRequired[str]
+    """When it was issued."""
     due_date: str
+    """When it is due."""
     end_date: NotRequired[str]
+    """When it reached a final state."""
     fees: NotRequired[Balance]
+    """The fees and penalties billed."""
     interest: NotRequired[Balance]
+    """The interest billed."""
     minimum: NotRequired[Balance]
+    """The minimum payment as issued, including what was past due."""
     number: int
+    """Counted from 1."""
     past_due: NotRequired[Balance]
+    """What was overdue from earlier bills."""
     principal: NotRequired[Balance]
+    """The principal billed."""
     state: CreditBillState
+    """Where it stands."""
     total: NotRequired[Balance]
+    """Those four together."""
     unpaid: Balance
+    """What is left to pay on it."""
     unpaid_minimum: Balance
+    """What is left of its own minimum payment."""
 
 
 class CreditDebt(TypedDict):
+    """The part of a debt that bears one rate."""
+
     amount: Balance
+    """What pays it off today."""
     annual_rate_ppm: int
+    """The simple annual rate that it bears today, in parts per million."""
     kind: CreditDebtKind
+    """Where it stands."""
     line: str
+    """Its line."""
     number: NotRequired[int]
+    """The number of its bill or plan."""
 
 
 class CreditDebts(TypedDict):
+    """Everything that a wallet owes."""
+
     debts: list[CreditDebt]
+    """The debts of all its lines, dearest first."""
     total: Balance
+    """Their sum."""
 
 
 class CreditLine(TypedDict):
+    """One wallet's credit under one product."""
+
     autopay: CreditAutopay
+    """What autopay collects."""
     autopay_card: NotRequired[str]
+    """The card that it debits instead of the wallet."""
     available: Balance
+    """The limit, less principal and holds."""
     bill_day: int
+    """The billing day. A shorter month uses its last day."""
     create_time: str
+    """When it was opened, in log time."""
     date: str
+    """The date of these figures."""
     days_past_due: int
+    """Days since the due date of the oldest overdue bill."""
     decision_id: str
+    """The lender's latest decision."""
     fees: Balance
+    """Posted, unpaid fees and penalties."""
     held: Balance
+    """Reserved for pending purchases and draws."""
     interest: Balance
+    """Posted, unpaid interest."""
     ledger_account: str
+    """What statements and authorizations call the line."""
     limit: Balance
+    """The limit."""
     name: str
+    """The line: `accounts/acc_…/credit-lines/PRODUCT`."""
     next_bill_date: str
+    """The next billing date."""
     open_bills: list[CreditBill]
+    """The unpaid bills, oldest first, without their issued amounts."""
     open_plans: list[int]
+    """The numbers of the unpaid plans."""
     owed: Balance
+    """What pays off everything on this date, with accrued charges and the cost of settling each plan."""
     past_due: Balance
+    """What is unpaid of overdue bills."""
     pending: list[CreditActivity]
+    """What waits for a bank or another shard."""
     principal: Balance
+    """Unpaid principal, billed or not."""
     state: CreditLineState
+    """What it allows."""
     written_off: Balance
+    """Written off and not recovered."""
 
 
 class CreditMark(TypedDict):
+    """An entry in a credit record. It never changes."""
+
     amount: NotRequired[Balance]
+    """The limit or the debt concerned."""
     bill: NotRequired[int]
+    """The number of an overdue bill."""
     date: str
+    """Its date."""
     days_past_due: NotRequired[int]
+    """How late that bill was."""
     decision_id: NotRequired[str]
+    """The decision behind a limit."""
     kind: CreditMarkKind
+    """What it records."""
 
 
 class CreditPlan(TypedDict):
+    """An instalment plan."""
+
     name: str
+    """The plan: `accounts/acc_…/credit-lines/PRODUCT/plans/NUMBER`."""
     schedule: InstalmentSchedule
+    """The schedule that was agreed."""
     start_date: str
+    """When it began."""
     state: CreditPlanState
+    """Where it stands."""
     unbilled_periods: list[InstalmentPeriod]
+    """The periods still to be billed, after any prepayments and refunds."""
 
 
 class CreditQuote(TypedDict):
+    """What an operation would do."""
+
     expire_time: str
+    """The end of the business day. The quote holds until then, unless the line changes."""
     line: CreditLine
+    """The line afterwards."""
     merchant_fee: NotRequired[Balance]
+    """The instalment fee that the merchant would bear."""
     price: Balance
+    """What the customer would pay now."""
     receipt: NotRequired[CreditReceipt]
+    """Where that would go."""
     schedule: NotRequired[InstalmentSchedule]
+    """The new or changed schedule."""
     waived: NotRequired[Balance]
+    """The penalties that would be waived."""
 
 
 class CreditReport(TypedDict):
+    """What a credit bureau is told about a line."""
+
     has_older_marks: bool
+    """Whether `ListCreditMarks` has more."""
     line: CreditLine
+    """The line today."""
     marks: list[CreditMark]
+    """Its newest 200 marks, newest first."""
 
 
 class Delivery(TypedDict):
+    """One delivery attempt."""
+
     event: str
+    """The event id, `evt_…`."""
     failure: NotRequired[DeliveryFailure]
+    """Why the attempt failed; unspecified if it succeeded."""
     is_given_up: bool
+    """Whether the event failed and will not be retried."""
     status: int
+    """The response's HTTP status, or 0 if there was no response."""
     time: str
+    """When the result was recorded, in log time."""
     tries: int
+    """The attempt's number, from 1."""
 
 
 class DirectedShare(TypedDict):
+    """One receiver's share of a directed envelope."""
+
     account: str
+    """The receiver: `accounts/acc_…`."""
     amount: NotRequired[Money]
+    """The amount with its currency, which must match. An alternative to `units_minor`: do not send both."""
     units_minor: NotRequired[int]
+    """The amount: 1 to 20,000 minor units of the envelope's currency."""
 
 
 class DrawCredit(TypedDict):
+    """Draws cash."""
+
     amount: Money
+    """The amount."""
     card: NotRequired[str]
+    """A bound card to pay it to. Defaults to the wallet."""
     instalments: NotRequired[InstalmentTerms]
+    """Set for a loan in instalments."""
 
 
 class Endpoint(TypedDict):
+    """An account's webhook endpoint."""
+
     account: str
+    """The account, `accounts/acc_…`."""
     deliveries: list[Delivery]
+    """The latest 32 delivery attempts, oldest first."""
+    given_up_after: NotRequired[str]
+    """The `after` of a replay that includes every event that was given up."""
+    given_up_count: NotRequired[int]
+    """The number of events that were given up at feature level 3 or later. A replay of them all resets it."""
     header_name: NotRequired[str]
+    """The name of the custom header, if there is one."""
     position: Position
+    """The log position of this read."""
     resume_time: NotRequired[str]
+    """When deliveries resume, in log time. Present only during a pause requested with `Retry-After`."""
     retries: list[Retry]
+    """Up to 128 of the events that await a retry. It is empty only if there are none."""
+    retry_count: NotRequired[int]
+    """The number of events that await a retry."""
     state: EndpointState
+    """Whether events are delivered."""
     url: str
+    """The receiver's URL."""
     without_postings: bool
+    """Whether postings are omitted."""
 
 
 class Envelope(TypedDict):
+    """A red envelope."""
+
     amount: Balance
+    """The original total."""
     expire_time: str
+    """The first instant at which it is expired, in log time."""
     greeting: NotRequired[str]
+    """The greeting (祝福语)."""
     metadata: NotRequired[dict[str, str]]
+    """The metadata that it was created with."""
     name: str
+    """The envelope: `envelopes/env_…`."""
     position: Position
+    """The log position that this response reflects."""
     remaining: Balance
+    """The unclaimed amount."""
     sender_account: str
+    """The sender."""
     share_count: int
+    """The total number of shares."""
     shares: list[EnvelopeShare]
+    """The claimed shares, in claim order."""
     split: EnvelopeSplit
+    """How it is divided."""
     state: EnvelopeState
+    """The current state."""
 
 
 class ExportCreditReportsResponse(TypedDict):
+    """A page of reports."""
+
     data: list[CreditReport]
+    """One for each line, closed or not."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
 
 
 class Failed(TypedDict):
+    """An attempt that got no outcome from the ledger."""
+
     code: str
+    """The error code. See `/docs/errors`."""
     errors: list[Wrong]
+    """The invalid fields. Pointers are relative to the whole request body."""
     message: str
+    """A human-readable message in English."""
     outcome_unknown: bool
+    """Whether the request may have been applied. If false, this attempt was not."""
     retryable: bool
+    """Whether to retry with the same key and fields."""
 
 
 class Freeze(TypedDict):
+    """One freeze of an account."""
+
     authority: Authority
+    """The authority that ordered the freeze."""
     scope: FreezeScope
+    """What a freeze blocks."""
 
 
 class FreezeAccount(TypedDict):
+    """Freezes an account for an authority. Freezing again replaces that authority's freeze."""
+
     authority: Power
+    """The authority that orders the freeze."""
     scope: Scope
+    """What the freeze blocks."""
 
 
 class GatewayTraffic(TypedDict):
+    """Counts of the writes that one gateway has answered since it started. Subtract two readings to get a rate."""
+
     failed: int
+    """Requests that were not proposed, or whose outcome is unknown."""
     latency: list[LatencyBucket]
+    """How long calls took, in ascending order. A batch is one call."""
     posted: int
+    """Requests that the ledger posted."""
     rejected: int
+    """Requests that the ledger rejected, or that were invalid."""
     uptime_ms: int
+    """The time since the gateway started."""
 
 
 class GetCreditQuoteQuery(TypedDict):
     operation: QuotedOperation
+    """The operation."""
     amount_minor: NotRequired[int]
+    """Its amount, in minor units."""
     currency_code: NotRequired[str]
+    """If set, the line must have this currency."""
     periods: NotRequired[int]
+    """The number of monthly periods."""
     pricing: NotRequired[InstalmentPricing]
+    """The kind of price."""
     rate_ppm: NotRequired[int]
+    """
+    In parts per million: 49000 is 4.9%. Required for `flat_fee`, `annuity` and `equal_principal`, and not allowed
+    otherwise.
+    """
     day_count: NotRequired[DayCount]
+    """Only for `annuity` and `equal_principal`."""
     plan: NotRequired[int]
+    """The number of an existing plan."""
     dearest_first: NotRequired[bool]
+    """As in `RepayCredit`."""
     lower_payment: NotRequired[bool]
+    """As in `PrepayCreditPlan`."""
 
 
 class GetDirectoryResponse(TypedDict):
+    """The directory, excluding aliases."""
+
     aliases: int
+    """The number of aliases."""
     api_keys: list[ApiKeyObject]
+    """The API keys, ordered by name."""
     are_tenants_isolated: bool
+    """Whether tenants can pay each other only within the allowed pairs."""
     level: int
+    """The feature level."""
     nodes: list[DirectoryNode]
+    """The nodes, ordered by id."""
     shards: list[DirectoryShard]
+    """Replica placement, in shard order. The meta group is last."""
     tables: list[Table]
+    """The tables, without their contents."""
     tell_time: NotRequired[str]
+    """
+    When the meta group last sent a heartbeat to the shards. A shard with no heartbeat for an hour refuses requests
+    that depend on a table.
+    """
     tenant_pairs: list[TenantPair]
+    """The allowed pairs, in ascending order."""
     tenants: list[Tenant]
+    """The tenants, ordered by id."""
     version: int
+    """The version of the last change."""
 
 
 class GetInstalmentQuoteQuery(TypedDict):
     currency_code: str
+    """An ISO 4217 code."""
     principal_minor: int
+    """The amount lent, in minor units."""
     periods: NotRequired[int]
+    """The number of monthly periods."""
     pricing: NotRequired[InstalmentPricing]
+    """The kind of price."""
     rate_ppm: NotRequired[int]
+    """
+    In parts per million: 49000 is 4.9%. Required for `flat_fee`, `annuity` and `equal_principal`, and not allowed
+    otherwise.
+    """
     day_count: NotRequired[DayCount]
+    """Only for `annuity` and `equal_principal`."""
     start_date: NotRequired[str]
+    """The day of the loan, such as `2027-01-15`. Defaults to today."""
     first_due_date: NotRequired[str]
+    """At most 366 days after the start. Defaults to a month after it."""
     half_even: NotRequired[bool]
+    """Round an exact half to the even neighbour, instead of up."""
     nearest_parts: NotRequired[bool]
+    """Round equal parts to the nearest unit, instead of down."""
     remainder_first: NotRequired[bool]
+    """Give what equal parts leave to the first period, instead of the last."""
     unit_minor: NotRequired[int]
+    """An annuity's payment, or else the principal part, is a multiple of this. 0 means 1."""
 
 
 class Hold(TypedDict):
+    """A reservation of funds."""
+
     amount: Balance
+    """The amount originally reserved."""
     credit_account: str
+    """The payee."""
     debit_account: str
+    """The payer."""
     expire_time: str
+    """The first instant at which it is expired, in log time."""
     memo: NotRequired[str]
+    """The memo that it was placed with. Never set by `ReadAll`."""
     metadata: NotRequired[dict[str, str]]
+    """The metadata that it was placed with. Never set by `ReadAll`."""
     name: str
+    """The hold: `holds/hold_…`."""
     position: Position
+    """The log position that this response reflects."""
     posted: Balance
+    """The amount posted to the credit account."""
     remaining: Balance
+    """The amount still reserved."""
     state: HoldState
+    """The current state."""
 
 
 class LegDetails(TypedDict):
+    """One leg of a transfer."""
+
     amount: NotRequired[Balance]
+    """The amount."""
     credit_account: str
+    """The payee: an account or an order."""
     debit_account: str
+    """The payer: an account, or an order such as `envelopes/env_…`."""
     state: TransferState
+    """Whether the money has arrived."""
 
 
 class ListAbnormalOrdersResponse(TypedDict):
+    """A page of abnormal orders."""
+
     data: list[AbnormalOrder]
+    """The findings. An order has one for each of its anomalies."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListChargesResponse(TypedDict):
+    """A page of charges."""
+
     data: list[Charge]
+    """The charges."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListCreditActivitiesResponse(TypedDict):
+    """A page of activities."""
+
     data: list[CreditActivity]
+    """The activities."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
 
 
 class ListCreditBillsResponse(TypedDict):
+    """A page of bills."""
+
     data: list[CreditBill]
+    """The bills."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
 
 
 class ListCreditLinesResponse(TypedDict):
+    """A page of lines."""
+
     data: list[CreditLine]
+    """The lines, each as of its shard's log time."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
 
 
 class ListCreditMarksResponse(TypedDict):
+    """A page of marks."""
+
     data: list[CreditMark]
+    """The marks."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
 
 
 class ListEnvelopesResponse(TypedDict):
+    """A page of envelopes."""
+
     data: list[Envelope]
+    """The envelopes."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListHoldsResponse(TypedDict):
+    """A page of holds."""
+
     data: list[Hold]
+    """The holds."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListPostingsQuery(TypedDict):
     limit: NotRequired[int]
+    """Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000."""
     cursor: NotRequired[str]
+    """The previous page's `next_cursor`, for the same account. Empty for the newest page."""
     stale_ok: NotRequired[bool]
+    """Allow a stale read. By default the response reflects every write acknowledged before the request."""
     since: NotRequired[str]
+    """Only postings at or after this log time."""
     until: NotRequired[str]
+    """Only postings before this log time."""
     kind: NotRequired[JournalKind]
+    """Only postings of this kind. A filtered page can be short even if more pages follow."""
     repayment_kind: NotRequired[RepaymentKind]
+    """Only postings of this kind of repayment, including their refunds. Pages can be short, as with `kind`."""
 
 
 class ListRefundsResponse(TypedDict):
+    """A page of refunds."""
+
     data: list[Refund]
+    """The refunds."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListServiceAuthorizationsResponse(TypedDict):
+    """A page of service authorizations."""
+
     data: list[ServiceAuthorization]
+    """The authorizations."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListServiceOrdersQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only orders with this merchant or customer: `accounts/acc_…`."""
     state: NotRequired[ServiceOrderState]
+    """Only orders in this state."""
 
 
 class ListServicesQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only services of this merchant: `accounts/acc_…`."""
     stage: NotRequired[ServiceStage]
+    """Only services in this stage."""
 
 
 class ListTransfersQuery(TypedDict):
     limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
     cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
     since: NotRequired[str]
+    """Only results created at or after this log time."""
     until: NotRequired[str]
+    """Only results created before this log time."""
     oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
     account: NotRequired[str]
+    """Only the transfers on this account's statement. These include what it received from orders and other tenants."""
     metadata: NotRequired[dict[str, str]]
+    """Only transfers with this metadata pair. At most one."""
     state: NotRequired[TransferState]
+    """Only transfers in this state."""
 
 
 class LookupOutcomeQuery(TypedDict):
     subject: str
+    """
+    The resource that the request acted on (see `Operation`): `accounts/acc_…`, `holds/hold_…`, `envelopes/env_…`,
+    `offers/off_…` or `charges/chg_…`.
+    """
     operation: Operation
+    """The request's operation."""
     idempotency_key: str
+    """The request's idempotency key."""
 
 
 class ModifyServiceOrder(TypedDict):
+    """Lowers the total of a service order."""
+
     discounts: NotRequired[list[ServiceItem]]
+    """The discounts, which replace the earlier ones."""
     items: NotRequired[list[ServiceItem]]
+    """The items, which replace the earlier ones."""
     reason: NotRequired[str]
+    """Optional reason of up to 160 bytes."""
     total_minor: int
+    """The items less the discounts, in minor units."""
 
 
 class MultiTransfer(TypedDict):
+    """
+    Posts a multi-leg transfer. All legs are debited atomically. A leg that another shard cannot credit is refunded
+    (`RETURNED`). The other legs stay paid, so resend only those in the error's `returned_legs`.
+    """
+
     currency_code: str
+    """ISO 4217 currency code. All accounts must have this currency."""
     initiator_account: str
+    """The initiating account. Must be one of the debited accounts."""
     legs: list[TransferLeg]
+    """1 to 64 legs. All debited accounts must be co-located (opened with the same `owner`)."""
     memo: NotRequired[str]
+    """A text for every payer and payee, at most 256 bytes."""
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
 
 
 class Offer(TypedDict):
+    """A transfer that the receiver must accept."""
+
     amount: Balance
+    """The amount."""
     expire_time: str
+    """The deadline for accepting, in log time, exclusive. The sender is then refunded automatically."""
     name: str
+    """The offer: `offers/off_…`."""
     position: Position
+    """The log position that this response reflects."""
     receiver_account: str
+    """The receiver: `accounts/acc_…`."""
     sender_account: str
+    """The sender: `accounts/acc_…`."""
     state: OfferState
+    """The current state."""
 
 
 class OpenAccount(TypedDict):
+    """Opens an account."""
+
     account: NotRequired[str]
+    """
+    The new account: `accounts/acc_…` or `acc_…`. If absent, the id is derived from the idempotency key, so a retry
+    gets the same account. The response's `resource` has the name.
+    """
     buckets: NotRequired[int | None]
+    """
+    For high-volume merchants: the number of buckets to spread charges over, 1 to 64. Defaults to 1 and cannot be
+    changed later. With as many buckets as shards, every shard takes the merchant's payments. An account with
+    several buckets cannot be closed. The count is part of the derived id, so send the same value with every retry.
+    Cannot be combined with `account`.
+    """
     currency_code: str
+    """ISO 4217 currency code in upper case. Cannot be changed later."""
     is_protected: NotRequired[bool | None]
     kind: NotRequired[OpenKind | None]
+    """Defaults to `wallet`."""
     memo: NotRequired[str]
+    """A text that describes the account, at most 256 bytes."""
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
     opening_balance: NotRequired[Money | None]
+    """Optional opening balance, in the account's currency. Requires an operator key."""
     owner: NotRequired[str]
+    """
+    The caller's identifier for the account holder, at most 255 bytes. It is not stored. Accounts with the same
+    owner are co-located. Send the same value with every retry. Cannot be combined with `account`.
+    """
 
 
 class OpenScore(TypedDict):
+    """Opens a score."""
+
     birth_date: str
+    """`YYYY-MM-DD`, from 1900 to today."""
     guardian_consent_id: NotRequired[str]
+    """The id of a guardian's recorded consent. Required below the age of 18 and above 65."""
     inputs: NotRequired[ScoreInputs]
+    """The first inputs."""
 
 
 class Outcome2(TypedDict):
+    """The ledger rejected the request. Final: a retry with the same key gets the same rejection."""
+
     rejected: Rejected
+    """The ledger rejected the request. Final: a retry with the same key gets the same rejection."""
 
 
 class Outcome3(TypedDict):
+    """The attempt got no outcome from the ledger. Not final: the same key can be sent again."""
+
     failed: Failed
+    """The attempt got no outcome from the ledger. Not final: the same key can be sent again."""
 
 
 class Payroll(TypedDict):
+    """Pays many wallets from one account."""
+
     amount: Money
+    """The control total. Must equal the sum of the rows in this request."""
     batch: str
+    """The batch's name: 1 to 64 bytes, without white space."""
     payer_account: str
+    """The payer: `accounts/acc_…`."""
     rows: list[PayrollRow]
+    """1 to 8,192 rows."""
 
 
 class PendingBalance(TypedDict):
+    """A merchant's unsettled funds, before fees."""
+
     account: str
+    """The merchant."""
     buckets: list[Bucket]
+    """
+    The buckets, starting with the one co-located with the account. There is only one unless the account was opened
+    with more.
+    """
     pending: Balance
+    """The sum over all buckets. Buckets are read separately, so the sum is not an atomic snapshot."""
 
 
 class PlanEntry(TypedDict):
+    """One repayment of a plan."""
+
     amount: NotRequired[Balance]
+    """The amount, without any fee."""
     due_time: NotRequired[str]
+    """When it is first attempted."""
     next_time: NotRequired[str]
+    """The next attempt, while it is scheduled."""
     state: PlanEntryState
+    """The current state."""
 
 
 class Posting(TypedDict):
+    """One line of a statement."""
+
     amount: Balance
+    """The amount: 1 to 10^15 minor units."""
     balance: Balance
+    """The account's balance after this posting."""
     counter_account: str
+    """The counterparty: `accounts/acc_…`, `envelopes/env_…`, `offers/off_…`, `repayments/rep_…` or `charges/chg_…`."""
+    counter_resource: NotRequired[str]
+    """
+    The name by which to read the counterparty, where `counter_account` is only an id: a service order, or the account's own
+    credit line or closure. Never set by `BatchListPostings`.
+    """
     exact_kind: NotRequired[str]
+    """
+    The kind's name if `JournalKind` does not list it, otherwise empty. `kind` is then the closest listed value. New
+    names may appear at any time.
+    """
     kind: JournalKind
+    """The kind of posting."""
     leg: int
+    """The zero-based index of the leg within the transfer."""
     memo: NotRequired[str]
+    """The memo of its transfer, refund, charge or envelope. Never set by `BatchListPostings`."""
     metadata: NotRequired[dict[str, str]]
+    """The metadata of the same object, unless another tenant wrote it. Never set by `BatchListPostings`."""
     post_time: str
+    """When it was posted, in log time."""
     repayment_kind: NotRequired[RepaymentKind]
+    """
+    If the counterparty is a repayment, its kind, such as top-up or withdrawal. May be unset if the repayment is no
+    longer retained or belongs to another tenant. Never set for system accounts or by `BatchListPostings`.
+    """
     reverses: NotRequired[str]
+    """The transfer that this posting reverses, `transfers/tr_…`, or empty."""
     side: Side
+    """Whether a posting is a debit or a credit."""
     transfer: str
+    """The transfer: `transfers/tr_…`. Payer and payee see the same name, even across shards."""
 
 
 class Problem(TypedDict):
+    """An error response (RFC 9457 problem details)."""
+
     code: str
+    """The error code. It is stable, and equals the gRPC `ErrorInfo` reason."""
     detail: str
+    """A human-readable explanation in English. The wording may change."""
     errors: list[Wrong]
+    """The invalid fields."""
     instance: str
+    """The request path."""
     metadata: dict[str, str]
+    """Machine-readable details. Amounts are in minor units."""
     outcome: NotRequired[str]
+    """`unknown` if the request may have been applied. Absent if this attempt was not."""
     request_id: str
+    """The caller's `X-Request-Id`, or a generated id."""
     retryable: bool
+    """Whether to retry with the same key and fields."""
     status: int
+    """The HTTP status."""
     title: str
+    """The error code in human-readable form."""
     trace_id: NotRequired[str]
+    """The trace id, 32 hexadecimal digits. Absent if the call is not traced."""
     type: str
+    """The path of this error code's documentation on this server."""
 
 
 class RepaymentPlan(TypedDict):
+    """A card's repayment plan."""
+
     entries: list[PlanEntry]
+    """The repayments, earliest first."""
     from_card: NotRequired[str]
+    """The card that pays. Empty if the balance does."""
 
 
 class RepaymentProgress(TypedDict):
+    """A stage that a repayment has reached."""
+
     reach_time: str
+    """When the stage was reached, in log time."""
     stage: RepaymentStage
+    """The stage."""
 
 
 class Request(TypedDict):
+    """
+    One request in a batch: an idempotency key, exactly one operation, and `name` if that operation's own route has an
+    id in its path.
+    """
+
     accept_offer: NotRequired[AcceptOffer | None]
+    """The body of `POST /v1/offers/{id}:accept`."""
     claim_envelope: NotRequired[ClaimEnvelope | None]
+    """The body of `POST /v1/envelopes/{id}:claim`."""
     close_account: NotRequired[CloseAccount | None]
+    """The body of `POST /v1/accounts/{id}:close`."""
     freeze_account: NotRequired[FreezeAccount | None]
+    """The body of `POST /v1/accounts/{id}:freeze`."""
     idempotency_key: str
+    """Idempotency key."""
     multi_transfer: NotRequired[MultiTransfer | None]
+    """The body of `POST /v1/multi-transfers`."""
     name: NotRequired[str]
+    """
+    The account, hold, transfer, envelope or offer: `accounts/acc_…`, `holds/hold_…`, `transfers/tr_…`, `envelopes/env_…`,
+    `offers/off_…`, or the bare id.
+    """
     open_account: NotRequired[OpenAccount | None]
+    """The body of `POST /v1/accounts`."""
     place_hold: NotRequired[PlaceHold | None]
+    """The body of `POST /v1/holds`."""
     post_hold: NotRequired[PostHold | None]
+    """The body of `POST /v1/holds/{id}:post`."""
     return_offer: NotRequired[ReturnOffer | None]
+    """The body of `POST /v1/offers/{id}:return`."""
     reverse_transfer: NotRequired[ReverseTransfer | None]
+    """The body of `POST /v1/transfers/{id}:reverse`."""
     transfer: NotRequired[Transfer | None]
+    """The body of `POST /v1/transfers`."""
     unfreeze_account: NotRequired[UnfreezeAccount | None]
+    """The body of `POST /v1/accounts/{id}:unfreeze`."""
     void_hold: NotRequired[VoidHold | None]
+    """The body of `POST /v1/holds/{id}:void`."""
 
 
 class ReviewService(TypedDict):
+    """Reviews an application."""
+
     note: NotRequired[str]
+    """An explanation for the merchant. Only a rejection takes one."""
     step: ServiceReviewStep
+    """The step."""
 
 
 class Rush(TypedDict):
+    """The progress of a rush. It sends requests in rounds, and checks the invariants between rounds and at its end."""
+
     checks: int
+    """How many times the invariants were checked."""
     error: str
+    """Why the rush ended early, or empty."""
     invariants: list[RushInvariant]
+    """The invariants. Empty before the first check."""
     is_running: bool
+    """Whether it is still sending or checking."""
     pending: int
+    """Requests that have no final outcome yet, and are being retried."""
     posted: int
+    """Requests that were acknowledged as posted."""
     rejected: int
+    """Requests that the ledger rejected."""
     tenant: int
+    """The tenant that owns its wallets."""
 
 
 class ScoreChange(TypedDict):
+    """A point of the score's curve."""
+
     decision: NotRequired[str]
+    """For a check: `granted`, or the reason class of the refusal."""
     decision_id: NotRequired[str]
+    """For a check: the decision's id."""
     evidence: ScoreEvidence
+    """The source of payment behaviour and compliance."""
     previous_score: int
+    """The score before."""
     reason: ScoreChangeReason
+    """Why."""
     score: int
+    """The score, from 0 to 1,000."""
     snapshot_id: NotRequired[str]
+    """The id of the tenant's latest inputs."""
     sub_scores: ScoreParts
+    """Its parts, each from 0 to 1,000."""
     subject: NotRequired[str]
+    """The incident, or the service order that asked."""
     time: str
+    """When it was written."""
     zone: ScoreZone
+    """Its zone."""
 
 
 class ScoreEvent(TypedDict):
+    """The details of a `score.*` event. They never include the number."""
+
     due_time: NotRequired[str]
+    """When an appeal's answer is due."""
     until: NotRequired[str]
+    """The date at whose start a restriction or a freeze ends."""
     zone: NotRequired[ScoreZone]
+    """The new zone."""
 
 
 class ScoreIncident(TypedDict):
+    """A default, a complaint or a blacklisting."""
+
     amount: NotRequired[Balance]
+    """The amount of a default."""
     appeal: NotRequired[Appeal]
+    """The latest appeal against it."""
     kind: IncidentKind
+    """Its kind."""
     name: str
+    """The incident: `accounts/acc_…/score/incidents/1`."""
     source: str
+    """The service order or credit line, the case id, or the decision id."""
     time: str
+    """When it happened."""
 
 
 class Service(TypedDict):
+    """A merchant's service."""
+
     breaker: NotRequired[CircuitBreaker]
+    """The circuit breaker, if one is configured."""
     code: str
+    """The merchant's own name for it."""
     contract: NotRequired[str]
+    """The number of the signed contract."""
     create_time: str
+    """When the merchant applied, in log time."""
     gray: GrayRelease
+    """The gray release."""
     icp_licence: str
+    """The merchant's ICP licence number."""
     merchant_account: str
+    """The merchant."""
     mode: ServiceMode
+    """The mode."""
     name: str
+    """The service: `services/svc_…`."""
     note: NotRequired[str]
+    """Why it was rejected or suspended."""
     orders: ServiceOrderCounts
+    """What has become of its orders."""
     position: Position
+    """The log position that this response reflects."""
     risk_cap: Balance
+    """The largest risk fund of one order."""
     sandbox: NotRequired[SandboxGate]
+    """The latest sandbox run, if one was recorded."""
     stage: ServiceStage
+    """The stage of onboarding."""
     tester_accounts: list[str]
+    """The customers who may order from the sandbox stage on."""
     threshold: int
+    """The lowest Pay Score that is served on trust."""
     title: str
+    """The name that customers see."""
     waived: bool
+    """Whether an operator has waived a gate."""
 
 
 class ServiceOrder(TypedDict):
+    """A service order."""
+
     charge: NotRequired[str]
+    """The charge that holds the collected money: `charges/chg_…`. Refund the order by refunding it."""
     collection: NotRequired[ServiceCollection]
+    """The progress of collection. Absent until the order is completed."""
     complete_time: NotRequired[str]
+    """When it was completed."""
     confirm_time: NotRequired[str]
+    """When it was confirmed."""
     create_time: str
+    """When it was created, in log time."""
     customer_account: NotRequired[str]
+    """The customer. Empty until the order is confirmed."""
     deposit_paid: bool
+    """Whether the customer paid the deposit. What the total leaves of it is returned."""
     description: NotRequired[str]
+    """What the order is for."""
     discounts: list[ServiceItemObject]
+    """The discounts."""
     end_time: NotRequired[str]
+    """When it reached its final state."""
     items: list[ServiceItemObject]
+    """The items."""
     merchant_account: str
+    """The merchant."""
     name: str
+    """The order: `service-orders/sord_…`."""
     out_order_no: str
+    """The merchant's order number."""
     pay_later: bool
+    """Whether collection waits for 7 days after completion."""
     position: Position
+    """The log position that this response reflects."""
     reason: NotRequired[str]
+    """The reason of the cancellation or of the last modification."""
     risk_fund: Balance
+    """The deposit or the estimated cost."""
     risk_fund_kind: RiskFundKind
+    """What the risk fund stands for."""
     score_decision: NotRequired[str]
+    """The id of Pay Score's decision, if the customer has a score: `dec_…`."""
     score_refusal: NotRequired[str]
+    """Pay Score's reason class, if it refused the customer. The score itself is never shown."""
     service: str
+    """The service."""
     state: ServiceOrderState
+    """The current state."""
     total: NotRequired[Balance]
+    """The items less the discounts. Absent until the order is completed."""
 
 
 class ShareCharge(TypedDict):
+    """Pays profit shares from a charge."""
+
     shares: list[ChargeShare]
+    """1 to 50 shares."""
 
 
 class StandingAuthorization(TypedDict):
+    """An authorization for repeated payments."""
+
+    credit_line: NotRequired[str]
+    """The `ledger_account` of the line, if credit pays."""
     day_left: NotRequired[Balance]
+    """What is left of that today."""
     day_max: NotRequired[Balance]
+    """The total in a business day. Absent for scheduled repayments."""
     expire_time: NotRequired[str]
+    """When it expires, in log time. Absent for scheduled repayments."""
     name: str
+    """`accounts/acc_…/authorizations/auth_…`."""
     payee: NotRequired[str]
+    """The account or card that it pays. Empty for payment codes."""
     payment_max: NotRequired[Balance]
+    """The largest single payment."""
     scope: StandingScope
+    """What it covers."""
 
 
 class Statement(TypedDict):
+    """A page of a statement."""
+
     data: list[Posting]
+    """Newest first."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
     position: Position
+    """The log position that this response reflects."""
 
 
 class Summary(TypedDict):
+    """An account's activity over a period."""
+
     account: str
+    """The account: `accounts/acc_…`."""
     closing: Balance
+    """The balance at the end of the period."""
     lines: list[SummaryLine]
+    """One line for each kind and side that occurred."""
     opening: Balance
+    """The balance at the start of the period."""
 
 
 class TenantEndpoint(TypedDict):
+    """The webhook endpoint of a tenant."""
+
     deliveries: list[Delivery]
+    """The latest 32 attempts of all shards, oldest first."""
+    given_up_count: NotRequired[int]
+    """The number of events that were given up at feature level 3 or later. A replay of them all resets it."""
+    given_up_since_time: NotRequired[str]
+    """The time of the oldest event that was given up. A replay since then includes them all."""
     header_name: NotRequired[str]
+    """The name of the custom header, if there is one."""
     is_incomplete: bool
+    """A change has not reached every shard. Send it again."""
     resume_time: NotRequired[str]
+    """The end of the longest pause that the receiver has asked for with `Retry-After`."""
     retries: list[Retry]
+    """Up to 128 retries of all shards, the earliest first."""
+    retry_count: NotRequired[int]
+    """The number of events that await a retry."""
     state: EndpointState
+    """Whether events are delivered. It is `gone` once the receiver has returned 410 to any shard."""
     types: list[str]
+    """The types that are delivered. Empty means all."""
     url: str
+    """The receiver's URL. A read-only key sees no path or query."""
 
 
 class TransferDetails(TypedDict):
+    """A transfer and what became of it."""
+
     create_time: NotRequired[str]
+    """The log time at which the payer was debited."""
     exact_kind: NotRequired[str]
+    """The kind's own name, if `kind` is only the nearest listed one."""
     kind: JournalKind
+    """Why the money moved."""
     legs: list[LegDetails]
+    """The legs, in the order of the request."""
     memo: NotRequired[str]
+    """The memo of the request."""
     metadata: NotRequired[dict[str, str]]
+    """The metadata of the request. Only the paying tenant sees it."""
     name: str
+    """The transfer: `transfers/tr_…`."""
+    order_resource: NotRequired[str]
+    """The name by which to read the tenant's credit line or closure that a leg shows only by an id. Set only by `GetTransfer`."""
     reversed_by: NotRequired[str]
+    """The transfer that reversed this one, if any."""
     reverses: NotRequired[str]
+    """The transfer that this one reverses, if any."""
     state: TransferState
+    """Pending if any leg is; otherwise returned if any leg is; otherwise posted."""
 
 
 class Account(TypedDict):
+    """An account."""
+
     active_holds: int
+    """The number of active holds, 0 to 1,024."""
     available: Balance
+    """The available balance: posted less held."""
     create_time: str
+    """When it was opened, in log time."""
     exact_kind: NotRequired[str]
+    """The name of a system account's kind where `kind` is only the nearest one, such as `principal_receivable`."""
     freezes: list[Freeze]
+    """The active freezes."""
     held: Balance
+    """The amount reserved by active holds. Never includes expired holds."""
     is_protected: bool
+    """Whether it is a protected wallet, whose every debit needs an authorization."""
     kind: AccountKind
+    """The kind of account."""
     memo: NotRequired[str]
+    """The memo that it was opened with. Never set by `ReadAll`."""
     metadata: NotRequired[dict[str, str]]
+    """The current metadata. Never set by `ReadAll`."""
     name: str
+    """The account: `accounts/acc_…`."""
     position: Position
+    """The log position that this response reflects."""
     posted: Balance
+    """The posted balance, on the account's normal side."""
     state: AccountState
+    """The current state."""
     version: int
+    """Starts at 1 and increases with each change."""
 
 
 class AccountPostings(TypedDict):
+    """The newest page of one account's statement."""
+
     page: Statement | None
+    """The same page as from `ListPostings`. Absent if the tenant has no account with this id or alias. An empty value is `null`."""
 
 
 class AuditResponse(TypedDict):
+    """The result of an audit."""
+
     cut: int
+    """The snapshot's sequence number."""
     discrepancies: list[AuditDiscrepancy]
+    """Discrepancies found. Empty in a healthy cluster."""
     parts: list[AuditPart]
+    """Each shard's snapshot position, in shard order."""
     sums: list[AuditSum]
+    """Totals by currency."""
 
 
 class Authorization(TypedDict):
+    """An authorization that is bound to its payments."""
+
     expire_time: NotRequired[str]
+    """When it expires, in log time."""
     method: VerificationMethod
+    """How the payer was verified."""
     name: str
+    """`accounts/acc_…/authorizations/auth_…`."""
     payments: list[AuthorizedPaymentObject]
+    """Its payments. `GetProtection` leaves out those that were made."""
     replayed: NotRequired[bool]
+    """Whether this is the result of an earlier request with the same key. It may have been used since."""
 
 
 class Batch(TypedDict):
+    """A batch of independent requests."""
+
     requests: list[Request]
+    """1 to 8,192 requests, at most 4 MiB in total."""
 
 
 class Card(TypedDict):
+    """A bound card."""
+
     autopay: NotRequired[Autopay]
+    """Its autopay, if it has one."""
     bank: str
+    """The issuing bank's name in the cluster configuration."""
     brand: str
+    """The card network: `unionpay`, `visa`, `mastercard`, `amex`, `jcb` or `other`."""
     fingerprint: NotRequired[str]
+    """
+    A keyed hash of the card number, as 32 hexadecimal digits. It is the same across a tenant's accounts, regardless of
+    the bank's token. Empty if the card was bound in a cluster without `[passwords]`.
+    """
     is_others: bool
+    """Whether the card belongs to a third party. Such cards have a lower limit per repayment."""
     is_verified: bool
+    """Whether the bank verified the holder's name and a one-time code."""
     label: str
+    """The customer's label for the card, at most 64 bytes."""
     last_four: str
+    """The last four digits of its number."""
     name: str
+    """The card: `accounts/acc_…/cards/card_…`."""
     plan: NotRequired[RepaymentPlan]
+    """Its repayment plan, if it has one."""
     remind_days: int
+    """Days before the due date that the reminder is sent. 0 if there is no reminder."""
     reminder_accounts: list[str]
+    """The accounts that get a copy of its reminders."""
 
 
 class ClusterStatus(TypedDict):
+    """The cluster as its nodes report it."""
+
     nodes: list[ClusterNode]
+    """The nodes that the gateway knows, ordered by id. At most 256."""
     shards: list[ClusterShard]
+    """The shards in order, and then the meta group."""
     traffic: GatewayTraffic
+    """The writes that this gateway has answered."""
 
 
 class CreateEnvelope(TypedDict):
+    """Creates an envelope."""
+
     amount: Money
+    """The total: 1 to 20,000 minor units per share."""
     from_card: NotRequired[str]
+    """
+    The funding card: `accounts/acc_…/cards/card_…`. Empty to pay from the balance. The envelope cannot be claimed
+    until the bank has paid. The unclaimed remainder is refunded to the card.
+    """
     greeting: NotRequired[str]
+    """The greeting (祝福语), at most 256 bytes. Statements and events show it as their memo."""
     is_within_limits: NotRequired[bool]
+    """
+    Count the amount against the sender's limits, like a customer payment. Card funding always counts. A later refund
+    does not restore the limit.
+    """
     metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
     receivers: NotRequired[list[DirectedShare]]
+    """Directed envelopes only: the receivers and their amounts, which must add up to `amount`."""
     sender_account: str
+    """The sender: `accounts/acc_…`. The unclaimed remainder is refunded to this account."""
     share_count: NotRequired[int]
+    """The number of shares, 1 to 100. For a directed envelope, the number of receivers or 0."""
     split: Split
+    """How it is divided."""
     ttl_ms: NotRequired[int]
+    """
+    How long the envelope stays open once funded, in log time: 1 ms to 24 hours, in whole milliseconds. Defaults to 24
+    hours.
+    """
 
 
 Customer = TypedDict(
@@ -2633,187 +5268,418 @@ Customer = TypedDict(
 
 
 class EventData(TypedDict):
+    """An event's details. The fields present depend on its type."""
+
     abnormal_order: NotRequired[AbnormalOrder]
+    """For `service.order_flagged`: the finding."""
     amount: NotRequired[Balance]
+    """
+    The amount posted, held, released, paid, refunded, settled or owed. For an emptied envelope it is the total;
+    for an expired one, the refund.
+    """
     balance: NotRequired[Balance]
+    """For a posting: the balance after it. Absent if it does not fit 64 bits."""
     closure: NotRequired[ClosureNotice]
+    """For `closure.notified` and `closure.blocked`: the notice."""
     counter_account: NotRequired[str]
+    """For a posting: the account or order on the other side. For a used authorization: the payee."""
     credit: NotRequired[CreditEventData]
+    """For a credit line: the bill, plan or activity concerned."""
     due_date: NotRequired[str]
+    """The due date of a bill, such as `2026-12-31`."""
     fee: NotRequired[Balance]
+    """The merchant's fee at settlement."""
     kind: NotRequired[JournalKind]
+    """For a posting: its kind."""
     memo: NotRequired[str]
+    """The memo of the transfer, hold, account, refund, charge or envelope."""
     metadata: NotRequired[dict[str, str]]
+    """The metadata of the same object, unless another tenant wrote it."""
     method: NotRequired[VerificationMethod]
+    """For an authorization: how the payer was verified. Absent when a standing one is used."""
     minimum: NotRequired[Balance]
+    """The minimum payment on a bill."""
     net: NotRequired[Balance]
+    """For a refund or a returned share: the change to the merchant's account."""
     out_refund_no: NotRequired[str]
+    """For a refund: the merchant refund number, if any."""
     out_trade_no: NotRequired[str]
+    """The merchant's order number, if the charge has one."""
     pay_score: NotRequired[ScoreEvent]
+    """For a Pay Score event: its details, if it has any."""
     payer_account: NotRequired[str]
+    """The account that paid a charge or an offer, or returned a share."""
     reason: NotRequired[str]
+    """For a refund: its reason, if any."""
     refund: NotRequired[str]
+    """For a refund: `refunds/ref_…`."""
     refunded: NotRequired[Balance]
+    """The total refunded from the charge."""
     returned_fee: NotRequired[Balance]
+    """For a refund: the part that came out of the merchant's fee."""
     service_order: NotRequired[ServiceOrderEvent]
+    """The details of a `service_order.*` or `service_authorization.*` event."""
     shared: NotRequired[Balance]
+    """The total of the charge shared with other accounts."""
 
 
 class FaultStatus(TypedDict):
+    """The faults in effect."""
+
     nodes: list[NodeFault]
+    """The nodes, ordered by id."""
     rush: NotRequired[Rush]
+    """The latest rush. Absent before the first."""
 
 
 class ListAccountsResponse(TypedDict):
+    """A page of accounts."""
+
     data: list[Account]
+    """The accounts."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListScoreChangesResponse(TypedDict):
+    """A page of a history."""
+
     data: list[ScoreChange]
+    """The rows, newest first."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListServiceOrdersResponse(TypedDict):
+    """A page of service orders."""
+
     data: list[ServiceOrder]
+    """The orders."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListServicesResponse(TypedDict):
+    """A page of services."""
+
     data: list[Service]
+    """The services."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
 
 
 class ListTransfersResponse(TypedDict):
+    """A page of transfers."""
+
     data: list[TransferDetails]
+    """The transfers."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """The token for the next page. Empty on the last page. An empty value is `null`."""
 
 
 class Protection(TypedDict):
+    """An account's authorizations and limits."""
+
     authorizations: list[Authorization]
+    """The bound authorizations that can still be used, the oldest first."""
     is_protected: bool
+    """Whether it is a protected wallet."""
     limits: list[WalletLimit]
+    """The limits that apply."""
     standing_authorizations: list[StandingAuthorization]
+    """The standing authorizations, including scheduled repayments."""
 
 
 class Repayment(TypedDict):
+    """A credit card repayment, withdrawal, top-up or card payment."""
+
     amount: Balance
+    """The amount."""
     card: NotRequired[str]
+    """The receiving card: `banks/BANK/cards/TOKEN`. Empty if there is none."""
     fee: Balance
+    """The fee, in addition to `amount`."""
     from_card: NotRequired[str]
+    """The funding card. Empty if paid from the balance."""
     inquiries: int
+    """The number of inquiries sent to the bank."""
     kind: RepaymentKind
+    """The kind of repayment."""
     manual_time: NotRequired[str]
+    """
+    When the repayment began to need manual review, in log time: the bank had given no result by the third day after
+    the request. It stays in progress, and its money does not move, until the bank or an operator (`ResolveRepayment`)
+    gives the result. Set only while review is needed.
+    """
     name: str
+    """The repayment: `repayments/rep_…`."""
     pay_time: NotRequired[str]
+    """
+    When the payer was debited or card funding was requested, in log time. The bank's cut-off is applied to this time.
+    Absent until then.
+    """
     payee: NotRequired[str]
+    """The payee of a card payment, such as `charges/chg_…`. Empty for other kinds."""
     payer_account: str
+    """The payer, or the credited account of a top-up. Empty for an unsolicited bank payment."""
     portion: NotRequired[Portion]
+    """How the payer chose the amount, if specified."""
     position: Position
+    """The log position that this response reflects."""
     progress: list[RepaymentProgress]
+    """The stages reached, oldest first."""
     state: RepaymentState
+    """The current state."""
     value_date: NotRequired[str]
+    """
+    The date on which the bank credits the card, allowing for its cut-off and holidays, such as `2026-12-31`. Empty
+    until the payment is sent to that bank.
+    """
 
 
 class RepaymentList(TypedDict):
+    """A page of repayments. It can be empty even if more follow."""
+
     data: list[Repayment]
+    """The oldest first."""
     has_more: bool
+    """Whether more results may be available now."""
     next_cursor: NotRequired[str]
+    """Pass this as `after` to get the next page, or to poll for new repayments later."""
 
 
 class Score(TypedDict):
+    """A customer's report."""
+
     evidence: ScoreEvidence
+    """The source of payment behaviour and compliance."""
     frozen_until: NotRequired[str]
+    """The date at whose start the freeze ends."""
     guardian_consent_id: NotRequired[str]
+    """The guardian's consent, if one was recorded."""
     incidents: list[ScoreIncident]
+    """Up to 32 incidents, by rising number."""
     inputs: ScoreInputsObject
+    """The tenant's latest inputs."""
     is_blacklisted: bool
+    """Whether the customer is on the blacklist."""
     is_suspended: bool
+    """Whether a freeze or the blacklist refuses all benefits at present."""
     is_under_appeal: bool
+    """Whether an open appeal pauses the restriction, the freeze and the red zone."""
     name: str
+    """`accounts/acc_…/score`."""
     next_update_time: str
+    """The next daily update."""
     open_time: str
+    """When the score was opened."""
     restricted_until: NotRequired[str]
+    """The date at whose start large orders are allowed again."""
     score: int
+    """The score, from 0 to 1,000."""
     sub_scores: ScoreParts
+    """Its parts, each from 0 to 1,000."""
     update_time: str
+    """When it was last computed."""
     weights: ScoreParts
+    """The weights in force, in percent."""
     zone: ScoreZone
+    """Its zone."""
 
 
 class SecurityStatus(TypedDict):
+    """The security status of an account, protected or not."""
+
     account: str
+    """The account: `accounts/acc_…`."""
     card_verification: NotRequired[CardVerification]
+    """The card that waits for its one-time code, if there is one."""
     cards: list[Card]
+    """The bound cards, oldest first."""
+    credit_autopays: list[CreditAutopayStatus]
+    """The credit lines whose bills are collected automatically."""
     currency_code: str
+    """Its currency."""
     freezes: list[Freeze]
+    """The active freezes."""
+    funding_order: list[str]
+    """The sources from which those services collect, as in `FundingOrder`."""
+    has_more_service_authorizations: NotRequired[bool]
+    """Whether the account has too many service authorizations to search here. `ListServiceAuthorizations` has them all."""
     password: PasswordStatus
+    """The payment password."""
     protection: Protection
+    """The limits with what is left of them, and the authorizations."""
     risk_decisions: list[RiskDecision]
+    """The last 20 risk decisions, newest first. Those made at feature level 1 are not included."""
+    service_authorizations: list[ServiceAuthorization]
+    """The services that are authorized, or have open orders to collect."""
 
 
 class Statements(TypedDict):
+    """
+    The newest page of several statements. Each page is consistent, but together they are not a snapshot and may show
+    only one side of a transfer.
+    """
+
     data: list[AccountPostings]
+    """
+    One entry per account, in the order of `parents`. If the tenant's rate limit is reached, the list is cut short, to
+    no fewer than one entry. Request the remaining accounts again.
+    """
 
 
 class CloudEvent(TypedDict):
+    """A change to an account or to one of its orders."""
+
     data: EventData
     id: str
+    """The unique event id, `evt_…`. It also serves as a cursor."""
     source: str
+    """The account that the event belongs to, `accounts/acc_…`."""
     specversion: str
+    """The version of CloudEvents: `1.0`."""
     subject: str
+    """
+    The resource that changed: `charges/chg_…`, `repayments/rep_…`, `accounts/acc_…/cards/card_…`,
+    `envelopes/env_…`, `offers/off_…`, a transfer, a hold or the account.
+    """
     time: str
+    """When the event occurred, in log time."""
     type: str
+    """
+    The event type, `paycore.RESOURCE.CHANGE.v1`, such as `paycore.charge.paid.v1`. The changes of each resource:
+
+    - `account`: `opened`, `debited`, `credited`, `updated`, `frozen`, `unfrozen`, `closed`. `opened` is the first event, and
+      carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
+      subject.
+    - `account`, when protection is switched: `protected`, `unprotected`.
+    - `authorization`: `created`, `used`, `revoked`.
+    - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
+    - `charge`, to the merchant: `created`, `paid`, `closed`, `refunded`, `shared`, `share_returned`, `settled`.
+    - `repayment`, `withdrawal`, `top_up`, `card_refund`, `payment`: `funding`, `not_funded`, `under_way`, `done`,
+      `refunded`. A `payment` can also be `paying`. A repayment that is created unpaid begins with `created`.
+    - `envelope`: `created`, `paid`, `emptied`, `expired` and `closed` (not paid in time) to the sender; `opened`
+      to the receiver of a share.
+    - `offer`: `created` and `closed` (not paid in time) to the sender; `paid` to the receiver; `accepted`,
+      `returned` and `expired` to both.
+    - `card`: `bound`, `changed`, `unbound`, `owes`, `owes_shared`, `autopay_missed`, `plan_missed`.
+    - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
+      `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
+    - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
+    - `credit_purchase`, `credit_draw`, `credit_cancellation`, `credit_refund`, `credit_repayment`,
+      `credit_conversion`: `done`, `failed`. A repayment can also be `bounced`.
+    - `customer`, with the account as the subject: `changed`, `password_changed`, `password_locked`.
+    - `service`, to the merchant: each stage that it enters, `configured`, `sandbox_recorded`, `breaker_opened`,
+      `breaker_closed`, `order_flagged`.
+    - `unclaimed`: `kept` to the account that could not be credited; `paid` to the account that finally is.
+    - `suspense`, to the account that clears a bank payment booked for its tenant: `released`, `collected`.
+    - `risk`, to the payer: `allowed`, or `allowed_by_default` if the risk engine did not respond in time. The
+      subject is the order, transfer, hold or autopay card. `challenged` and `held` occur once for each
+      idempotency key. Their subject is the order, or else `requests/` and the key that the risk engine received.
+    """
 
 
 class EventList(TypedDict):
+    """A page of events."""
+
     data: list[CloudEvent]
+    """The events, oldest first. More may follow a full page."""
     has_more: bool
+    """Whether more events may be available now."""
     next_cursor: NotRequired[str]
+    """The cursor for later events, including those that have not occurred yet. Empty if there has been no event."""
     position: Position
+    """The log position of this read."""
 
 
 class ListTenantEventsResponse(TypedDict):
+    """A page of a tenant's events."""
+
     data: list[CloudEvent]
+    """The events."""
     has_more: bool
+    """Whether another page follows."""
     next_cursor: str | None
+    """Token for the next page; empty on the last page. An empty value is `null`."""
     resume_token: NotRequired[str]
+    """With `oldest_first`, a `cursor` that even the last page has. It leads to the events that happen later."""
 
 
 class Posted(TypedDict):
+    """The outcome of a request that the ledger applied."""
+
     account: NotRequired[Account]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     alias: NotRequired[Alias]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     card: NotRequired[Card]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     charge: NotRequired[Charge]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     credit_activity: NotRequired[CreditActivity]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     credit_line: NotRequired[CreditLine]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     credit_plan: NotRequired[CreditPlan]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     envelope: NotRequired[Envelope]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     hold: NotRequired[Hold]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     offer: NotRequired[Offer]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     post_time: str
+    """When it was posted, in log time."""
     refund: NotRequired[Refund]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     repayment: NotRequired[Repayment]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     replayed: bool
+    """Whether this is the stored outcome of an earlier request with the same key. If so, this attempt changed nothing."""
     resource: NotRequired[str]
+    """
+    The created resource, if any: `accounts/acc_…`, `holds/hold_…`, `envelopes/env_…`, `offers/off_…`,
+    `repayments/rep_…`, `charges/chg_…` or `accounts/acc_…/cards/card_…`.
+    """
     service: NotRequired[Service]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     service_authorization: NotRequired[ServiceAuthorization]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     service_order: NotRequired[ServiceOrder]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     share_minor: NotRequired[int]
+    """
+    The claimed envelope share, in minor units of the envelope's currency. 0 for other operations and in
+    `LookupOutcome`; use `GetEnvelope` to read shares later.
+    """
     transfer: str
+    """The request's position in the log, which is also the transfer's name if it moved money: `transfers/tr_…`."""
 
 
 class Outcome1(TypedDict):
+    """The ledger applied the request. Final."""
+
     posted: Posted
+    """The ledger applied the request. Final."""
 
 
 Outcome: TypeAlias = Outcome1 | Outcome2 | Outcome3
+"""The result of one request."""
 
 
 class Outcomes(TypedDict):
+    """The outcomes of a batch."""
+
     outcomes: list[Outcome]
+    """One outcome per request, in request order."""

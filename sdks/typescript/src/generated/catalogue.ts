@@ -14,17 +14,626 @@ export const REJECTIONS: ReadonlySet<string> = new Set([
   "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED", "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND",
   "INSUFFICIENT", "INVALID_AMOUNT", "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEVEL_NOT_READY",
   "LICENCE_MISSING", "LIMIT_EXCEEDED", "NAME_TAKEN", "NOT_CANCELLABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE",
-  "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "OFFER_ENDED", "OFFER_FOR_ANOTHER", "ORDER_EXISTS",
-  "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE", "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED", "PASSWORD_NOT_SET",
-  "PASSWORD_WRONG", "PAYMENT_DECLINED", "PLAN_NOT_FOUND", "PLAN_TIME_OUT_OF_RANGE", "QUOTE_EXPIRED", "RECORD_NOT_FOUND",
-  "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE", "REFUND_UNFUNDED",
-  "RETURNED", "RETURN_EXCEEDED", "RETURN_PERIOD_OVER", "RISK_CAP_EXCEEDED", "RISK_DENIED", "RISK_FUND_EXCEEDED",
-  "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET", "SCORE_CARD_NEEDED", "SCORE_EXISTS", "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED",
-  "SCORE_NOT_OPENED", "SCORE_REFUSED", "SERVICE_BREAKER_OPEN", "SERVICE_EXISTS", "SERVICE_NOT_AUTHORIZED",
-  "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE", "SERVICE_STAGE_CONFLICT", "SERVICE_UNAVAILABLE", "SHARE_CAP_EXCEEDED",
-  "SHARING_FINISHED", "TABLE_TOO_SOON", "TOO_MANY_APPEALS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_CARDS",
-  "TOO_MANY_HOLDS", "TOO_MANY_PENDING", "TOO_MANY_PLANS", "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS",
-  "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED", "TOTAL_MISMATCH", "TRADE_NO_CONFLICT",
-  "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY", "VERIFICATION_CODE_WRONG",
-  "VERIFICATION_EXPIRED",
+  "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "OFFER_ENDED", "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES",
+  "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE", "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED",
+  "PASSWORD_NOT_SET", "PASSWORD_WRONG", "PAYMENT_DECLINED", "PLAN_NOT_FOUND", "PLAN_TIME_OUT_OF_RANGE", "QUOTE_EXPIRED",
+  "RECORD_NOT_FOUND", "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE",
+  "REFUND_UNFUNDED", "RETURNED", "RETURN_EXCEEDED", "RETURN_PERIOD_OVER", "RISK_CAP_EXCEEDED", "RISK_DENIED",
+  "RISK_FUND_EXCEEDED", "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET", "SCORE_CARD_NEEDED", "SCORE_EXISTS",
+  "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED", "SERVICE_BREAKER_OPEN",
+  "SERVICE_EXISTS", "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE", "SERVICE_STAGE_CONFLICT",
+  "SERVICE_UNAVAILABLE", "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "TABLE_TOO_SOON", "TOO_MANY_APPEALS",
+  "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_CARDS", "TOO_MANY_HOLDS", "TOO_MANY_PENDING", "TOO_MANY_PLANS",
+  "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED",
+  "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED",
+  "UNKNOWN_CURRENCY", "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED",
 ]);
+
+/** The values of `CallError.code`. A later release may add others. */
+export const ErrorCode = {
+  /** Use a different account. A closed account cannot be reopened. */
+  ACCOUNT_CLOSED: "ACCOUNT_CLOSED",
+  /** Use a different account id, or use the existing account. If you cannot read it, it belongs to another tenant. */
+  ACCOUNT_EXISTS: "ACCOUNT_EXISTS",
+  /** Ask the authority that froze the account to lift the freeze, then retry with a new idempotency key. */
+  ACCOUNT_FROZEN: "ACCOUNT_FROZEN",
+  /** Clear every blocker that the error lists, then retry with a new idempotency key. SweepWallet closes a wallet that has only a balance. Envelopes and offers sent from the account end within 24 hours. An account with buckets cannot be closed; freeze it instead. */
+  ACCOUNT_IN_USE: "ACCOUNT_IN_USE",
+  /** Check the account id. Another tenant's accounts are also reported as not found. */
+  ACCOUNT_NOT_FOUND: "ACCOUNT_NOT_FOUND",
+  /** Use an alias that this tenant has registered, or the account id: `acc_` followed by 32 hexadecimal digits. */
+  ALIAS_NOT_FOUND: "ALIAS_NOT_FOUND",
+  /** Treat it as done. */
+  ALREADY_BLACKLISTED: "ALREADY_BLACKLISTED",
+  /** Treat it as done. */
+  ALREADY_BOUNCED: "ALREADY_BOUNCED",
+  /** Read the wallet's closure for the decision. A notice takes one objection. */
+  ALREADY_OBJECTED: "ALREADY_OBJECTED",
+  /** Do not retry. A transfer can be reversed only once. */
+  ALREADY_REVERSED: "ALREADY_REVERSED",
+  /** Accept the decision. It is final. */
+  APPEAL_FINAL: "APPEAL_FINAL",
+  /** Read the appeal's state in the score's report. */
+  APPEAL_NOT_OPEN: "APPEAL_NOT_OPEN",
+  /** Wait for the decision. */
+  APPEAL_OPEN: "APPEAL_OPEN",
+  /** Authorize this payee and amount (CreateAuthorization, or paycore wallet authorize), then send the payment with a new idempotency key. For a payment with credit, also name the line and the instalments. */
+  AUTHORIZATION_NEEDED: "AUTHORIZATION_NEEDED",
+  /** Check the name. The authorization may have been used, revoked or expired. */
+  AUTHORIZATION_NOT_FOUND: "AUTHORIZATION_NOT_FOUND",
+  /** Use a different backup, and check the disk that stores this one. */
+  BACKUP_DAMAGED: "BACKUP_DAMAGED",
+  /** Use a topology with the same number of shards as the backup. The numbers of nodes and replicas may differ. */
+  BACKUP_MISMATCH: "BACKUP_MISMATCH",
+  /** Run the backup again, into the same directory or another. The incomplete backup is not used. */
+  BACKUP_UNFINISHED: "BACKUP_UNFINISHED",
+  /** Use a different account. This account's balance would exceed 10^18 minor units. */
+  BALANCE_LIMIT: "BALANCE_LIMIT",
+  /** Operators: the account's balance does not fit in 64 bits. This can happen only to a system account. */
+  BALANCE_UNREPRESENTABLE: "BALANCE_UNREPRESENTABLE",
+  /** Wait for the bank's cut-off, confirm the result with the bank, then resolve the repayment with a new idempotency key. */
+  BANK_MAY_STILL_PAY: "BANK_MAY_STILL_PAY",
+  /** Retry later. The request needs a response from the card's bank. Operators: check that the gateway can reach the bank. */
+  BANK_SILENT: "BANK_SILENT",
+  /** Send 1 to 8,192 requests per batch. */
+  BATCH_TOO_LARGE: "BATCH_TOO_LARGE",
+  /** Send at most 64 KiB, or 4 MiB for a batch. Split larger batches. */
+  BODY_TOO_LARGE: "BODY_TOO_LARGE",
+  /** Configure a circuit breaker, then promote the service with a new idempotency key. */
+  BREAKER_NOT_CONFIGURED: "BREAKER_NOT_CONFIGURED",
+  /** Check the card id with `paycore card list ACCOUNT`. The card may have been unbound. */
+  CARD_NOT_FOUND: "CARD_NOT_FOUND",
+  /** Check the repayment's id. Only a repayment from a card can bounce. */
+  CARD_REPAYMENT_NOT_FOUND: "CARD_REPAYMENT_NOT_FOUND",
+  /** Bind the card with `VerifyCard` and `ConfirmCard` (`paycore card verify`). */
+  CARD_VERIFICATION_NEEDED: "CARD_VERIFICATION_NEEDED",
+  /** Retry when the shard's current membership change has finished. `paycore cluster status` shows it. */
+  CHANGE_UNDER_WAY: "CHANGE_UNDER_WAY",
+  /** Create a new charge with a different out_trade_no. */
+  CHARGE_CLOSED: "CHARGE_CLOSED",
+  /** The charge is already paid. To cancel it, refund it. */
+  CHARGE_PAID: "CHARGE_PAID",
+  /** Wait until the charge is paid, then retry with a new idempotency key. */
+  CHARGE_UNPAID: "CHARGE_UNPAID",
+  /** Clear what blocks closing the account, then retry with a new idempotency key. Only replays of old outcomes have this code; new requests get ACCOUNT_IN_USE. */
+  CLOSE_BLOCKED: "CLOSE_BLOCKED",
+  /** Object to the notice, or have the operator cancel it first. */
+  CLOSURE_UNDER_WAY: "CLOSURE_UNDER_WAY",
+  /** Ask the customer for a new payment code, and collect with a new idempotency key. A code is valid for one payment and one minute. */
+  CODE_EXPIRED: "CODE_EXPIRED",
+  /** Wait for the attempt's result. If the order is still unpaid, try again with a new idempotency key. */
+  COLLECTION_IN_PROGRESS: "COLLECTION_IN_PROGRESS",
+  /** Wait until the order is due. Only the customer can pay earlier. */
+  COLLECTION_NOT_DUE: "COLLECTION_NOT_DUE",
+  /** Read the order in a moment. If it is still created, try again with a new idempotency key. */
+  CONFIRMATION_IN_PROGRESS: "CONFIRMATION_IN_PROGRESS",
+  /** Lower the plan's fee or rate. */
+  COST_CAP_EXCEEDED: "COST_CAP_EXCEEDED",
+  /** Pay in another way. A closed line still accepts repayments. */
+  CREDIT_CLOSED: "CREDIT_CLOSED",
+  /** Ask the lender to unfreeze the line. It still accepts repayments. */
+  CREDIT_FROZEN: "CREDIT_FROZEN",
+  /** Ask for less, or repay first, and use a new idempotency key. */
+  CREDIT_LIMIT_EXCEEDED: "CREDIT_LIMIT_EXCEEDED",
+  /** Check the product's table. Merchant-paid instalments need a new purchase of a charge. */
+  CREDIT_NOT_OFFERED: "CREDIT_NOT_OFFERED",
+  /** Send a value within the range, with a new idempotency key. */
+  CREDIT_OUT_OF_RANGE: "CREDIT_OUT_OF_RANGE",
+  /** Use pay-later or cash-loan, or publish the table credit.NAME and wait until it takes effect. */
+  CREDIT_PRODUCT_NOT_FOUND: "CREDIT_PRODUCT_NOT_FOUND",
+  /** Repay what is past due, then use a new idempotency key. */
+  CREDIT_SUSPENDED: "CREDIT_SUSPENDED",
+  /** Send the amount in the currency of the accounts. All of them must have the same currency. */
+  CURRENCY_MISMATCH: "CURRENCY_MISMATCH",
+  /** Undo what you did for the events from the named time on, then read again from that time. */
+  CURSOR_LOST: "CURSOR_LOST",
+  /** Offer the customer another way to pay until the service is live. */
+  CUSTOMER_NOT_IN_RELEASE: "CUSTOMER_NOT_IN_RELEASE",
+  /** Restart the read. A shard keeps only the latest read-all snapshot, in memory, for one minute, and loses it if the nodes that hold it stop. */
+  CUT_GONE: "CUT_GONE",
+  /** Retry with the same idempotency key and a longer timeout. This attempt was not applied. */
+  DEADLINE_PASSED: "DEADLINE_PASSED",
+  /** Run `paycore demo`. No other gateway injects faults or generates load. */
+  DEMO_ONLY: "DEMO_ONLY",
+  /** Reuse existing names. The cluster directory has reached its entry limit. */
+  DIRECTORY_FULL: "DIRECTORY_FULL",
+  /** Use a directory that is empty or does not exist. Nothing in this one was changed. */
+  DIRECTORY_NOT_EMPTY: "DIRECTORY_NOT_EMPTY",
+  /** Retry later with the same idempotency key. Operators: add disk space to the shard's nodes. */
+  DISK_FULL: "DISK_FULL",
+  /** Give this data directory a node id that has never been used. The id is registered to a different data directory. */
+  DISK_MISMATCH: "DISK_MISMATCH",
+  /** Operators: the shard's replicas have diverged and it has stopped accepting writes. Compare their digests before you do anything else. */
+  DIVERGED: "DIVERGED",
+  /** Retry with the same idempotency key on another connection. This server is shutting down. */
+  DRAINING: "DRAINING",
+  /** Do not retry. All shares have been claimed. */
+  ENVELOPE_EMPTY: "ENVELOPE_EMPTY",
+  /** Do not retry. The unclaimed amount was refunded to the sender. */
+  ENVELOPE_EXPIRED: "ENVELOPE_EXPIRED",
+  /** Do not retry. Only the receivers chosen by the sender can claim a share. */
+  ENVELOPE_FOR_OTHERS: "ENVELOPE_FOR_OTHERS",
+  /** Change the total or the number of shares. Each share must be 1 to 20,000 minor units (0.01 to 200.00 CNY). */
+  ENVELOPE_INDIVISIBLE: "ENVELOPE_INDIVISIBLE",
+  /** Grant a lower limit, or lower one of the person's other lines. */
+  EXPOSURE_CAP_EXCEEDED: "EXPOSURE_CAP_EXCEEDED",
+  /** Wait until the gray release has enough users, and 15% of them have paid for an order. */
+  GRAY_GATE_NOT_MET: "GRAY_GATE_NOT_MET",
+  /** Send the id of a guardian's consent, with a new idempotency key. */
+  GUARDIAN_CONSENT_NEEDED: "GUARDIAN_CONSENT_NEEDED",
+  /** Check the holder's name and the card number, then start again with a new idempotency key. */
+  HOLDER_NAME_MISMATCH: "HOLDER_NAME_MISMATCH",
+  /** Do not retry. The hold was fully posted, was voided or has expired. */
+  HOLD_ENDED: "HOLD_ENDED",
+  /** Post no more than the hold's remaining amount, with a new idempotency key. */
+  HOLD_EXCEEDED: "HOLD_EXCEEDED",
+  /** Use a different hold id, or omit it to have one generated. */
+  HOLD_EXISTS: "HOLD_EXISTS",
+  /** Check the hold id. Another tenant's holds are also reported as not found. */
+  HOLD_NOT_FOUND: "HOLD_NOT_FOUND",
+  /** Take the number from the score's report. An incident is kept for six months. */
+  INCIDENT_NOT_FOUND: "INCIDENT_NOT_FOUND",
+  /** Top up the account or lower the amount, then retry with a new idempotency key. */
+  INSUFFICIENT: "INSUFFICIENT",
+  /** Send a whole number of minor units from 1 to 10^15. */
+  INVALID_AMOUNT: "INVALID_AMOUNT",
+  /** Check that every field is within its documented range. */
+  INVALID_COMMAND: "INVALID_COMMAND",
+  /** Correct the fields listed in the error and send the request again. */
+  INVALID_FIELD: "INVALID_FIELD",
+  /** Operators: the gateway and the node run incompatible releases. Upgrade the nodes first. */
+  INVALID_RECORD: "INVALID_RECORD",
+  /** Start the gateway with `--keys FILE`. `paycore keys new --file FILE` creates the file and the first operator key. */
+  KEYS_ABSENT: "KEYS_ABSENT",
+  /** Check the clock of the machine that generated the idempotency key: a UUIDv7 may be at most 10 minutes ahead. The same key is accepted once the cluster clock catches up. Operators: if the cluster clock is behind, as after more than seven days of downtime, run `paycore cluster accept-clock`. */
+  KEY_FROM_FUTURE: "KEY_FROM_FUTURE",
+  /** Use a new key for a new request. This idempotency key was already used with different fields. */
+  KEY_REUSED: "KEY_REUSED",
+  /** Check the account's statement to see whether the request was applied before you resend it with a new idempotency key. */
+  KEY_TOO_OLD: "KEY_TOO_OLD",
+  /** Split the request. All debited accounts must be co-located (opened with the same `owner`), and a reversal needs every leg on one shard. */
+  LEGS_TOO_FAR: "LEGS_TOO_FAR",
+  /** Upgrade the node named in the error or remove it from the cluster, then retry with a new idempotency key. */
+  LEVEL_NOT_READY: "LEVEL_NOT_READY",
+  /** Operators: once every node supports the feature level, run `paycore cluster raise-level LEVEL`, or `paycore cluster upgrade LEVEL`, which restarts the nodes first. Then retry with the same idempotency key. */
+  LEVEL_TOO_LOW: "LEVEL_TOO_LOW",
+  /** Apply again with the merchant's ICP licence number and another code. */
+  LICENCE_MISSING: "LICENCE_MISSING",
+  /** Lower the amount to fit the limit named in the error, and use a new idempotency key. */
+  LIMIT_EXCEEDED: "LIMIT_EXCEEDED",
+  /** Retry later. The feature level was raised recently, and a shard is still indexing its older data. */
+  LISTS_NOT_READY: "LISTS_NOT_READY",
+  /** Send uncompressed JSON with Content-Type: application/json. */
+  MEDIA_TYPE_UNSUPPORTED: "MEDIA_TYPE_UNSUPPORTED",
+  /** Use a method listed in the response's Allow header. */
+  METHOD_NOT_ALLOWED: "METHOD_NOT_ALLOWED",
+  /** Add an idempotency key to the request. Generate a UUIDv7 once and send it with every retry. */
+  MISSING_KEY: "MISSING_KEY",
+  /** Use a different name, or first delete the entry that has this name. */
+  NAME_TAKEN: "NAME_TAKEN",
+  /** Use `paycore cluster remove-node` to remove a running node gracefully, or stop the node permanently first. */
+  NODE_ALIVE: "NODE_ALIVE",
+  /** Compare the node's topology and release with the cluster's. The address may belong to a different node or cluster. */
+  NODE_MISMATCH: "NODE_MISMATCH",
+  /** Undrain the node or fix its clock first, or choose a different leader. */
+  NODE_MUST_NOT_LEAD: "NODE_MUST_NOT_LEAD",
+  /** Check the node's log and its supervisor. Run the command again when the node is back. */
+  NODE_NOT_BACK: "NODE_NOT_BACK",
+  /** Start the node with a new id and an empty data directory. A retired id cannot rejoin the cluster. */
+  NODE_RETIRED: "NODE_RETIRED",
+  /** Start the node or correct its address, then retry. */
+  NODE_UNREACHABLE: "NODE_UNREACHABLE",
+  /** Pass --hook with a command that restarts the node. It has no supervisor to start it again. */
+  NODE_UNSUPERVISED: "NODE_UNSUPERVISED",
+  /** Repay the draw or settle the loan instead. */
+  NOT_CANCELLABLE: "NOT_CANCELLABLE",
+  /** Operators: add the missing section to the cluster's topology, then restart the nodes and gateways. */
+  NOT_CONFIGURED: "NOT_CONFIGURED",
+  /** Read the account to see its freezes, and specify one of those. */
+  NOT_FROZEN: "NOT_FROZEN",
+  /** Restructure, accelerate or write off only a line that is in arrears. */
+  NOT_OVERDUE: "NOT_OVERDUE",
+  /** Make a new transfer instead. Only a transfer or posted hold that reached an account of your tenant can be reversed. */
+  NOT_REVERSIBLE: "NOT_REVERSIBLE",
+  /** Read the wallet's closure. Its notice may have been cancelled. */
+  NO_CLOSURE_NOTICE: "NO_CLOSURE_NOTICE",
+  /** Check that the line has a current bill, an unbilled purchase or an unbilled instalment. */
+  NO_ELIGIBLE_DEBT: "NO_ELIGIBLE_DEBT",
+  /** Start or undrain the shard's other voters first. None of them can take over leadership. */
+  NO_HEIR: "NO_HEIR",
+  /** Retry with the same idempotency key. A leader election takes a second or two. */
+  NO_LEADER: "NO_LEADER",
+  /** Read the wallet's closure. The objection may have been decided. */
+  NO_OBJECTION: "NO_OBJECTION",
+  /** Do not retry. The offer was accepted, was returned, or expired after 24 hours. Read the offer to see its state. */
+  OFFER_ENDED: "OFFER_ENDED",
+  /** Accept the offer with the receiver account that the sender specified. */
+  OFFER_FOR_ANOTHER: "OFFER_FOR_ANOTHER",
+  /** Ask the operator to decide the appeal, with a new idempotency key. */
+  OPERATOR_DECIDES: "OPERATOR_DECIDES",
+  /** Use a different id. An order with this id already exists. */
+  ORDER_EXISTS: "ORDER_EXISTS",
+  /** Check the id, or create the object that the message names. It may belong to another tenant, or may never have been paid. */
+  ORDER_NOT_FOUND: "ORDER_NOT_FOUND",
+  /** Read the order to check its state. It accepts one payment, of the exact amount, from the expected payer, before it expires. */
+  ORDER_NOT_PAYABLE: "ORDER_NOT_PAYABLE",
+  /** Check the idempotency key, the operation and the subject. The ledger has no outcome on record for them, but a request in flight may still be applied. */
+  OUTCOME_NOT_FOUND: "OUTCOME_NOT_FOUND",
+  /** Retry with the same idempotency key to learn the outcome. The request may have been applied. */
+  OUTCOME_UNKNOWN: "OUTCOME_UNKNOWN",
+  /** Back off, then retry with the same idempotency key. */
+  OVERLOADED: "OVERLOADED",
+  /** Send the owner that the account was opened with. If the owner already has the maximum of 16 accounts in this currency, use one of those. */
+  OWNER_CONFLICT: "OWNER_CONFLICT",
+  /** Send the token from the previous page of the same list, unchanged, or omit it to get the first page. */
+  PAGE_TOKEN_INVALID: "PAGE_TOKEN_INVALID",
+  /** Wait until the time given in the error, or ask an operator to reset the payment password. */
+  PASSWORD_LOCKED: "PASSWORD_LOCKED",
+  /** Send it again with a new idempotency key, and with the password in its password field (--password). If it has no such field, check the password first: a check is good for one request within five minutes. Close a protected wallet with SweepWallet (paycore closure sweep). */
+  PASSWORD_NEEDED: "PASSWORD_NEEDED",
+  /** Ask the customer to set a payment password first. */
+  PASSWORD_NOT_SET: "PASSWORD_NOT_SET",
+  /** Ask the customer to re-enter the payment password, and send it with a new idempotency key. Five wrong attempts in a row lock the password for three hours. */
+  PASSWORD_WRONG: "PASSWORD_WRONG",
+  /** Pay from another source, with a new idempotency key. */
+  PAYMENT_DECLINED: "PAYMENT_DECLINED",
+  /** Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. */
+  PEER_BEHIND: "PEER_BEHIND",
+  /** Use an API key whose scope allows this call. An operator can create one with `paycore keys new`. */
+  PERMISSION_DENIED: "PERMISSION_DENIED",
+  /** Check the plan's number. The plan may have ended. */
+  PLAN_NOT_FOUND: "PLAN_NOT_FOUND",
+  /** Give every entry a time within the next 400 days, and use a new idempotency key. */
+  PLAN_TIME_OUT_OF_RANGE: "PLAN_TIME_OUT_OF_RANGE",
+  /** Start the voters that are down, or add voters first. The change would leave the shard without a quorum. */
+  QUORUM_AT_RISK: "QUORUM_AT_RISK",
+  /** Get a new quote, and settle with a new idempotency key. */
+  QUOTE_EXPIRED: "QUOTE_EXPIRED",
+  /** Slow down to the tenant's rate limit, then retry with the same idempotency key. */
+  RATE_LIMITED: "RATE_LIMITED",
+  /** Check the name. The cluster directory has no such entry. */
+  RECORD_NOT_FOUND: "RECORD_NOT_FOUND",
+  /** Refund no more than the amount that has not been refunded yet. */
+  REFUND_EXCEEDED: "REFUND_EXCEEDED",
+  /** Treat the refund as done. This code stays inside the cluster: a gateway replays the first refund instead. */
+  REFUND_EXISTS: "REFUND_EXISTS",
+  /** Check the refund's id, or its merchant and number. Refunds made at feature level 1 have no id. */
+  REFUND_NOT_FOUND: "REFUND_NOT_FOUND",
+  /** Repeat the original refund unchanged, or use a different out_refund_no. */
+  REFUND_NO_CONFLICT: "REFUND_NO_CONFLICT",
+  /** Return the money with a transfer. A charge can be refunded for 365 days. */
+  REFUND_TOO_LATE: "REFUND_TOO_LATE",
+  /** The merchant's deposits for the refund kept expiring. Check the cluster's health, then send the refund under a new key. */
+  REFUND_UNFUNDED: "REFUND_UNFUNDED",
+  /** Add a node first. The remaining nodes are too few to keep the replication factor. */
+  REPLICATION_AT_RISK: "REPLICATION_AT_RISK",
+  /** Retry when the replica has caught up. It still needs log entries or a snapshot. */
+  REPLICA_BEHIND: "REPLICA_BEHIND",
+  /** Transfer the shard's leadership to another node first. */
+  REPLICA_LEADS: "REPLICA_LEADS",
+  /** First make the replica a learner or a voter, as the change requires. `paycore cluster status` shows its role. */
+  REPLICA_ROLE: "REPLICA_ROLE",
+  /** The payee could not be credited, so the money was returned to the payer. Fix the cause, then resend only what was returned, with a new idempotency key. In a multi-leg transfer that is the legs in `returned_legs`. The others stay paid, and sending them again would pay them twice. */
+  RETURNED: "RETURNED",
+  /** Return no more than the order's total. */
+  RETURN_EXCEEDED: "RETURN_EXCEEDED",
+  /** Lower the total if the order is unpaid, or refund its charge. */
+  RETURN_PERIOD_OVER: "RETURN_PERIOD_OVER",
+  /** Lower the risk fund, or ask the operator to raise the service's risk cap. */
+  RISK_CAP_EXCEEDED: "RISK_CAP_EXCEEDED",
+  /** Verify the payer's identity, then retry with the same idempotency key and the proof in `paycore-proof`. Do not use a new key: an earlier attempt may still be applied. */
+  RISK_CHALLENGED: "RISK_CHALLENGED",
+  /** Ask your risk team for the reason. The denial is final for this idempotency key; use a new key if the payment is approved later. */
+  RISK_DENIED: "RISK_DENIED",
+  /** Keep the total within the deposit, or within the service's risk cap if the order has no deposit. */
+  RISK_FUND_EXCEEDED: "RISK_FUND_EXCEEDED",
+  /** Retry later with the same idempotency key. The risk review is pending, or the risk engine did not respond. Do not use a new key: an earlier attempt may still be applied. */
+  RISK_HELD: "RISK_HELD",
+  /** Check the path. /openapi.json lists all routes. */
+  ROUTE_NOT_FOUND: "ROUTE_NOT_FOUND",
+  /** Use different accounts for the payer and the payee. */
+  SAME_ACCOUNT: "SAME_ACCOUNT",
+  /** Record a sandbox run in which all 30 scenarios pass and fewer than 0.01% of the calls fail. */
+  SANDBOX_GATE_NOT_MET: "SANDBOX_GATE_NOT_MET",
+  /** Bind a card, then use a new idempotency key. */
+  SCORE_CARD_NEEDED: "SCORE_CARD_NEEDED",
+  /** Read the score instead of opening it. */
+  SCORE_EXISTS: "SCORE_EXISTS",
+  /** Record the face check in the customer's identity, then use a new idempotency key. */
+  SCORE_FACE_NEEDED: "SCORE_FACE_NEEDED",
+  /** Record the name check in the customer's identity, then use a new idempotency key. */
+  SCORE_NAME_NEEDED: "SCORE_NAME_NEEDED",
+  /** Check the account, or open its score first. */
+  SCORE_NOT_OPENED: "SCORE_NOT_OPENED",
+  /** Read the order for the reason class, and offer another way to pay. */
+  SCORE_REFUSED: "SCORE_REFUSED",
+  /** Order after the time given, with a new idempotency key. */
+  SERVICE_BREAKER_OPEN: "SERVICE_BREAKER_OPEN",
+  /** Use the existing service, or apply with another code. */
+  SERVICE_EXISTS: "SERVICE_EXISTS",
+  /** Have the customer authorize the service, or create an order that the customer confirms. */
+  SERVICE_NOT_AUTHORIZED: "SERVICE_NOT_AUTHORIZED",
+  /** Check the service's name and its merchant. It may belong to another tenant. */
+  SERVICE_NOT_FOUND: "SERVICE_NOT_FOUND",
+  /** Read the order. Confirm a created order, complete a confirmed one, and cancel only before completion. */
+  SERVICE_ORDER_STATE: "SERVICE_ORDER_STATE",
+  /** Read the service, and take the step that its stage allows. */
+  SERVICE_STAGE_CONFLICT: "SERVICE_STAGE_CONFLICT",
+  /** Order when the service is in the sandbox, gray or live stage, with a new idempotency key. */
+  SERVICE_UNAVAILABLE: "SERVICE_UNAVAILABLE",
+  /** Share no more than what remains under the charge's profit-sharing cap. */
+  SHARE_CAP_EXCEEDED: "SHARE_CAP_EXCEEDED",
+  /** Pay the receivers with transfers from the merchant's account. The charge is already settled. */
+  SHARING_FINISHED: "SHARING_FINISHED",
+  /** Retry later with the same idempotency key. Operators: the shard has had no update from the meta group for an hour; check that the meta group has a leader. */
+  TABLES_STALE: "TABLES_STALE",
+  /** Check the table name. No table with this name is built in or in effect at the requested time. */
+  TABLE_NOT_FOUND: "TABLE_NOT_FOUND",
+  /** Use a later effective time and a new idempotency key. A table must be published or withdrawn at least one hour before it takes effect. */
+  TABLE_TOO_SOON: "TABLE_TOO_SOON",
+  /** Create a new cluster with `paycore demo --test-clock`, or with a [test_clock] section in its topology. An existing cluster cannot get a test clock. */
+  TEST_CLOCK_ABSENT: "TEST_CLOCK_ABSENT",
+  /** Wait until one is decided, then use a new idempotency key. */
+  TOO_MANY_APPEALS: "TOO_MANY_APPEALS",
+  /** Revoke an authorization of this wallet, or wait until one is used or expires. */
+  TOO_MANY_AUTHORIZATIONS: "TOO_MANY_AUTHORIZATIONS",
+  /** Unbind a card first. An account can have at most 16 cards. */
+  TOO_MANY_CARDS: "TOO_MANY_CARDS",
+  /** Post or void some of the account's holds, then retry with a new idempotency key. */
+  TOO_MANY_HOLDS: "TOO_MANY_HOLDS",
+  /** Wait until one of them ends, then use a new idempotency key. */
+  TOO_MANY_PENDING: "TOO_MANY_PENDING",
+  /** Settle a plan first. */
+  TOO_MANY_PLANS: "TOO_MANY_PLANS",
+  /** Return the rest with a transfer. A charge allows at most 50 refunds. */
+  TOO_MANY_REFUNDS: "TOO_MANY_REFUNDS",
+  /** Finish or cancel one of the customer's orders first. */
+  TOO_MANY_SERVICE_ORDERS: "TOO_MANY_SERVICE_ORDERS",
+  /** Stay within the profit-sharing limits: 50 receivers per request, and 50 requests and 300 receivers per charge. */
+  TOO_MANY_SHARES: "TOO_MANY_SHARES",
+  /** Start the verification after midnight (UTC+8), with a new idempotency key. */
+  TOO_MANY_VERIFICATIONS: "TOO_MANY_VERIFICATIONS",
+  /** Create another order for the difference. */
+  TOTAL_INCREASED: "TOTAL_INCREASED",
+  /** Send a total that equals the items less the discounts. */
+  TOTAL_MISMATCH: "TOTAL_MISMATCH",
+  /** Repeat the original request unchanged, or use a different out_trade_no or out_order_no. */
+  TRADE_NO_CONFLICT: "TRADE_NO_CONFLICT",
+  /** Check the transfer id and the tenant. If the request names an account, the transfer must have credited it. */
+  TRANSFER_NOT_FOUND: "TRANSFER_NOT_FOUND",
+  /** Make a new transfer instead. A transfer can be reversed for 400 days. */
+  TRANSFER_TOO_OLD: "TRANSFER_TOO_OLD",
+  /** Send a valid API key as `authorization: Bearer pk_…`. An operator can create one with `paycore keys new`. */
+  UNAUTHENTICATED: "UNAUTHENTICATED",
+  /** Unfreeze the receiver's account or lower its balance. The credit is retried daily. */
+  UNCLAIMED_STILL_OWED: "UNCLAIMED_STILL_OWED",
+  /** Use an ISO 4217 currency code that has a defined minor unit, such as CNY. */
+  UNKNOWN_CURRENCY: "UNKNOWN_CURRENCY",
+  /** Ask for the code again, and send it with a new idempotency key. If no attempt is left, start a new verification. */
+  VERIFICATION_CODE_WRONG: "VERIFICATION_CODE_WRONG",
+  /** Start a new verification. One ends after five minutes or three codes, or when the account starts another. */
+  VERIFICATION_EXPIRED: "VERIFICATION_EXPIRED",
+} as const;
+export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
+
+/** The values of an event's `type`. A later release may add others. */
+export const EventType = {
+  ACCOUNT_CLOSED: "paycore.account.closed.v1",
+  ACCOUNT_CREDITED: "paycore.account.credited.v1",
+  ACCOUNT_DEBITED: "paycore.account.debited.v1",
+  ACCOUNT_FROZEN: "paycore.account.frozen.v1",
+  ACCOUNT_OPENED: "paycore.account.opened.v1",
+  ACCOUNT_PROTECTED: "paycore.account.protected.v1",
+  ACCOUNT_UNFROZEN: "paycore.account.unfrozen.v1",
+  ACCOUNT_UNPROTECTED: "paycore.account.unprotected.v1",
+  ACCOUNT_UPDATED: "paycore.account.updated.v1",
+  AUTHORIZATION_CREATED: "paycore.authorization.created.v1",
+  AUTHORIZATION_REVOKED: "paycore.authorization.revoked.v1",
+  AUTHORIZATION_USED: "paycore.authorization.used.v1",
+  CARD_AUTOPAY_MISSED: "paycore.card.autopay_missed.v1",
+  CARD_BOUND: "paycore.card.bound.v1",
+  CARD_CHANGED: "paycore.card.changed.v1",
+  CARD_OWES: "paycore.card.owes.v1",
+  CARD_OWES_SHARED: "paycore.card.owes_shared.v1",
+  CARD_PLAN_MISSED: "paycore.card.plan_missed.v1",
+  CARD_UNBOUND: "paycore.card.unbound.v1",
+  CARD_REFUND_CREATED: "paycore.card_refund.created.v1",
+  CARD_REFUND_DONE: "paycore.card_refund.done.v1",
+  CARD_REFUND_FUNDING: "paycore.card_refund.funding.v1",
+  CARD_REFUND_NOT_FUNDED: "paycore.card_refund.not_funded.v1",
+  CARD_REFUND_PAYING: "paycore.card_refund.paying.v1",
+  CARD_REFUND_REFUNDED: "paycore.card_refund.refunded.v1",
+  CARD_REFUND_UNDER_WAY: "paycore.card_refund.under_way.v1",
+  CHARGE_CLOSED: "paycore.charge.closed.v1",
+  CHARGE_CREATED: "paycore.charge.created.v1",
+  CHARGE_PAID: "paycore.charge.paid.v1",
+  CHARGE_REFUNDED: "paycore.charge.refunded.v1",
+  CHARGE_SETTLED: "paycore.charge.settled.v1",
+  CHARGE_SHARE_RETURNED: "paycore.charge.share_returned.v1",
+  CHARGE_SHARED: "paycore.charge.shared.v1",
+  CLEARING_CREATED: "paycore.clearing.created.v1",
+  CLEARING_DONE: "paycore.clearing.done.v1",
+  CLEARING_FUNDING: "paycore.clearing.funding.v1",
+  CLEARING_NOT_FUNDED: "paycore.clearing.not_funded.v1",
+  CLEARING_PAYING: "paycore.clearing.paying.v1",
+  CLEARING_REFUNDED: "paycore.clearing.refunded.v1",
+  CLEARING_UNDER_WAY: "paycore.clearing.under_way.v1",
+  CLOSURE_BLOCKED: "paycore.closure.blocked.v1",
+  CLOSURE_CANCELLED: "paycore.closure.cancelled.v1",
+  CLOSURE_NOTIFIED: "paycore.closure.notified.v1",
+  CLOSURE_OBJECTED: "paycore.closure.objected.v1",
+  CLOSURE_OBJECTION_DISMISSED: "paycore.closure.objection_dismissed.v1",
+  CLOSURE_UNCLAIMED: "paycore.closure.unclaimed.v1",
+  CREDIT_BILL_AUTOPAY_MISSED: "paycore.credit_bill.autopay_missed.v1",
+  CREDIT_BILL_CONVERTED: "paycore.credit_bill.converted.v1",
+  CREDIT_BILL_DUE_SOON: "paycore.credit_bill.due_soon.v1",
+  CREDIT_BILL_ISSUED: "paycore.credit_bill.issued.v1",
+  CREDIT_BILL_MERGED: "paycore.credit_bill.merged.v1",
+  CREDIT_BILL_MINIMUM_PAID: "paycore.credit_bill.minimum_paid.v1",
+  CREDIT_BILL_OVERDUE: "paycore.credit_bill.overdue.v1",
+  CREDIT_BILL_PAID: "paycore.credit_bill.paid.v1",
+  CREDIT_BILL_SETTLED: "paycore.credit_bill.settled.v1",
+  CREDIT_BILL_WRITTEN_OFF: "paycore.credit_bill.written_off.v1",
+  CREDIT_CANCELLATION_BOUNCED: "paycore.credit_cancellation.bounced.v1",
+  CREDIT_CANCELLATION_DONE: "paycore.credit_cancellation.done.v1",
+  CREDIT_CANCELLATION_FAILED: "paycore.credit_cancellation.failed.v1",
+  CREDIT_CANCELLATION_PENDING: "paycore.credit_cancellation.pending.v1",
+  CREDIT_CONVERSION_BOUNCED: "paycore.credit_conversion.bounced.v1",
+  CREDIT_CONVERSION_DONE: "paycore.credit_conversion.done.v1",
+  CREDIT_CONVERSION_FAILED: "paycore.credit_conversion.failed.v1",
+  CREDIT_CONVERSION_PENDING: "paycore.credit_conversion.pending.v1",
+  CREDIT_DRAW_BOUNCED: "paycore.credit_draw.bounced.v1",
+  CREDIT_DRAW_DONE: "paycore.credit_draw.done.v1",
+  CREDIT_DRAW_FAILED: "paycore.credit_draw.failed.v1",
+  CREDIT_DRAW_PENDING: "paycore.credit_draw.pending.v1",
+  CREDIT_LINE_ACCELERATED: "paycore.credit_line.accelerated.v1",
+  CREDIT_LINE_AUTOPAY_SET: "paycore.credit_line.autopay_set.v1",
+  CREDIT_LINE_CLOSED: "paycore.credit_line.closed.v1",
+  CREDIT_LINE_CLOSED_WITH_DEBT: "paycore.credit_line.closed_with_debt.v1",
+  CREDIT_LINE_FROZEN: "paycore.credit_line.frozen.v1",
+  CREDIT_LINE_LIMIT_SET: "paycore.credit_line.limit_set.v1",
+  CREDIT_LINE_OPENED: "paycore.credit_line.opened.v1",
+  CREDIT_LINE_REACTIVATED: "paycore.credit_line.reactivated.v1",
+  CREDIT_LINE_SUSPENDED: "paycore.credit_line.suspended.v1",
+  CREDIT_LINE_WRITTEN_OFF: "paycore.credit_line.written_off.v1",
+  CREDIT_PLAN_CANCELLED: "paycore.credit_plan.cancelled.v1",
+  CREDIT_PLAN_COMPLETED: "paycore.credit_plan.completed.v1",
+  CREDIT_PLAN_SETTLED_EARLY: "paycore.credit_plan.settled_early.v1",
+  CREDIT_PLAN_WRITTEN_OFF: "paycore.credit_plan.written_off.v1",
+  CREDIT_PURCHASE_BOUNCED: "paycore.credit_purchase.bounced.v1",
+  CREDIT_PURCHASE_DONE: "paycore.credit_purchase.done.v1",
+  CREDIT_PURCHASE_FAILED: "paycore.credit_purchase.failed.v1",
+  CREDIT_PURCHASE_PENDING: "paycore.credit_purchase.pending.v1",
+  CREDIT_REFUND_BOUNCED: "paycore.credit_refund.bounced.v1",
+  CREDIT_REFUND_DONE: "paycore.credit_refund.done.v1",
+  CREDIT_REFUND_FAILED: "paycore.credit_refund.failed.v1",
+  CREDIT_REFUND_PENDING: "paycore.credit_refund.pending.v1",
+  CREDIT_REPAYMENT_BOUNCED: "paycore.credit_repayment.bounced.v1",
+  CREDIT_REPAYMENT_DONE: "paycore.credit_repayment.done.v1",
+  CREDIT_REPAYMENT_FAILED: "paycore.credit_repayment.failed.v1",
+  CREDIT_REPAYMENT_PENDING: "paycore.credit_repayment.pending.v1",
+  CUSTOMER_CHANGED: "paycore.customer.changed.v1",
+  CUSTOMER_PASSWORD_CHANGED: "paycore.customer.password_changed.v1",
+  CUSTOMER_PASSWORD_LOCKED: "paycore.customer.password_locked.v1",
+  ENVELOPE_CLOSED: "paycore.envelope.closed.v1",
+  ENVELOPE_CREATED: "paycore.envelope.created.v1",
+  ENVELOPE_EMPTIED: "paycore.envelope.emptied.v1",
+  ENVELOPE_EXPIRED: "paycore.envelope.expired.v1",
+  ENVELOPE_OPENED: "paycore.envelope.opened.v1",
+  ENVELOPE_PAID: "paycore.envelope.paid.v1",
+  HOLD_EXPIRED: "paycore.hold.expired.v1",
+  HOLD_EXTENDED: "paycore.hold.extended.v1",
+  HOLD_PLACED: "paycore.hold.placed.v1",
+  HOLD_POSTED: "paycore.hold.posted.v1",
+  HOLD_RELEASED: "paycore.hold.released.v1",
+  OFFER_ACCEPTED: "paycore.offer.accepted.v1",
+  OFFER_CLOSED: "paycore.offer.closed.v1",
+  OFFER_CREATED: "paycore.offer.created.v1",
+  OFFER_EXPIRED: "paycore.offer.expired.v1",
+  OFFER_PAID: "paycore.offer.paid.v1",
+  OFFER_RETURNED: "paycore.offer.returned.v1",
+  PAYMENT_CREATED: "paycore.payment.created.v1",
+  PAYMENT_DONE: "paycore.payment.done.v1",
+  PAYMENT_FUNDING: "paycore.payment.funding.v1",
+  PAYMENT_NOT_FUNDED: "paycore.payment.not_funded.v1",
+  PAYMENT_PAYING: "paycore.payment.paying.v1",
+  PAYMENT_REFUNDED: "paycore.payment.refunded.v1",
+  PAYMENT_UNDER_WAY: "paycore.payment.under_way.v1",
+  REPAYMENT_CREATED: "paycore.repayment.created.v1",
+  REPAYMENT_DONE: "paycore.repayment.done.v1",
+  REPAYMENT_FUNDING: "paycore.repayment.funding.v1",
+  REPAYMENT_NOT_FUNDED: "paycore.repayment.not_funded.v1",
+  REPAYMENT_PAYING: "paycore.repayment.paying.v1",
+  REPAYMENT_REFUNDED: "paycore.repayment.refunded.v1",
+  REPAYMENT_UNDER_WAY: "paycore.repayment.under_way.v1",
+  RISK_ALLOWED: "paycore.risk.allowed.v1",
+  RISK_ALLOWED_BY_DEFAULT: "paycore.risk.allowed_by_default.v1",
+  RISK_CHALLENGED: "paycore.risk.challenged.v1",
+  RISK_HELD: "paycore.risk.held.v1",
+  SCORE_APPEAL_FINALLY_REJECTED: "paycore.score.appeal_finally_rejected.v1",
+  SCORE_APPEAL_OVERDUE: "paycore.score.appeal_overdue.v1",
+  SCORE_APPEAL_REJECTED: "paycore.score.appeal_rejected.v1",
+  SCORE_APPEAL_REVIEWING: "paycore.score.appeal_reviewing.v1",
+  SCORE_APPEAL_SUBMITTED: "paycore.score.appeal_submitted.v1",
+  SCORE_APPEAL_UPHELD: "paycore.score.appeal_upheld.v1",
+  SCORE_BLACKLISTED: "paycore.score.blacklisted.v1",
+  SCORE_COMPLAINT_RECORDED: "paycore.score.complaint_recorded.v1",
+  SCORE_DEFAULT_RECORDED: "paycore.score.default_recorded.v1",
+  SCORE_FROZEN: "paycore.score.frozen.v1",
+  SCORE_INCIDENT_REVERSED: "paycore.score.incident_reversed.v1",
+  SCORE_INPUTS_SET: "paycore.score.inputs_set.v1",
+  SCORE_OPENED: "paycore.score.opened.v1",
+  SCORE_RESTRICTED: "paycore.score.restricted.v1",
+  SCORE_UNFROZEN: "paycore.score.unfrozen.v1",
+  SCORE_UNRESTRICTED: "paycore.score.unrestricted.v1",
+  SCORE_UPDATED: "paycore.score.updated.v1",
+  SCORE_ZONE_CHANGED: "paycore.score.zone_changed.v1",
+  SERVICE_APPLIED: "paycore.service.applied.v1",
+  SERVICE_AUDITING: "paycore.service.auditing.v1",
+  SERVICE_BREAKER_CLOSED: "paycore.service.breaker_closed.v1",
+  SERVICE_BREAKER_OPENED: "paycore.service.breaker_opened.v1",
+  SERVICE_CONFIGURED: "paycore.service.configured.v1",
+  SERVICE_GRAY: "paycore.service.gray.v1",
+  SERVICE_LIVE: "paycore.service.live.v1",
+  SERVICE_OFFBOARDED: "paycore.service.offboarded.v1",
+  SERVICE_ORDER_FLAGGED: "paycore.service.order_flagged.v1",
+  SERVICE_REJECTED: "paycore.service.rejected.v1",
+  SERVICE_SANDBOX: "paycore.service.sandbox.v1",
+  SERVICE_SANDBOX_RECORDED: "paycore.service.sandbox_recorded.v1",
+  SERVICE_SUSPENDED: "paycore.service.suspended.v1",
+  SERVICE_TO_BE_SIGNED: "paycore.service.to_be_signed.v1",
+  SERVICE_AUTHORIZATION_GRANTED: "paycore.service_authorization.granted.v1",
+  SERVICE_AUTHORIZATION_WITHDRAWN: "paycore.service_authorization.withdrawn.v1",
+  SERVICE_ORDER_COLLECTION_FAILED: "paycore.service_order.collection_failed.v1",
+  SERVICE_ORDER_COMPLETED: "paycore.service_order.completed.v1",
+  SERVICE_ORDER_CONFIRMED: "paycore.service_order.confirmed.v1",
+  SERVICE_ORDER_CREATED: "paycore.service_order.created.v1",
+  SERVICE_ORDER_DEFAULTED: "paycore.service_order.defaulted.v1",
+  SERVICE_ORDER_EXPIRED: "paycore.service_order.expired.v1",
+  SERVICE_ORDER_MODIFIED: "paycore.service_order.modified.v1",
+  SERVICE_ORDER_OVERDUE: "paycore.service_order.overdue.v1",
+  SERVICE_ORDER_PAID: "paycore.service_order.paid.v1",
+  SERVICE_ORDER_RETURNED: "paycore.service_order.returned.v1",
+  SERVICE_ORDER_REVOKED: "paycore.service_order.revoked.v1",
+  SERVICE_ORDER_WAIVED: "paycore.service_order.waived.v1",
+  SETTLEMENT_CREATED: "paycore.settlement.created.v1",
+  SETTLEMENT_DONE: "paycore.settlement.done.v1",
+  SETTLEMENT_FUNDING: "paycore.settlement.funding.v1",
+  SETTLEMENT_NOT_FUNDED: "paycore.settlement.not_funded.v1",
+  SETTLEMENT_PAYING: "paycore.settlement.paying.v1",
+  SETTLEMENT_REFUNDED: "paycore.settlement.refunded.v1",
+  SETTLEMENT_UNDER_WAY: "paycore.settlement.under_way.v1",
+  SUSPENSE_COLLECTED: "paycore.suspense.collected.v1",
+  SUSPENSE_RELEASED: "paycore.suspense.released.v1",
+  TOP_UP_CREATED: "paycore.top_up.created.v1",
+  TOP_UP_DONE: "paycore.top_up.done.v1",
+  TOP_UP_FUNDING: "paycore.top_up.funding.v1",
+  TOP_UP_NOT_FUNDED: "paycore.top_up.not_funded.v1",
+  TOP_UP_PAYING: "paycore.top_up.paying.v1",
+  TOP_UP_REFUNDED: "paycore.top_up.refunded.v1",
+  TOP_UP_UNDER_WAY: "paycore.top_up.under_way.v1",
+  UNASKED_CREATED: "paycore.unasked.created.v1",
+  UNASKED_DONE: "paycore.unasked.done.v1",
+  UNASKED_FUNDING: "paycore.unasked.funding.v1",
+  UNASKED_NOT_FUNDED: "paycore.unasked.not_funded.v1",
+  UNASKED_PAYING: "paycore.unasked.paying.v1",
+  UNASKED_REFUNDED: "paycore.unasked.refunded.v1",
+  UNASKED_UNDER_WAY: "paycore.unasked.under_way.v1",
+  UNCLAIMED_KEPT: "paycore.unclaimed.kept.v1",
+  UNCLAIMED_PAID: "paycore.unclaimed.paid.v1",
+  UNLISTED_CREATED: "paycore.unlisted.created.v1",
+  UNLISTED_DONE: "paycore.unlisted.done.v1",
+  UNLISTED_FUNDING: "paycore.unlisted.funding.v1",
+  UNLISTED_NOT_FUNDED: "paycore.unlisted.not_funded.v1",
+  UNLISTED_PAYING: "paycore.unlisted.paying.v1",
+  UNLISTED_REFUNDED: "paycore.unlisted.refunded.v1",
+  UNLISTED_UNDER_WAY: "paycore.unlisted.under_way.v1",
+  WITHDRAWAL_CREATED: "paycore.withdrawal.created.v1",
+  WITHDRAWAL_DONE: "paycore.withdrawal.done.v1",
+  WITHDRAWAL_FUNDING: "paycore.withdrawal.funding.v1",
+  WITHDRAWAL_NOT_FUNDED: "paycore.withdrawal.not_funded.v1",
+  WITHDRAWAL_PAYING: "paycore.withdrawal.paying.v1",
+  WITHDRAWAL_REFUNDED: "paycore.withdrawal.refunded.v1",
+  WITHDRAWAL_UNDER_WAY: "paycore.withdrawal.under_way.v1",
+} as const;
+export type EventType = (typeof EventType)[keyof typeof EventType];

@@ -13,7 +13,7 @@ export class Operations {
   }
 
   /** Makes the unbilled principal of every plan overdue. */
-  accelerateCredit(id: string, creditLine: string, body: Input<Schemas["AccelerateCredit"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  accelerateCredit(id: string, creditLine = "", body: Input<Schemas["AccelerateCredit"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:accelerate", safety: "keyed", ids: [id, creditLine], body }, options);
   }
 
@@ -48,7 +48,7 @@ export class Operations {
   }
 
   /** Records that the bank took a card repayment back. */
-  bounceCreditRepayment(id: string, creditLine: string, activitie: string, body: Input<Schemas["BounceCreditRepayment"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  bounceCreditRepayment(id: string, creditLine = "", activitie = "", body: Input<Schemas["BounceCreditRepayment"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:bounce", safety: "keyed", ids: [id, creditLine, activitie], body }, options);
   }
 
@@ -58,16 +58,16 @@ export class Operations {
   }
 
   /** Returns today's draw or loan from the wallet, at no cost. */
-  cancelCreditDraw(id: string, creditLine: string, body: Input<Schemas["CancelCreditDraw"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  cancelCreditDraw(id: string, creditLine = "", body: Input<Schemas["CancelCreditDraw"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:cancel-draw", safety: "keyed", ids: [id, creditLine], body }, options);
   }
 
   /** Removes a card's repayment plan. */
-  cancelRepaymentPlan(id: string, card: string, body: Input<Schemas["CancelRepaymentPlan"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  cancelRepaymentPlan(id: string, card = "", body: Input<Schemas["CancelRepaymentPlan"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:cancel-plan", safety: "keyed", ids: [id, card], body }, options);
   }
 
-  /** Cancels an order that is not completed, and returns its deposit. */
+  /** Cancels an order that is not paid, and returns its deposit. */
   cancelServiceOrder(id: string, body: Input<Schemas["CancelServiceOrder"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/service-orders/{id}:cancel", safety: "keyed", ids: [id], body }, options);
   }
@@ -103,7 +103,7 @@ export class Operations {
   }
 
   /** Closes a line for good. */
-  closeCreditLine(id: string, creditLine: string, body: Input<Schemas["CloseCreditLine"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  closeCreditLine(id: string, creditLine = "", body: Input<Schemas["CloseCreditLine"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:close", safety: "keyed", ids: [id, creditLine], body }, options);
   }
 
@@ -303,12 +303,12 @@ export class Operations {
   }
 
   /** Reads a card. */
-  getCard(id: string, card: string, options?: Options): Promise<Schemas["Card"]> {
+  getCard(id: string, card = "", options?: Options): Promise<Schemas["Card"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/cards/{card}", safety: "read", ids: [id, card] }, options);
   }
 
   /** Fetches a card's current bill from its bank. */
-  getCardBill(id: string, card: string, options?: Options): Promise<Schemas["CardBill"]> {
+  getCardBill(id: string, card = "", options?: Options): Promise<Schemas["CardBill"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/cards/{card}/bill", safety: "read", ids: [id, card] }, options);
   }
 
@@ -328,7 +328,7 @@ export class Operations {
   }
 
   /** Reads a purchase, draw, refund or repayment. */
-  getCreditActivity(id: string, creditLine: string, activitie: string, options?: Options): Promise<Schemas["CreditActivity"]> {
+  getCreditActivity(id: string, creditLine = "", activitie = "", options?: Options): Promise<Schemas["CreditActivity"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}", safety: "read", ids: [id, creditLine, activitie] }, options);
   }
 
@@ -338,12 +338,12 @@ export class Operations {
   }
 
   /** Reads a line as of today. */
-  getCreditLine(id: string, creditLine: string, options?: Options): Promise<Schemas["CreditLine"]> {
+  getCreditLine(id: string, creditLine = "", options?: Options): Promise<Schemas["CreditLine"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}", safety: "read", ids: [id, creditLine] }, options);
   }
 
   /** Reads a plan and its schedule. */
-  getCreditPlan(id: string, creditLine: string, plan: string, options?: Options): Promise<Schemas["CreditPlan"]> {
+  getCreditPlan(id: string, creditLine = "", plan = "", options?: Options): Promise<Schemas["CreditPlan"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/plans/{plan}", safety: "read", ids: [id, creditLine, plan] }, options);
   }
 
@@ -457,7 +457,7 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/endpoint/secret", safety: "read" }, options);
   }
 
-  /** Get a transfer Takes any transfer name from a statement. */
+  /** Get a transfer Takes any transfer name from a statement, or from the answer to a request that moved money. */
   getTransfer(id: string, options?: Options): Promise<Schemas["TransferDetails"]> {
     return this.#transport.json({ method: "GET", route: "/v1/transfers/{id}", safety: "read", ids: [id] }, options);
   }
@@ -523,22 +523,22 @@ export class Operations {
   }
 
   /** Lists a line's statement. */
-  listCreditActivities(id: string, creditLine: string, query: Input<Schemas["ListCreditActivitiesQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditActivitiesResponse"]> {
+  listCreditActivities(id: string, creditLine = "", query: Input<Schemas["ListCreditActivitiesQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditActivitiesResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities", safety: "read", ids: [id, creditLine], query }, options);
   }
 
   /** Every row of `listCreditActivities`, page after page. */
-  iterCreditActivities(id: string, creditLine: string, query: Input<Schemas["ListCreditActivitiesQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditActivity"], void> {
+  iterCreditActivities(id: string, creditLine = "", query: Input<Schemas["ListCreditActivitiesQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditActivity"], void> {
     return this.#transport.rows({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities", safety: "read", ids: [id, creditLine], query }, options);
   }
 
   /** Lists a line's bills. */
-  listCreditBills(id: string, creditLine: string, query: Input<Schemas["ListCreditBillsQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditBillsResponse"]> {
+  listCreditBills(id: string, creditLine = "", query: Input<Schemas["ListCreditBillsQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditBillsResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/bills", safety: "read", ids: [id, creditLine], query }, options);
   }
 
   /** Every row of `listCreditBills`, page after page. */
-  iterCreditBills(id: string, creditLine: string, query: Input<Schemas["ListCreditBillsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditBill"], void> {
+  iterCreditBills(id: string, creditLine = "", query: Input<Schemas["ListCreditBillsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditBill"], void> {
     return this.#transport.rows({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/bills", safety: "read", ids: [id, creditLine], query }, options);
   }
 
@@ -553,12 +553,12 @@ export class Operations {
   }
 
   /** Lists a line's credit record, which survives closing. */
-  listCreditMarks(id: string, creditLine: string, query: Input<Schemas["ListCreditMarksQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditMarksResponse"]> {
+  listCreditMarks(id: string, creditLine = "", query: Input<Schemas["ListCreditMarksQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditMarksResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/marks", safety: "read", ids: [id, creditLine], query }, options);
   }
 
   /** Every row of `listCreditMarks`, page after page. */
-  iterCreditMarks(id: string, creditLine: string, query: Input<Schemas["ListCreditMarksQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditMark"], void> {
+  iterCreditMarks(id: string, creditLine = "", query: Input<Schemas["ListCreditMarksQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditMark"], void> {
     return this.#transport.rows({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/marks", safety: "read", ids: [id, creditLine], query }, options);
   }
 
@@ -828,7 +828,7 @@ export class Operations {
   }
 
   /** Sets a reminder before a card's bill is due, with or without autopay. */
-  remindCard(id: string, card: string, body: Input<Schemas["SetReminder"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  remindCard(id: string, card = "", body: Input<Schemas["SetReminder"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:remind", safety: "keyed", ids: [id, card], body }, options);
   }
 
@@ -883,7 +883,7 @@ export class Operations {
   }
 
   /** Notes that a reviewer has taken up an appeal. */
-  reviewAppeal(id: string, scoreIncident: string, body: Input<Schemas["ReviewAppeal"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  reviewAppeal(id: string, scoreIncident = "", body: Input<Schemas["ReviewAppeal"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/score/incidents/{score_incident}:review", safety: "keyed", ids: [id, scoreIncident], body }, options);
   }
 
@@ -898,7 +898,7 @@ export class Operations {
   }
 
   /** Ends a bound or standing authorization. */
-  revokeAuthorization(id: string, authorization: string, body: Input<Schemas["RevokeAuthorization"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  revokeAuthorization(id: string, authorization = "", body: Input<Schemas["RevokeAuthorization"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/authorizations/{authorization}:revoke", safety: "keyed", ids: [id, authorization], body }, options);
   }
 
@@ -1013,12 +1013,12 @@ export class Operations {
   }
 
   /** Pays off a plan early. */
-  settleCreditPlan(id: string, creditLine: string, plan: string, body: Input<Schemas["SettleCreditPlan"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  settleCreditPlan(id: string, creditLine = "", plan = "", body: Input<Schemas["SettleCreditPlan"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/plans/{plan}:settle", safety: "keyed", ids: [id, creditLine, plan], body }, options);
   }
 
   /** Shares a card's bill reminders. */
-  shareCardReminder(id: string, card: string, body: Input<Schemas["ShareCardReminder"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  shareCardReminder(id: string, card = "", body: Input<Schemas["ShareCardReminder"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:share-reminder", safety: "keyed", ids: [id, card], body }, options);
   }
 
@@ -1058,7 +1058,7 @@ export class Operations {
   }
 
   /** Cancels a card's autopay. */
-  stopAutopay(id: string, card: string, body: Input<Schemas["StopAutopay"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  stopAutopay(id: string, card = "", body: Input<Schemas["StopAutopay"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:stop-autopay", safety: "keyed", ids: [id, card], body }, options);
   }
 
@@ -1118,7 +1118,7 @@ export class Operations {
   }
 
   /** Unbinds a card and cancels its autopay. */
-  unbindCard(id: string, card: string, body: Input<Schemas["UnbindCard"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  unbindCard(id: string, card = "", body: Input<Schemas["UnbindCard"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/cards/{card}:unbind", safety: "keyed", ids: [id, card], body }, options);
   }
 
@@ -1173,7 +1173,7 @@ export class Operations {
   }
 
   /** Writes off all debt of an overdue line, and closes it. */
-  writeOffCredit(id: string, creditLine: string, body: Input<Schemas["WriteOffCredit"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+  writeOffCredit(id: string, creditLine = "", body: Input<Schemas["WriteOffCredit"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:write-off", safety: "keyed", ids: [id, creditLine], body }, options);
   }
 }
