@@ -405,6 +405,14 @@ impl Recent {
         if let Some(row) = own {
             return Some(row.line_before(line % 2 == 1));
         }
+        // The account can have earlier lines in the same journal, so the search starts after their legs.
+        let is_earlier = |row: &Row| {
+            (row.index, row.position) == (index, position) && row.leg < line.div_ceil(2)
+        };
+        let mut number = number;
+        while self.row(number).is_some_and(|(row, _)| is_earlier(row)) {
+            number = number.saturating_add(1);
+        }
         if self.row(number.wrapping_sub(1)).is_none() {
             // What came before lies in volumes.
             return Some(LinePlace::NOWHERE);

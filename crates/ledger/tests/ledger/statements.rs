@@ -95,6 +95,8 @@ fn check(world: &World, whole: &[Posting]) {
     for (place, posting) in whole.iter().enumerate() {
         let rest = &whole[(place + 1).min(in_memory)..in_memory];
         assert_eq!(read(posting.key), rest[..rest.len().min(3)], "behind {:?}", posting.key);
+        let just_after = read(PostingKey { line: posting.key.line + 1, ..posting.key });
+        assert_eq!(just_after.first(), whole[..in_memory].get(place), "up to {:?}", posting.key);
         // The first place at its time, whosever it is.
         let Some(((index, position), has_older)) = world.ledger.place_at(posting.at) else {
             continue;
