@@ -111,7 +111,7 @@ fn assert_events_and_orders_listed(api: &Api, recording: &Recording) {
 }
 
 /// All rows of a list, by name or id. None may come twice.
-fn rows(api: &Api, path: &str) -> BTreeMap<String, Value> {
+pub(super) fn rows(api: &Api, path: &str) -> BTreeMap<String, Value> {
     let (mut rows, mut next) = (BTreeMap::new(), Some(path.to_owned()));
     while let Some(page) = next {
         let page = api.send(&Request::get(&page)).success();
