@@ -214,7 +214,7 @@ async fn a_silent_leader_leaves_the_outcome_unknown_and_is_left() {
 #[tokio::test]
 async fn what_waits_for_another_shard_holds_up_nobody() {
     let (cluster, lin, wang) = rich(|config| config.limits.frames_in_flight = 1).await;
-    cluster.inject([Fault::Linger; 11]);
+    cluster.inject([Fault::Defer; 11]);
     let mut waiting = Vec::new();
     for key in (0..10).map(|n| format!("far{n}")) {
         let mut call = Box::pin(submit(&cluster, transfer(&key, &lin, &wang, 1), 60_000));

@@ -51,7 +51,7 @@ pub(crate) enum Fault {
     /// Nothing is applied or answered.
     Swallow,
     /// Nothing is applied; the node says that every record waits for another shard.
-    Linger,
+    Defer,
     /// The answer is cut short.
     Garble,
 }

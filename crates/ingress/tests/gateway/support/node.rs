@@ -144,7 +144,7 @@ fn answer(id: u64, shared: &Shared, frame: &Frame) -> Result<Option<FrameAnswer>
             vec![Reply::Failure(failure); requests.len()]
         }
         Fault::Swallow => return Ok(None),
-        Fault::Linger => {
+        Fault::Defer => {
             return Ok(Some(FrameAnswer { id: frame.id, goes_on: true, ..FrameAnswer::default() }));
         }
         Fault::Garble => {
