@@ -171,10 +171,15 @@ impl Ledger {
         self.sealed
     }
 
-    /// The log index of the last batch applied.
+    /// The *step* of the last batch applied. Steps name transfers and events. In a group of epoch 0 they are the log indexes.
     #[must_use]
     pub const fn index(&self) -> u64 {
         self.index
+    }
+
+    /// Lets the steps go on after `step`, unless they are past it.
+    pub fn skip_to(&mut self, step: u64) {
+        self.index = self.index.max(step);
     }
 
     /// How many accounts there are, system accounts included.

@@ -112,6 +112,7 @@ pub use model::blockers::{Blocker, Blockers};
 pub use model::event::{
     Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX,
 };
+pub use model::groups::GroupId;
 pub use model::id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
 pub use model::key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
 pub use model::limit::Limit;

@@ -82,11 +82,19 @@ pub enum Plant {
     LendAfterClosing,
     /// A gateway tells a merchant that a payment code was rejected, and leaves the charge payable.
     LeaveChargeOpen,
+    /// A group goes on serving its shards after its seal.
+    ServeSealed,
+    /// A group restarts from each shard's newest checkpoint, although they are of different entries.
+    MixCheckpoints,
+    /// A group that starts does not look for messages that already wait between its shards.
+    ForgetChannels,
+    /// A sealed group's log is dropped before its successors have a checkpoint.
+    RetireEarly,
 }
 
 impl Plant {
     /// Every bug.
-    pub const ALL: [Self; 35] = [
+    pub const ALL: [Self; 39] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -122,6 +130,10 @@ impl Plant {
         Self::BillReturnedPurchase,
         Self::LendAfterClosing,
         Self::LeaveChargeOpen,
+        Self::ServeSealed,
+        Self::MixCheckpoints,
+        Self::ForgetChannels,
+        Self::RetireEarly,
     ];
 
     /// Its name, as `PAYCORE_PLANT` says it.
@@ -163,6 +175,10 @@ impl Plant {
             Self::BillReturnedPurchase => "bill-returned-purchase",
             Self::LendAfterClosing => "lend-after-closing",
             Self::LeaveChargeOpen => "leave-charge-open",
+            Self::ServeSealed => "serve-sealed",
+            Self::MixCheckpoints => "mix-checkpoints",
+            Self::ForgetChannels => "forget-channels",
+            Self::RetireEarly => "retire-early",
         }
     }
 

@@ -70,7 +70,20 @@ impl PeerSet {
 
     /// Its peers, in the order of their numbers.
     pub fn iter(self) -> impl Iterator<Item = u16> {
-        (0..128_u16).filter(move |peer| self.0 >> peer & 1 == 1)
+        let mut rest = self.0;
+        std::iter::from_fn(move || {
+            let lowest = rest.trailing_zeros();
+            rest &= rest.checked_sub(1)?;
+            u16::try_from(lowest).ok()
+        })
+    }
+}
+
+impl FromIterator<u16> for PeerSet {
+    fn from_iter<I: IntoIterator<Item = u16>>(peers: I) -> Self {
+        let mut set = Self::default();
+        peers.into_iter().for_each(|peer| set.insert(peer));
+        set
     }
 }
 

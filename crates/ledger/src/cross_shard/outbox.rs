@@ -2,11 +2,25 @@
 
 use crate::cross_shard::channels::{Channel, Numbered, PeerSet};
 use crate::ledger::Ledger;
+use crate::{AccountId, Command, Key, Request, TenantId};
 
 impl Ledger {
     /// The messages to a peer after a number that it is not known to have applied, the oldest first.
     pub fn outbox(&self, peer: u16, after: u64) -> impl Iterator<Item = Numbered> {
         self.channels.get(peer).into_iter().flat_map(move |channel| channel.after(after))
+    }
+
+    /// The same, as the requests that deliver them.
+    pub fn deliveries(&self, peer: u16, after: u64) -> impl Iterator<Item = Request> {
+        let (books, from) =
+            (AccountId::in_slot(0, self.books.shards.first_slot(peer)), self.books.shard);
+        self.channels.get(peer).into_iter().flat_map(move |channel| {
+            channel.after(after).map(move |Numbered { number, message }| {
+                let (acked, message) = (channel.acked_beside(number), Some((number, message)));
+                let command = Command::Deliver { books, from, acked, message };
+                Request { key: Key::from_u128(0), tenant: TenantId(0), command }
+            })
+        })
     }
 
     /// The peers that are not known to have applied everything that was sent to them.

@@ -685,6 +685,46 @@ impl Batch {
         Ok(Self { at, requests, fingerprints })
     }
 
+    /// Deals the requests into `parts` batches with the same stamp, keeping their order. `part_of` has an entry for each request.
+    #[must_use]
+    pub fn split(self, parts: usize, part_of: &[usize]) -> Vec<Self> {
+        // Each part is likely to get as many messages as requests.
+        let room = self.requests.len().div_ceil(parts.max(1)).saturating_mul(2);
+        let mut batches: Vec<Self> = (0..parts).map(|_| Self::empty(self.at)).collect();
+        for ((request, fingerprint), part) in
+            self.requests.into_iter().zip(self.fingerprints).zip(part_of)
+        {
+            let batch = batches.get_mut(*part).expect("the caller names one of the parts");
+            if batch.requests.is_empty() {
+                batch.requests.reserve(room);
+                batch.fingerprints.reserve(room);
+            }
+            batch.requests.push(request);
+            batch.fingerprints.push(fingerprint);
+        }
+        batches
+    }
+
+    /// A batch that only lets time pass.
+    #[must_use]
+    pub const fn empty(at: Time) -> Self {
+        Self { at, requests: Vec::new(), fingerprints: Vec::new() }
+    }
+
+    /// Removes the requests, and keeps their memory.
+    pub fn clear(&mut self) {
+        self.requests.clear();
+        self.fingerprints.clear();
+    }
+
+    /// Appends as many deliveries as fit, and says whether all did. They have no key, and so need no fingerprint.
+    pub fn add_deliveries(&mut self, mut deliveries: impl Iterator<Item = Request>) -> bool {
+        let room = BATCH_REQUESTS_MAX.saturating_sub(self.requests.len());
+        self.requests.extend(deliveries.by_ref().take(room));
+        self.fingerprints.resize(self.requests.len(), 0);
+        deliveries.next().is_none()
+    }
+
     /// The leader's proposal for log time; apply takes the maximum of it and what it had.
     #[must_use]
     pub const fn at(&self) -> Time {

@@ -13,6 +13,7 @@ pub(crate) mod blockers;
 mod currencies;
 pub(crate) mod event;
 pub(crate) mod extended;
+pub(crate) mod groups;
 pub(crate) mod id;
 pub(crate) mod key;
 pub(crate) mod limit;

@@ -62,7 +62,7 @@ impl Shards {
         self.0
     }
 
-    /// All groups of a cluster: its shards, and the meta group.
+    /// The numbers of all ledgers: the shards', and the meta group's.
     pub fn groups(self) -> impl Iterator<Item = u16> {
         0..=self.0
     }

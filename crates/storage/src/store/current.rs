@@ -37,7 +37,7 @@ pub const META_LEN_MAX: usize = 1 << 20;
 pub struct Checkpoint {
     /// Part of its directory's name: no other directory here has it.
     pub number: u64,
-    /// Last log entry whose effect is in the image.
+    /// The shard's last step whose effect is in the image.
     pub log_index: LogIndex,
     /// What the caller keeps beside it, unread here.
     pub meta: Vec<u8>,
@@ -112,7 +112,26 @@ impl Manifest {
 /// # Errors
 /// When there is no `CURRENT`, or it is not what was written.
 pub fn named(dir: &Path) -> Result<Vec<Checkpoint>, StoreError> {
-    Ok(read(&RealFiles, &dir.join(NAME))?.checkpoints)
+    named_in(&RealFiles, dir)
+}
+
+/// As [`named`], on any disk.
+///
+/// # Errors
+/// As [`named`].
+pub fn named_in(files: &dyn Files, dir: &Path) -> Result<Vec<Checkpoint>, StoreError> {
+    Ok(read(files, &dir.join(NAME))?.checkpoints)
+}
+
+/// Forgets the newest checkpoint of a directory that is not open. Opening it then removes the files.
+///
+/// # Errors
+/// When `CURRENT` cannot be read or replaced.
+pub fn roll_back(files: &dyn Files, dir: &Path) -> Result<(), StoreError> {
+    let mut manifest = read(files, &dir.join(NAME))?;
+    manifest.checkpoints.pop();
+    remove_half_written(files, dir)?;
+    write(files, dir, &manifest)
 }
 
 /// Reads `CURRENT`, or makes the directory and an empty one.

@@ -60,7 +60,7 @@ mod sim_files;
 pub use checkpoint_writer::{CheckpointWriter, Summary};
 pub use checkpoints::{Checkpoints, Opened, Parts, PassedOver, Published};
 pub use cold::Cold;
-pub use current::{Checkpoint, META_LEN_MAX, PagesFacts, named};
+pub use current::{Checkpoint, META_LEN_MAX, PagesFacts, named, named_in, roll_back};
 pub use disk_store::{Backend, DiskStore};
 pub use encoding::{seal, unseal};
 pub use error::ADVICE_NEWER;
