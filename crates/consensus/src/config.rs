@@ -1,17 +1,17 @@
 //! What a node is told at its start.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::{Products, Shards, Time};
-
-use crate::checkpoint::CheckpointOptions;
-use crate::meter::Meter;
-use crate::transport::PeerTls;
 use storage::log;
 use storage::store::{Backend, DiskStore, Files, MemoryStore, StateStore};
+
+use crate::meter::Meter;
+use crate::transport::PeerTls;
 
 /// How a node of a cluster runs its groups.
 #[derive(Clone, Debug)]
@@ -24,9 +24,11 @@ pub struct NodeConfig {
     pub peers: BTreeMap<u64, String>,
     /// How many shards the cluster has, for ever.
     pub shards: Shards,
+    /// How many groups a new cluster has. `None`: one for each shard.
+    pub groups: Option<u16>,
     /// The product rules that every ledger of the node applies. They must be the same on all nodes.
     pub products: &'static dyn Products,
-    /// Replicas of each shard in a new cluster, as far as there are nodes.
+    /// Replicas of each group in a new cluster, as far as there are nodes.
     pub replicas: usize,
     /// The cluster exists, and the node joins it: it keeps nothing before a leader sends it something, and makes no group.
     pub joins: bool,
@@ -65,6 +67,7 @@ impl NodeConfig {
             data_dir,
             peers,
             shards,
+            groups: None,
             products,
             replicas: REPLICAS,
             joins: false,
@@ -77,6 +80,45 @@ impl NodeConfig {
             timing: Timing::default(),
             tls: None,
             meter: Meter::default(),
+        }
+    }
+}
+
+/// When a group's next checkpoint is due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CheckpointOptions {
+    /// Bytes of batches since the last one, at the least. 256 MiB: half a second of writing for some seconds of replay.
+    pub log_bytes_min: u64,
+    /// And at the least so many times the last image: a large shard is not rewritten for every few transfers.
+    pub image_factor: u64,
+    /// But no more than this, or half of the image where that is more: whoever starts again applies them once more, a hundred megabytes in
+    /// three seconds.
+    pub replay_bytes_max: u64,
+    /// In any case when the group's oldest entry keeps so many bytes of the node's log from being removed.
+    pub log_held_bytes_max: u64,
+    /// So many bytes of batches since the last image, and twice what makes the next one due, are all that a restart is given: then
+    /// the leader takes nothing more until it is written.
+    pub gathered_bytes_max: u64,
+    /// Before that, history is spilled after so many bytes of batches. 32 MiB: memory has three to five times as many.
+    pub spill_bytes: u64,
+    /// With so many the spill is late, and nothing more is applied until the one before is written: memory has the history of twice as
+    /// many at the most. 40 MiB, and no less than [`Self::spill_bytes`].
+    pub spill_bytes_max: u64,
+    /// How often this is looked at.
+    pub look_every: Duration,
+}
+
+impl Default for CheckpointOptions {
+    fn default() -> Self {
+        Self {
+            log_bytes_min: 256 << 20,
+            image_factor: 2,
+            replay_bytes_max: 320 << 20,
+            log_held_bytes_max: 1 << 30,
+            gathered_bytes_max: 1 << 30,
+            spill_bytes: 32 << 20,
+            spill_bytes_max: 40 << 20,
+            look_every: Duration::from_millis(250),
         }
     }
 }

@@ -8,51 +8,59 @@ mod change;
 mod clock_kind;
 mod data_dir;
 mod drain;
+mod hand_over;
 mod links;
 mod open;
 mod open_error;
 mod overview;
 mod rebuild;
+mod regroup;
 mod scrub;
 pub(crate) mod shard_count;
 mod start;
 mod tenancy;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::BoxFuture;
-use tokio::sync::{Semaphore, mpsc, watch};
+use ledger::GroupId;
+use storage::log::Log;
+use storage::store::Parts;
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
 
 use crate::clock::{ClockAlarm, ClusterClock};
 use crate::config::NodeConfig;
-use crate::log_store::LogStore;
-use crate::machine::Shard;
-use crate::mail::{Mail, Mailbox};
+use crate::group::Group;
+use crate::group::state::GroupState;
 use crate::offload::Offload;
+use crate::peers::register::Register;
+use crate::peers::responder::{Call, Responder};
+use crate::peers::roster::Roster;
+use crate::peers::shard_lane::{BatchHandler, ShardLane};
 use crate::raft::DiskId;
-use crate::register::Register;
+use crate::raft::log_store::LogStore;
 use crate::replica::Replica;
-use crate::responder::{Call, Responder};
-use crate::roster::Roster;
 use crate::stop::{StopReason, StopSwitch};
 use crate::transport::proto::peer_server::PeerServer;
 use crate::transport::{PeerService, Peers, Roads};
-use storage::log::Log;
-use storage::store::Parts;
 
 pub use change::{Change, ChangeError, Changed};
 pub use clock_kind::has_test_clock;
 pub(crate) use data_dir::enclosing_data_dir;
 pub use drain::DrainError;
 pub use open::Ground;
-pub(crate) use open::group_dir;
 pub use open_error::OpenError;
 pub use overview::{Overview, PeerOverview};
+pub use regroup::{Regroup, RegroupError};
 pub use shard_count::recorded_shard_count;
 
 /// The replicas of a node, by shard.
 pub type Replicas = Arc<BTreeMap<u16, Arc<Replica>>>;
+
+/// The groups that were opened from the disk.
+type Found = BTreeMap<GroupId, (LogStore, Arc<GroupState>)>;
 
 /// One process's part in a cluster.
 pub struct Node(Arc<Site>);
@@ -88,11 +96,13 @@ pub(crate) struct Site {
     going_down: watch::Sender<bool>,
     has_room: watch::Sender<bool>,
     turns: Turns,
+    /// Notified when a group is sealed, or its leadership changes.
+    regrouping: Arc<Notify>,
     replicas: watch::Sender<Replicas>,
     /// What was found on the disk, until the node starts.
-    found: Mutex<BTreeMap<u16, (LogStore, Shard)>>,
+    found: Mutex<Found>,
     /// To whom a checkpoint of which group is on its way, because its own is lost.
-    sending: Mutex<BTreeSet<(u16, u64)>>,
+    sending: Mutex<BTreeSet<(GroupId, u64)>>,
     /// What leaders want of this node, until somebody listens.
     calls: Mutex<Option<mpsc::Receiver<Call>>>,
 }
@@ -183,6 +193,12 @@ impl Node {
         self.0.replicas.borrow().values().cloned().collect()
     }
 
+    /// The groups of those replicas, in the order of their shards.
+    #[must_use]
+    pub fn groups(&self) -> Vec<Arc<Group>> {
+        self.0.groups()
+    }
+
     /// Whether the node takes part: it has been allowed to vote in what it keeps.
     #[must_use]
     pub fn has_started(&self) -> bool {
@@ -203,16 +219,16 @@ impl Node {
 
     /// Where this node's shards send what they write to others.
     #[must_use]
-    pub fn mail(&self) -> Mail {
-        Mail::new(Arc::clone(&self.0.responder), Arc::clone(&self.0.peers))
+    pub fn shard_lane(&self) -> ShardLane {
+        ShardLane::new(Arc::clone(&self.0.responder), Arc::clone(&self.0.peers))
     }
 
-    /// Takes in letters from now on; before that, nobody here reads any.
+    /// Takes in cross-shard batches from now on; before that, nobody here reads any.
     ///
     /// # Panics
     /// When somebody reads them already.
-    pub fn read_mail(&self, mailbox: Mailbox) {
-        assert!(self.0.responder.mailbox.set(mailbox).is_ok(), "a node's mail has one reader");
+    pub fn handle_batches(&self, handler: BatchHandler) {
+        assert!(self.0.responder.handler.set(handler).is_ok(), "a node has one handler");
     }
 
     /// The cluster's clock.
@@ -261,12 +277,12 @@ impl Node {
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.0.going_down.send_replace(true);
-            for replica in self.replicas() {
-                replica.host.ends.send_replace(true);
-                if let Err(error) = replica.host.raft.shutdown().await {
-                    tracing::error!(shard = replica.shard(), %error, "a group did not end well");
-                }
-                replica.host.shard.close().await;
+            let groups = self.0.responder.hosts();
+            for group in &groups {
+                group.shut_down().await;
+            }
+            for group in groups {
+                group.state.close().await;
             }
             let log = self.0.log.clone();
             self.0.offload.run(move || log.close()).await;
@@ -275,12 +291,40 @@ impl Node {
 }
 
 impl Site {
-    /// Changes the set of replicas that run here.
-    fn change_replicas(&self, change: impl FnOnce(&mut BTreeMap<u16, Arc<Replica>>)) {
-        self.replicas.send_modify(|replicas| change(Arc::make_mut(replicas)));
+    /// The groups that have the node's shards now. Sealed groups whose successors run are left out.
+    fn groups(&self) -> Vec<Arc<Group>> {
+        let mut groups: Vec<_> =
+            self.replicas.borrow().values().map(|replica| Arc::clone(replica.group())).collect();
+        groups.dedup_by_key(|group| group.id());
+        groups
     }
 
-    fn take_found(&self) -> BTreeMap<u16, (LogStore, Shard)> {
+    /// Shows these groups as the owners of their shards, all at once.
+    fn publish(&self, groups: &[Arc<Group>]) {
+        let new = groups.iter().flat_map(Group::replicas).map(|replica| (replica.shard(), replica));
+        self.replicas.send_modify(|replicas| Arc::make_mut(replicas).extend(new));
+    }
+
+    /// Ends a group whose shards go to no successor here. It counts as running until their folders are closed.
+    async fn close_group(&self, group: &Group) {
+        self.replicas.send_modify(|replicas| {
+            Arc::make_mut(replicas).retain(|_, replica| replica.group().id() != group.id())
+        });
+        group.shut_down().await;
+        group.state.close().await;
+        self.responder.close(group.id());
+    }
+
+    fn log_of(&self, group: GroupId) -> LogStore {
+        LogStore::new(self.log.group(group.to_bits()), self.offload)
+    }
+
+    /// Stops the node for an error of a group's Raft or log.
+    fn raft_failed(&self, group: GroupId, error: &dyn std::error::Error) -> StopReason {
+        self.refuse(StopReason::Raft { shard: group.first(), error: error.to_string().into() })
+    }
+
+    fn take_found(&self) -> Found {
         std::mem::take(&mut self.found.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }

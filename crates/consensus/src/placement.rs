@@ -1,14 +1,22 @@
-//! Which nodes vote in which shard of a new cluster.
+//! Which nodes vote in which group of a new cluster.
 //!
-//! Shard after shard is dealt to the nodes in turn, so that replicas and first leaders spread evenly. All nodes compute
+//! The groups are dealt to the nodes in turn, so that replicas and first leaders spread evenly. All nodes compute
 //! the same from the same topology. Once a group exists, its membership says who votes, and this does not.
+
+use ledger::GroupId;
 
 use crate::config::NodeConfig;
 
-/// The voters of a shard in a new cluster. The first of them makes the group.
-pub(crate) fn voters(shard: u16, config: &NodeConfig) -> Vec<u64> {
+/// The voters of a group in a new cluster. The first of them makes the group.
+pub(crate) fn voters(group: GroupId, config: &NodeConfig) -> Vec<u64> {
     let nodes: Vec<u64> = config.peers.keys().copied().collect();
-    let first = usize::from(shard).checked_rem(nodes.len()).unwrap_or(0);
+    let groups = config.shards.first_groups(config.groups);
+    let first = groups
+        .iter()
+        .position(|first| *first == group)
+        .unwrap_or(0)
+        .checked_rem(nodes.len())
+        .unwrap_or(0);
     let count = config.replicas.clamp(1, nodes.len().max(1));
     nodes.iter().cycle().skip(first).take(count).copied().collect()
 }
@@ -23,6 +31,10 @@ mod tests {
         let peers = (1..=nodes).map(|node| (node, String::new())).collect();
         let shards = Shards::new(16).unwrap();
         NodeConfig { replicas, ..NodeConfig::new(1, "".into(), peers, shards, &ledger::NoProducts) }
+    }
+
+    fn voters(shard: u16, config: &NodeConfig) -> Vec<u64> {
+        super::voters(GroupId::single(shard), config)
     }
 
     #[test]

@@ -3,24 +3,27 @@
 //! An entry carries a batch's bytes exactly as they were proposed; applying it gives one answer per request. A log id is
 //! a term and an index (standard Raft: at most one leader a term).
 
-use std::fmt;
+pub(crate) mod codec;
+pub(crate) mod log_store;
+
+use std::fmt::{self, Debug};
 use std::time::Instant;
 
 use bytes::Bytes;
-use ledger::Decided;
 use ledger::directory::LEVEL_FIRST;
 use openraft::async_runtime::WatchReceiver;
 use openraft::impls::leader_id_std;
 use openraft::type_config::alias;
 use serde::{Deserialize, Serialize};
 
-use crate::machine::Machine;
+use crate::group::apply::Output;
+use crate::group::machine::Machine;
 
-/// The Raft group of one shard.
+/// The types of every Raft group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Group;
+pub(crate) struct Types;
 
-impl openraft::RaftTypeConfig for Group {
+impl openraft::RaftTypeConfig for Types {
     type D = BatchBytes;
     type R = Answers;
     type NodeId = u64;
@@ -42,15 +45,15 @@ impl openraft::RaftTypeConfig for Group {
     type ErrorSource = openraft::impls::BoxedErrorSource;
 }
 
-pub(crate) type Raft = openraft::Raft<Group, Machine>;
-pub(crate) type Entry = alias::EntryOf<Group>;
+pub(crate) type Raft = openraft::Raft<Types, Machine>;
+pub(crate) type Entry = alias::EntryOf<Types>;
 pub(crate) type Payload = openraft::EntryPayload<BatchBytes, u64, Member>;
-pub(crate) type LogId = alias::LogIdOf<Group>;
-pub(crate) type Vote = alias::VoteOf<Group>;
+pub(crate) type LogId = alias::LogIdOf<Types>;
+pub(crate) type Vote = alias::VoteOf<Types>;
 pub(crate) type Membership = openraft::Membership<u64, Member>;
-pub(crate) type StoredMembership = alias::StoredMembershipOf<Group>;
-pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<Group>;
-pub(crate) type Snapshot = alias::SmSnapshotOf<Group, Machine>;
+pub(crate) type StoredMembership = alias::StoredMembershipOf<Types>;
+pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<Types>;
+pub(crate) type Snapshot = alias::SmSnapshotOf<Types, Machine>;
 
 /// The leader that a refused call is to go to, when openraft `named` nobody. It names only members, and a node hears of its
 /// first leader before it knows them.
@@ -60,7 +63,7 @@ pub(crate) fn leader_of(raft: &Raft, named: Option<u64>) -> Option<u64> {
 
 /// A log id from its parts.
 pub(crate) fn log_id(term: u64, index: u64) -> LogId {
-    LogId::new(alias::CommittedLeaderIdOf::<Group>::new(term), index)
+    LogId::new(alias::CommittedLeaderIdOf::<Types>::new(term), index)
 }
 
 /// A batch in the log, as its proposer wrote it.
@@ -84,8 +87,9 @@ impl fmt::Debug for BatchBytes {
 /// Answers never travel inside Raft: whoever proposed is on this node. openraft asks for the serde bounds all the same.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Answers {
+    /// `None` if the entry came after its group's seal, and had no effect.
     #[serde(skip)]
-    pub(crate) decided: Decided,
+    pub(crate) output: Option<Output>,
     /// When applying began, and when it ended.
     #[serde(skip)]
     pub(crate) applied: Option<(Instant, Instant)>,
@@ -103,7 +107,7 @@ pub(crate) struct Member {
     pub(crate) disk: DiskId,
     /// The feature level that the group was created at. A group's first entry is always its
     /// membership, so the level travels in it, and is in force before any request. Only log entries
-    /// store it ([`crate::codec`]); a checkpoint has the level in its ledger.
+    /// store it ([`crate::raft::codec`]); a checkpoint has the level in its ledger.
     #[serde(skip)]
     pub(crate) start_level: Option<u32>,
 }
@@ -126,10 +130,10 @@ pub(crate) fn start_level(membership: &Membership) -> u32 {
     membership.nodes().find_map(|(_, member)| member.start_level).unwrap_or(LEVEL_FIRST)
 }
 
-pub(crate) type AppendEntriesRequest = openraft::raft::AppendEntriesRequest<Group>;
-pub(crate) type AppendEntriesResponse = openraft::raft::AppendEntriesResponse<Group>;
-pub(crate) type StreamAppendResult = openraft::raft::StreamAppendResult<Group>;
-pub(crate) type VoteRequest = openraft::raft::VoteRequest<Group>;
-pub(crate) type VoteResponse = openraft::raft::VoteResponse<Group>;
-pub(crate) type TransferRequest = openraft::raft::TransferLeaderRequest<Group>;
-pub(crate) type TransferResponse = openraft::raft::TransferLeaderResponse<Group>;
+pub(crate) type AppendEntriesRequest = openraft::raft::AppendEntriesRequest<Types>;
+pub(crate) type AppendEntriesResponse = openraft::raft::AppendEntriesResponse<Types>;
+pub(crate) type StreamAppendResult = openraft::raft::StreamAppendResult<Types>;
+pub(crate) type VoteRequest = openraft::raft::VoteRequest<Types>;
+pub(crate) type VoteResponse = openraft::raft::VoteResponse<Types>;
+pub(crate) type TransferRequest = openraft::raft::TransferLeaderRequest<Types>;
+pub(crate) type TransferResponse = openraft::raft::TransferLeaderResponse<Types>;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ledger::{BatchError, Corrupt, LevelUnknown};
 use tokio::sync::watch;
 
-use crate::witness::Forgotten;
+use crate::peers::witness::Forgotten;
 use storage::log::{ADVICE_NEW_ID, LogError};
 use storage::store::{ADVICE_NEWER, StoreError};
 

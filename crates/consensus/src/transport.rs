@@ -7,7 +7,7 @@
 //! - The dialer asks, the listener answers under the request's number. The other direction has lanes of its own, so
 //!   nobody waits for his own questions to be answered first.
 //! - Both sides begin with a greeting: who they are, from which data directory, whom they mean. A node whose data
-//!   directory is not the one its peers know is turned away ([`crate::roster`]), and so is one whose certificate is
+//!   directory is not the one its peers know is turned away ([`crate::peers::roster`]), and so is one whose certificate is
 //!   another node's ([`tls`]).
 //!
 //! tonic is known to [`dial`] and [`service`] alone. Everything else speaks [`Message`]s to a [`link::Link`], and hears them
@@ -83,25 +83,25 @@ pub(crate) enum Lane {
     /// Pages and volumes.
     Snapshot,
     /// What shards write to one another.
-    Mail,
+    CrossShard,
 }
 
 impl Lane {
-    pub(crate) const ALL: [Self; 4] = [Self::Bulk, Self::Control, Self::Snapshot, Self::Mail];
+    pub(crate) const ALL: [Self; 4] = [Self::Bulk, Self::Control, Self::Snapshot, Self::CrossShard];
 
     const fn number(self) -> u32 {
         match self {
             Self::Bulk => 1,
             Self::Control => 2,
             Self::Snapshot => 3,
-            Self::Mail => 4,
+            Self::CrossShard => 4,
         }
     }
 
     /// How often whoever dialled probes it while it is silent.
     const fn probe_every(self) -> Duration {
         match self {
-            Self::Bulk | Self::Control | Self::Mail => PROBE_EVERY,
+            Self::Bulk | Self::Control | Self::CrossShard => PROBE_EVERY,
             Self::Snapshot => PROBE_SELDOM,
         }
     }
@@ -129,7 +129,7 @@ pub(crate) enum Kind {
     /// The leader steps back in the receiver's favour.
     Transfer,
     /// Clock, acknowledgements and digests, several times a second.
-    Beat,
+    NodeHeartbeat,
     /// What the receiver remembers of the sender's promises.
     Recall,
     /// A snapshot's parts are offered: which are wanted, and from where on.
@@ -139,7 +139,7 @@ pub(crate) enum Kind {
     /// The snapshot is complete: check and install it.
     Install,
     /// A letter to a shard from another one.
-    Mail,
+    CrossShard,
     /// A replica whose state is lost wants a checkpoint that reaches to where its log begins.
     Want,
 }
@@ -153,12 +153,12 @@ impl Kind {
         Self::Vote,
         Self::PreVote,
         Self::Transfer,
-        Self::Beat,
+        Self::NodeHeartbeat,
         Self::Recall,
         Self::Offer,
         Self::Piece,
         Self::Install,
-        Self::Mail,
+        Self::CrossShard,
         Self::Want,
     ];
 
@@ -171,12 +171,12 @@ impl Kind {
             Self::Vote => 5,
             Self::PreVote => 6,
             Self::Transfer => 7,
-            Self::Beat => 8,
+            Self::NodeHeartbeat => 8,
             Self::Recall => 9,
             Self::Offer => 10,
             Self::Piece => 11,
             Self::Install => 12,
-            Self::Mail => 13,
+            Self::CrossShard => 13,
             Self::Want => 14,
         }
     }
@@ -188,9 +188,9 @@ impl Kind {
 
 impl Message {
     /// A question. The link gives it its number.
-    pub(crate) fn question(group: u16, kind: Kind, head: Bytes) -> Self {
+    pub(crate) fn question(group: ledger::GroupId, kind: Kind, head: Bytes) -> Self {
         let (bodies, acked) = (Vec::new(), Bytes::new());
-        Self { group: group.into(), request: 0, kind: kind.number(), head, bodies, acked }
+        Self { group: group.to_bits(), request: 0, kind: kind.number(), head, bodies, acked }
     }
 
     /// The answer to a question.

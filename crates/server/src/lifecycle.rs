@@ -89,12 +89,12 @@ impl Lifecycle {
             Some(handles) => {
                 // Those that it keeps: a node that keeps none, because it has just joined or has been emptied, lacks nothing.
                 for ShardHandle { replica, depth, .. } in handles.borrow().values() {
-                    let status = replica.status();
-                    let in_touch = replica.is_in_touch(own, &status);
+                    let status = replica.group().status();
+                    let in_touch = replica.group().is_in_touch(own, &status);
                     waits = waits.or_else(|| lacks(&status, in_touch));
                     read_replica(replica, (&status, in_touch), &mut readings);
                     read_ledger(replica, &mut readings);
-                    let shard = status.shard;
+                    let shard = status.group.first();
                     let of = |name, value| Reading::new(name, float(value)).with("shard", &shard);
                     readings.push(of(series::MAILBOX, depth.messages()));
                     readings.push(of(series::ACCOUNT_ACTORS, depth.actors()));
@@ -117,7 +117,7 @@ impl Lifecycle {
 
 /// What a replica lacks to be of use.
 fn lacks(status: &ReplicaStatus, in_touch: bool) -> Option<String> {
-    let ReplicaStatus { shard, leader, cluster_committed, applied, .. } = status;
+    let ReplicaStatus { group: shard, leader, cluster_committed, applied, .. } = status;
     if leader.is_none() {
         return Some(format!("no leader of shard {shard} is known"));
     }
@@ -162,8 +162,8 @@ fn read_replica(
     (status, in_touch): (&ReplicaStatus, bool),
     readings: &mut Vec<Reading>,
 ) {
-    let of = |name, value| Reading::new(name, value).with("shard", &status.shard);
-    let leads = replica.leadership().borrow().leads;
+    let of = |name, value| Reading::new(name, value).with("shard", &status.group.first());
+    let leads = replica.group().leadership().borrow().leads;
     let behind = status.applied.saturating_sub(status.checkpoint.unwrap_or(0));
     readings.extend([
         of(series::TERM, float(status.term)),
@@ -173,7 +173,7 @@ fn read_replica(
         of(series::APPLIED_INDEX, float(status.applied)),
         of(series::CHECKPOINT_LAG, float(behind)),
         of(series::SHARD_LOG, float(status.log_bytes)),
-        of(series::DISPUTED, flag(replica.is_disputed())),
+        of(series::DISPUTED, flag(replica.group().is_disputed())),
     ]);
     // Every peer, and 0 unless this node leads: what an earlier reign knew must not stand there for ever.
     let last = status.last_log.unwrap_or(0);

@@ -295,7 +295,7 @@ async fn serve_until(
     let asked = asked_anywhere(asked, to_end.clone());
     let around = NodeContext {
         addresses: node.addresses(),
-        mail: node.mail(),
+        lane: node.shard_lane(),
         rounds: shard::Rounds::default(),
         shards: keeper.subscribe(),
         external_calls,
@@ -367,7 +367,7 @@ async fn live(
     let mut must_stop = node.stopped();
     let work = async {
         node.start().await.map_err(|reason| stopped(&reason))?;
-        node.read_mail(shard::mailbox(keeper.subscribe()));
+        node.handle_batches(shard::mailbox(keeper.subscribe()));
         let handles = keeper.subscribe();
         let shards = plan.topology.shards();
         let porter = ReplicaWatcher { shards, around, metrics: metrics.clone(), handles: keeper };
@@ -459,16 +459,16 @@ async fn hand_over(node: &Node, handles: &watch::Receiver<BTreeMap<u32, ShardHan
 
 /// Asks the others to lead a shard, the one that has most of it first, until one does.
 async fn bequeath(replica: &Replica) {
-    let mut leadership = replica.leadership();
+    let mut leadership = replica.group().leadership();
     if !leadership.borrow().leads {
         return;
     }
-    let ReplicaStatus { voters, mut matched, .. } = replica.status();
+    let ReplicaStatus { voters, mut matched, .. } = replica.group().status();
     matched.retain(|(node, matched)| matched.is_some() && voters.contains(node));
     matched.sort_by_key(|(_, matched)| std::cmp::Reverse(*matched));
     let own = leadership.borrow().leader;
     for (heir, _) in matched.into_iter().filter(|(node, _)| Some(*node) != own) {
-        replica.transfer_leadership(heir).await;
+        replica.group().transfer_leadership(heir).await;
         let over = leadership.wait_for(|leadership| !leadership.leads);
         if tokio::time::timeout(HEIR_MAX, over).await.is_ok() {
             return;

@@ -11,7 +11,7 @@ use actix::{
     StreamHandler,
 };
 use bytes::Bytes;
-use consensus::{Leadership, Mail, Replica};
+use consensus::{Leadership, Replica, ShardLane};
 use futures::StreamExt;
 use futures::channel::mpsc::{UnboundedSender, unbounded};
 use ledger::Shards;
@@ -40,7 +40,7 @@ pub struct NodeContext {
     /// Where the other nodes' APIs are.
     pub addresses: Addresses,
     /// Where cross-shard batches to other shards go.
-    pub mail: Mail,
+    pub lane: ShardLane,
     /// When the shards seal their batches.
     pub rounds: Rounds,
     /// The node's shards.
@@ -71,7 +71,7 @@ impl Shard {
     ) -> Addr<Self> {
         let outbound = Outbound {
             addresses: around.addresses.clone(),
-            transport: ShardTransport::of_node(around.mail.clone(), around.shards.clone()),
+            transport: ShardTransport::of_node(around.lane.clone(), around.shards.clone()),
             rounds: around.rounds.clone(),
             external_calls: around.external_calls.clone(),
         };
@@ -103,7 +103,7 @@ impl Actor for Shard {
 
     fn started(&mut self, context: &mut Self::Context) {
         context.set_mailbox_capacity(MAILBOX_MAX);
-        let mut leadership = self.replica.leadership();
+        let mut leadership = self.replica.group().leadership();
         let address = context.address();
         actix::spawn(async move {
             loop {

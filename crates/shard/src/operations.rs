@@ -129,7 +129,7 @@ impl ClusterRpc for Operations {
         // Who has left for good is nobody's peer, whatever this node was told when it began.
         status.peers.retain(|peer| !self.registrar.is_retired(peer.node_id));
         status.is_started = self.node.has_started();
-        status.shards = self.shards.count().into();
+        replica.shard()s = self.shards.count().into();
         status.fixed_settings = self.settings.stored().into_iter().collect();
         status.has_test_clock = self.node.clock().is_test_clock();
         status.level = self.registrar.level();
@@ -489,8 +489,8 @@ fn node_status(overview: Overview) -> NodeStatus {
 }
 
 fn replica_state(replica: &Replica) -> ReplicaState {
-    let status: ReplicaStatus = replica.status();
-    let own = replica.node();
+    let status: ReplicaStatus = replica.group().status();
+    let own = replica.group().node();
     let role = match (status.is_leader, status.voters.contains(&own)) {
         (true, _) => Role::Leader,
         (false, true) => Role::Voter,
@@ -507,7 +507,7 @@ fn replica_state(replica: &Replica) -> ReplicaState {
         matched_index: matched(*node),
     });
     ReplicaState {
-        shard: status.shard.into(),
+        shard: replica.shard().into(),
         role: role.into(),
         term: status.term,
         leader: status.leader.unwrap_or(0),

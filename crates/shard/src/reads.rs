@@ -36,7 +36,7 @@ pub async fn answer(
 ) -> Result<ReadReply, Failure> {
     let question = request.question.ok_or(Failure::InvalidRecord)?;
     if !request.stale_ok && !matches!(question, Question::Status(_)) {
-        replica.read_index().await.map_err(failure)?;
+        replica.group().read_index().await.map_err(failure)?;
     }
     let (index, time, raised, level) = replica.with_ledger(|ledger| {
         (ledger.index(), ledger.now(), ledger.level_2_since(), ledger.directory().level())
@@ -388,7 +388,7 @@ fn failure(error: ReadError) -> Failure {
 }
 
 fn status(node_id: u64, leader: Option<Leader>, replica: &Replica) -> ReplyAnswer {
-    let status = replica.status();
+    let status = replica.group().status();
     // No entry is applied between the two: apply runs on this thread.
     let (digest, statement_lines) =
         replica.with_ledger(|ledger| (ledger.digest(), ledger.statement_lines()));
@@ -396,10 +396,11 @@ fn status(node_id: u64, leader: Option<Leader>, replica: &Replica) -> ReplyAnswe
         node_id,
         term: status.term,
         leader,
-        leads: replica.leadership().borrow().leads,
+        leads: replica.group().leadership().borrow().leads,
         last_log_index: status.last_log.unwrap_or(0),
         committed_index: status.committed.unwrap_or(0),
         applied_index: status.applied,
+        group_id: Some(status.group.to_bits()),
         checkpoint_index: status.checkpoint.unwrap_or(0),
         digest: digest.to_be_bytes().to_vec().into(),
         log_bytes: status.log_bytes,

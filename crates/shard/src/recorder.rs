@@ -88,8 +88,12 @@ impl Recorder {
 
     fn choose(&self, preferred: u16) -> Option<u16> {
         let has_log = |it: &&Replica| it.with_ledger(|it| it.directory().level() >= LEVEL_2);
-        let rank =
-            |it: &&Replica| (it.is_in_touch(it.node(), &it.status()), it.shard() == preferred);
+        let rank = |it: &&Replica| {
+            (
+                it.group().is_in_touch(it.group().node(), &it.group().status()),
+                it.shard() == preferred,
+            )
+        };
         let handles = self.shards.borrow();
         let replicas = handles.values().map(|handle| &*handle.replica);
         replicas.filter(has_log).max_by_key(rank).map(Replica::shard)

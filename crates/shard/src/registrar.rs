@@ -41,7 +41,7 @@ impl Registrar {
     /// A registrar for a node that keeps these shards, of so many.
     #[must_use]
     pub fn new(node: Arc<Node>, count: Count, shards: Shards) -> Self {
-        let transport = ShardTransport::of_node(node.mail(), shards.clone());
+        let transport = ShardTransport::of_node(node.shard_lane(), shards.clone());
         Self { node, meta: count.meta(), transport, shards }
     }
 
@@ -140,8 +140,8 @@ impl Registrar {
 
 /// Who keeps a shard that this node leads, once no change of it is under way.
 fn placement(replica: &Replica) -> Option<(Name, Record)> {
-    let status = replica.status();
-    if !replica.leadership().borrow().leads || status.is_changing {
+    let status = replica.group().status();
+    if !replica.group().leadership().borrow().leads || status.is_changing {
         return None;
     }
     let mut voters = status.voters;

@@ -101,7 +101,7 @@ impl ShardRpc for ShardService {
 
 impl ShardService {
     fn leader(&self, replica: &Replica) -> Option<Leader> {
-        let node_id = replica.leadership().borrow().leader?;
+        let node_id = replica.group().leadership().borrow().leader?;
         let address = self.addresses.get(node_id)?;
         Some(Leader { node_id, address })
     }

@@ -403,7 +403,7 @@ impl<A: AccountActor> ShardRuntime<A> {
         let bytes = entry.bytes.clone();
         let (entry, in_flight) = (Box::new(entry), self.outbound.rounds.enter());
         self.work(async move {
-            let result = replica.propose(bytes).await;
+            let result = replica.group().propose(bytes).await;
             if result.is_ok() {
                 Traffic::of_batch(&entry.bytes).reaches(Moment::Applied);
             }
@@ -534,7 +534,7 @@ impl<A: AccountActor> ShardRuntime<A> {
         let empty = Bytes::copy_from_slice(&Batch::head(now, 0));
         let leader_term = self.leader_terms;
         self.work(async move {
-            let result = replica.propose(empty).await;
+            let result = replica.group().propose(empty).await;
             End::TimePassed { leader_term, result }
         });
     }

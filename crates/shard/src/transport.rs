@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use consensus::{Mail, Mailbox};
+use consensus::{BatchHandler, ShardLane};
 use futures::FutureExt;
 
 use crate::actor::Deliver;
@@ -26,31 +26,34 @@ type LikelyLeaders = Arc<dyn Fn(u16) -> Vec<u64> + Send + Sync>;
 /// One node's way to the leaders of all shards.
 #[derive(Clone)]
 pub struct ShardTransport {
-    mail: Mail,
+    lane: ShardLane,
     believes: LikelyLeaders,
     searches: Arc<Mutex<BTreeMap<u16, Search>>>,
 }
 
 impl std::fmt::Debug for ShardTransport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Carrier").field("mail", &self.mail).finish_non_exhaustive()
+        f.debug_struct("Carrier").field("mail", &self.lane).finish_non_exhaustive()
     }
 }
 
 impl ShardTransport {
     /// A way for a node that believes this of who leads a shard, the likeliest first.
     #[must_use]
-    pub fn new(mail: Mail, believes: impl Fn(u16) -> Vec<u64> + Send + Sync + 'static) -> Self {
-        Self { mail, believes: Arc::new(believes), searches: Arc::default() }
+    pub fn new(
+        lane: ShardLane,
+        believes: impl Fn(u16) -> Vec<u64> + Send + Sync + 'static,
+    ) -> Self {
+        Self { lane, believes: Arc::new(believes), searches: Arc::default() }
     }
 
     /// A way for a node that keeps these shards: it knows whom its own replica follows, and from the directory who keeps
     /// the others.
-    pub(crate) fn of_node(mail: Mail, shards: Shards) -> Self {
-        Self::new(mail, move |shard| {
+    pub(crate) fn of_node(lane: ShardLane, shards: Shards) -> Self {
+        Self::new(lane, move |shard| {
             let followed = || {
                 let shards = shards.borrow();
-                shards.get(&u32::from(shard))?.replica.leadership().borrow().leader
+                shards.get(&u32::from(shard))?.replica.group().leadership().borrow().leader
             };
             let keepers = service::keepers(&shards, shard);
             followed().into_iter().chain(keepers.into_iter().map(|keeper| keeper.node_id)).collect()
@@ -60,7 +63,7 @@ impl ShardTransport {
     /// Sends a cross-shard batch once. Gives the last message that the peer has applied, if it says so.
     pub(crate) async fn carry(&self, peer: u16, cross_shard_batch: Bytes) -> Option<u64> {
         let node = self.guess(peer)?;
-        let answer = self.mail.send(node, peer, cross_shard_batch, CROSS_SHARD_BATCH_MAX).await;
+        let answer = self.lane.send(node, peer, cross_shard_batch, CROSS_SHARD_BATCH_MAX).await;
         let answer = answer.map_or(CrossShardAnswer::Again, |bytes| CrossShardAnswer::read(&bytes));
         let mut searches = self.searches();
         let search = searches.entry(peer).or_default();
@@ -82,8 +85,8 @@ impl ShardTransport {
         let named = self.searches().entry(peer).or_default().named();
         named.or_else(|| {
             let likely = (self.believes)(peer);
-            let mut others = self.mail.nodes();
-            others.push(self.mail.node());
+            let mut others = self.lane.nodes();
+            others.push(self.lane.node());
             self.searches().entry(peer).or_default().in_turn(&likely, &others)
         })
     }
@@ -102,7 +105,7 @@ pub fn nobody_leads() -> Bytes {
 
 /// Reads a node's mail: hands each cross-shard batch to its shard.
 #[must_use]
-pub fn mailbox(shards: Shards) -> Mailbox {
+pub fn mailbox(shards: Shards) -> BatchHandler {
     Arc::new(move |shard, cross_shard_batch| {
         let actor = shards.borrow().get(&u32::from(shard)).map(|handles| handles.actor.clone());
         let Some(actor) = actor else {

@@ -104,7 +104,7 @@ impl Cluster {
     pub(crate) fn leader(&self, shard: u16) -> Option<(Arc<Host>, Arc<Replica>)> {
         let replicas = self.replicas(shard);
         let leads = |replica: &Arc<Replica>| {
-            let leadership = *replica.leadership().borrow();
+            let leadership = *replica.group().leadership().borrow();
             leadership.leads.then_some(leadership.term)
         };
         let leading =

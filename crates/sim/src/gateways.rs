@@ -353,7 +353,7 @@ async fn answer(cluster: &Cluster, node: u64, question: ReadRequest) -> Result<R
     let replica = shard.and_then(|shard| host.node.replica(shard));
     let replica = replica.ok_or_else(|| status::failure(Failure::NoLeader, None))?;
     let reading = host.life.live(async move {
-        let leader = replica.leadership().borrow().leader;
+        let leader = replica.group().leadership().borrow().leader;
         let leader = leader.map(|node_id| Leader { node_id, address: address(node_id) });
         let read = shard::answer_read((node, leader.clone()), &replica, question).await;
         read.map_err(|failure| status::failure(failure, leader.as_ref()))

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use consensus::simulated::SimNetwork;
-use consensus::{Mailbox, Node, NodeConfig, OpenError, Replica, StopReason};
+use consensus::{BatchHandler, Node, NodeConfig, OpenError, Replica, StopReason};
 use futures::FutureExt;
 use ledger::Shards;
 use runtime::simulated::{self, Life};
@@ -120,7 +120,7 @@ async fn live(plan: Plan, node: Arc<Node>, inboxes: Inboxes) {
         // It says why.
         return;
     }
-    node.read_mail(mailbox(&inboxes));
+    node.handle_batches(mailbox(&inboxes));
     let (keeper, its) = (plan.clone(), Arc::clone(&node));
     simulated::spawn(async move { keep_inboxes(&keeper, &its, &inboxes).await });
     let _stopped = node.initialize().await;
@@ -148,10 +148,11 @@ async fn keep_inboxes(plan: &Plan, node: &Arc<Node>, inboxes: &Inboxes) {
 fn inbox(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::Rounds) -> Inbox {
     let keeper = Arc::clone(node);
     let believes = move |shard| {
-        let leader = keeper.replica(shard).and_then(|replica| replica.leadership().borrow().leader);
+        let leader =
+            keeper.replica(shard).and_then(|replica| replica.group().leadership().borrow().leader);
         leader.into_iter().collect()
     };
-    let transport = ShardTransport::new(node.mail(), believes);
+    let transport = ShardTransport::new(node.shard_lane(), believes);
     let ways = Outbound {
         addresses: node.addresses(),
         transport,
@@ -161,11 +162,11 @@ fn inbox(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::
     let place = (plan.shards, replica.shard());
     let office = ShardRuntime::new(Arc::clone(replica), place, ways, shard::Meter::default());
     let witness = (plan.trace.clone(), plan.leader_terms.clone());
-    drive(office, replica.leadership(), (node.id(), replica.shard()), witness)
+    drive(office, replica.group().leadership(), (node.id(), replica.shard()), witness)
 }
 
 /// Reads the node's mail: hands each letter to its shard.
-fn mailbox(inboxes: &Inboxes) -> Mailbox {
+fn mailbox(inboxes: &Inboxes) -> BatchHandler {
     let inboxes = Arc::clone(inboxes);
     Arc::new(move |shard, letter| {
         let inbox = inboxes.lock().unwrap_or_else(PoisonError::into_inner).get(&shard).cloned();

@@ -106,7 +106,7 @@ impl Operator {
     /// Does the next thing for one group, and says whether there was nothing to do.
     async fn step(&self, shard: u16, keepers: &BTreeSet<u64>) -> bool {
         let Some((host, replica)) = self.cluster.leader(shard) else { return false };
-        let status = replica.status();
+        let status = replica.group().status();
         if !status.is_leader {
             return false;
         }

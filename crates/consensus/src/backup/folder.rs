@@ -6,20 +6,22 @@
 //! vol-<first>-<last>-<number>  the volumes, oldest first; the last has what was still in memory
 //! ```
 
+use std::fmt::Debug;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ledger::{Books, Ledger, cold_digest};
-use xxhash_rust::xxh3::Xxh3;
-
-use super::{End, Head, Piece};
-use crate::checkpoint;
-use crate::codec;
 use storage::store::{
     self, CHUNK_LEN_MAX, Checkpoint, Chunk, FRAME_HEAD_LEN, FileReader, FileWriter, Files,
     Interval, LogIndex, LogTimeMs, Offer, PAGE_LEN_MAX, Page, PagesFacts, RealFiles, StoreError,
     Volume, VolumeFacts, VolumePlan, VolumeWriter,
 };
+use xxhash_rust::xxh3::Xxh3;
+
+use super::{End, Head, Piece};
+use crate::raft::codec;
+use crate::shard::cold;
+use crate::shard::image;
 
 const OFFER_NAME: &str = "offer";
 const PAGES_NAME: &str = "pages";
@@ -182,7 +184,7 @@ impl Begun {
                 first_ms: LogTimeMs(first_ms),
                 last_ms: LogTimeMs(last_ms),
             },
-            filter_of: checkpoint::filter_of,
+            filter_of: cold::filter_of,
             filter_items_max: self.head.recent_max,
         }
     }
@@ -286,7 +288,7 @@ impl Folder {
         let path = self.dir.join(PAGES_NAME);
         let corrupt = |what| StoreError::Corrupt { path: path.clone(), offset: 0, what };
         let mut pages = PageStream::open(&path, self.checkpoint.pages.stream_len)?;
-        let ledger = checkpoint::read(books, &self.checkpoint, pages.by_ref());
+        let ledger = image::read(books, &self.checkpoint, pages.by_ref());
         let ledger = ledger.map_err(|error| {
             if let StoreError::Refused { what } = error { corrupt(what) } else { error }
         })?;
@@ -297,6 +299,10 @@ impl Folder {
             return Err(corrupt("it does not belong to these volumes"));
         }
         Ok(ledger)
+    }
+
+    pub(super) const fn level(&self) -> u32 {
+        self.checkpoint.level
     }
 
     fn check_volume(&self, facts: &VolumeFacts) -> Result<(), StoreError> {

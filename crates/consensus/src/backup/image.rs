@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ledger::{Image, Time};
 
 use super::{End, Head, Piece};
-use crate::codec;
+use crate::raft::codec;
 use storage::store::{self, PagesFacts, StoreError, Volume};
 
 /// Bytes of a piece, about: few messages, little memory.

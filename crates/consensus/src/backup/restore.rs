@@ -11,24 +11,26 @@
 //! there with their directories, and who keeps what is as the topology says. Shards hear of it as of any other change.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ledger::directory::{NodeRecord, Placement};
-use ledger::{Books, Ledger};
+use ledger::directory::{LEVEL_3, NodeRecord, Placement};
+use ledger::{Books, GroupId, Ledger};
+use storage::log::{DiskId, LogError, RealDisk, Wal};
+use storage::store::{Checkpoints, Files, LogIndex, RealFiles, StoreError};
 
 use super::{Folder, RestoreId};
-use crate::checkpoint::{self, Meta};
-use crate::codec;
 use crate::config::{NodeConfig, StoreKind};
-use crate::node::{Ground, enclosing_data_dir, group_dir, shard_count};
+use crate::group::checkpoint::Meta;
+use crate::group::open::shard_dir;
+use crate::node::{Ground, enclosing_data_dir, shard_count};
+use crate::peers::register::Register;
+use crate::peers::roster::{Known, Roster};
 use crate::placement::voters;
-use crate::raft::{LogId, Member, Membership, StoredMembership, log_id};
-use crate::register::Register;
-use crate::roster::{Known, Roster};
-use storage::log::{DiskId, LogError, RealDisk, Wal};
-use storage::store::{Checkpoints, Files, RealFiles, StoreError};
+use crate::raft::{LogId, Member, Membership, codec, log_id};
+use crate::shard::image;
 
 /// Says that a directory is only half made.
 const UNFINISHED_NAME: &str = "RESTORING";
@@ -50,6 +52,11 @@ pub enum RestoreError {
         "a backup cannot be restored into a cluster with a test clock; remove [test_clock] from the topology"
     )]
     TestClock,
+    /// Groups of several shards need feature level 3.
+    #[error(
+        "the backup is at feature level {0}, and `groups` needs level 3; restore it without that key, raise the level, and run `paycore cluster scale`"
+    )]
+    LevelTooLow(u32),
     /// The disk, or the backup; see there.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -61,7 +68,7 @@ pub enum RestoreError {
     Disk(#[from] io::Error),
 }
 
-/// A group that was restored on a node.
+/// A shard that was restored on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Restored {
     /// Which one.
@@ -88,6 +95,12 @@ pub fn restore_node(
     if config.test_clock.is_some() {
         return Err(RestoreError::TestClock);
     }
+    let has_groups = config.groups.is_some_and(|groups| groups < config.shards.count());
+    if let Some(level) =
+        folders.last().map(Folder::level).filter(|level| has_groups && *level < LEVEL_3)
+    {
+        return Err(RestoreError::LevelTooLow(level));
+    }
     let dir = &config.data_dir;
     if !RealFiles.list(dir)?.is_empty() {
         return Err(RestoreError::NotEmpty(dir.clone()));
@@ -101,14 +114,14 @@ pub fn restore_node(
     RealFiles.sync_dir(dir)?;
     let beginning = Beginning { config, id, folders };
     let mut restored = Vec::new();
-    for (group, folder) in (0..).zip(folders) {
-        if voters(group, config).contains(&node) {
-            restored.push(beginning.restore_group(group, folder)?);
+    for group in beginning.own_groups() {
+        for (shard, folder) in beginning.folders_of(group) {
+            restored.push(beginning.restore_shard(group, shard, folder)?);
         }
     }
     shard_count::mark(dir, config.shards.count())?;
     beginning.keep_roster()?;
-    beginning.begin_log(&restored)?;
+    beginning.begin_log()?;
     RealFiles.sync_dir(dir)?;
     RealFiles.remove(&unfinished)?;
     RealFiles.sync_dir(dir)?;
@@ -131,25 +144,42 @@ struct Beginning<'a> {
 }
 
 impl Beginning<'_> {
-    fn restore_group(&self, group: u16, folder: &Folder) -> Result<Restored, RestoreError> {
+    fn groups(&self) -> impl Iterator<Item = GroupId> {
+        self.config.shards.first_groups(self.config.groups).into_iter()
+    }
+
+    fn own_groups(&self) -> impl Iterator<Item = GroupId> {
+        self.groups().filter(|group| voters(*group, self.config).contains(&self.config.node_id))
+    }
+
+    fn folders_of(&self, group: GroupId) -> impl Iterator<Item = (u16, &Folder)> {
+        (0..).zip(self.folders).filter(move |(shard, _)| group.has(*shard))
+    }
+
+    fn restore_shard(
+        &self,
+        group: GroupId,
+        shard: u16,
+        folder: &Folder,
+    ) -> Result<Restored, RestoreError> {
         let shards = self.config.shards;
-        let (books, dir) = (Books { shard: group, shards }, self.group_dir(group));
+        let (books, dir) =
+            (Books { shard, shards }, shard_dir(&self.config.data_dir, shards, shard));
         let files: Arc<dyn Files> = Arc::new(RealFiles);
         let store = self.config.store.on(&files);
         let parts = Ground::parts(files, store);
-        let (checkpoints, _nothing) = checkpoint::open(&dir, parts, books)?;
-        let meta = self.meta(group, folder.index());
-        let mut install = checkpoints
-            .install(folder.offer(self.start(folder.index()).index, codec::encode(&meta).into()))?;
+        let (checkpoints, _nothing) = image::open(&dir, parts, books)?;
+        let meta = self.meta(group);
+        let mut install = checkpoints.install(folder.offer(meta.index(), meta.encode()))?;
         while let Some(wanted) = install.wanted() {
             install.write(&folder.chunk(wanted)?)?;
         }
         let (_published, mut ledger) =
-            install.finish(|checkpoint, pages| checkpoint::read(books, checkpoint, pages))?;
-        if group == shards.meta() {
+            install.finish(|checkpoint, pages| image::read(books, checkpoint, pages))?;
+        if shard == shards.meta() {
             self.rewrite(&mut ledger, &checkpoints, &meta)?;
         }
-        Ok(Restored { group, index: folder.index(), digest: ledger.digest() })
+        Ok(Restored { group: shard, index: folder.index(), digest: ledger.digest() })
     }
 
     /// Brings the directory up to what is so now. Two checkpoints are kept, so it is written twice: there must be none to
@@ -168,32 +198,33 @@ impl Beginning<'_> {
             (node, NodeRecord { disk, address, level_max, is_retired: false })
         };
         let nodes = self.config.peers.keys().map(|node| record((*node, self.member(*node))));
-        let placement = |(group, folder): (u16, &Folder)| {
+        let placement = |group: GroupId| {
             let mut voters = voters(group, self.config);
             voters.sort_unstable();
-            let (index, learners) = (self.start(folder.index()).index, Vec::new());
-            (group, Placement { index, voters, learners })
+            let (index, learners) = (self.start(group).index, Vec::new());
+            group.shards().zip(std::iter::repeat(Placement { index, voters, learners }))
         };
-        let placements = (0..).zip(self.folders).map(placement);
+        let placements = self.groups().flat_map(placement);
         ledger.settle_in(&nodes.collect(), &placements.collect());
         for _ in 0..2 {
-            checkpoint::write(checkpoints, ledger.freeze(), meta, || ())?;
+            image::write(checkpoints, ledger.freeze(), LogIndex(meta.index()), meta.encode())?;
         }
         Ok(())
     }
 
-    fn meta(&self, group: u16, index: u64) -> Meta {
-        let at = self.start(index);
+    fn meta(&self, group: GroupId) -> Meta {
         let voters: BTreeMap<u64, Member> =
             voters(group, self.config).into_iter().map(|node| (node, self.member(node))).collect();
         let ids: BTreeSet<u64> = voters.keys().copied().collect();
         let membership =
             Membership::new(vec![ids], voters).expect("every voter stands among the members");
-        Meta { last_log_id: Some(at), last_membership: StoredMembership::new(Some(at), membership) }
+        Meta::origin(group, self.start(group).index, membership)
     }
 
     /// The entry after which a restored group continues. No leader has term 0, so no entry of the old cluster matches it.
-    fn start(&self, backup_index: u64) -> LogId {
+    fn start(&self, group: GroupId) -> LogId {
+        let backup_index =
+            self.folders_of(group).map(|(_, folder)| folder.index()).max().unwrap_or(0);
         log_id(0, self.id.start_index(backup_index))
     }
 
@@ -214,29 +245,21 @@ impl Beginning<'_> {
         let disk = self.disk(config.node_id);
         let roster = Roster::new(config.node_id, disk, configured, Known::default());
         roster.hear(config.peers.keys().map(|node| (*node, self.member(*node))).collect());
-        for (group, folder) in (0..).zip(self.folders) {
-            if voters(group, config).contains(&config.node_id) {
-                roster.record(group, &self.meta(group, folder.index()).last_membership);
-            }
-        }
+        self.own_groups().for_each(|group| roster.record(group, &self.meta(group).last_membership));
         roster.settle();
         register.keep(&roster)
     }
 
     /// Begins a log in which everything up to the start is purged.
-    fn begin_log(&self, restored: &[Restored]) -> Result<(), RestoreError> {
+    fn begin_log(&self) -> Result<(), RestoreError> {
         let disk = RealDisk::new(self.config.data_dir.join("log"))?;
         let disk_id = self.disk(self.config.node_id);
         let (mut wal, _recovered) = Wal::open(disk, self.config.log, disk_id)?;
-        for Restored { group, index, .. } in restored {
-            let start = self.start(*index);
-            wal.purge(u32::from(*group), start.index, codec::encode(&start));
+        for group in self.own_groups() {
+            let start = self.start(group);
+            wal.purge(group.to_bits(), start.index, codec::encode(&start));
         }
         wal.commit()?;
         Ok(())
-    }
-
-    fn group_dir(&self, group: u16) -> PathBuf {
-        group_dir(Path::new(&self.config.data_dir), self.config.shards, group)
     }
 }

@@ -7,8 +7,8 @@ use ledger::{
 };
 
 use super::*;
-use crate::checkpoint::{self, Meta};
 use crate::config::NodeConfig;
+use crate::group::checkpoint::Meta;
 use crate::node::{Ground, Node, OpenError};
 use crate::raft::log_id;
 use storage::store::{RealFiles, SledStore, Volume};
@@ -28,7 +28,7 @@ impl Sample {
         let mut ledger = Ledger::new(books);
         let files = Arc::new(RealFiles);
         let parts = Ground::parts(files.clone(), Arc::new(SledStore::new(files)));
-        let (checkpoints, _nothing) = checkpoint::open(home.path(), parts, books).unwrap();
+        let (checkpoints, _nothing) = crate::shard::image::open(home.path(), parts, books).unwrap();
         if group == 0 {
             for round in 1..=2 {
                 apply(&mut ledger, round * 10);
@@ -36,7 +36,13 @@ impl Sample {
                 let last_log_id = Some(log_id(1, ledger.index()));
                 let meta = Meta { last_log_id, ..Meta::default() };
                 let number = image.history().number();
-                checkpoint::write(&checkpoints, image, &meta, || ()).unwrap();
+                crate::shard::image::write(
+                    &checkpoints,
+                    image,
+                    storage::store::LogIndex(meta.index()),
+                    meta.encode(),
+                )
+                .unwrap();
                 ledger.evict(number);
             }
             apply(&mut ledger, 30);

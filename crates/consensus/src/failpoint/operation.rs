@@ -99,6 +99,24 @@ steps! {
     LeaveEnded = "leave.ended",
     /// The log is let go.
     LeavePurged = "leave.purged",
+    /// The leader has checked a split or a merge, and has proposed nothing.
+    RegroupAsked = "regroup.asked",
+    /// A donor's seal is committed, and this node has not applied it.
+    RegroupYielded = "regroup.yielded",
+    /// The leader has seen a donor, and has not proposed the seal that it owes.
+    RegroupFollowing = "regroup.following",
+    /// The seal that names the successors is committed, and this node has not applied it.
+    RegroupSealed = "regroup.sealed",
+    /// The successors have their logs, and do not run.
+    RegroupBuilt = "regroup.built",
+    /// A successor has had a leader, and none has a checkpoint here.
+    RegroupEstablished = "regroup.established",
+    /// Some of a group's shards have their new checkpoint, and others do not.
+    RegroupCheckpointing = "regroup.checkpointing",
+    /// All successors have a checkpoint, and their predecessors are not retired.
+    RegroupCheckpointed = "regroup.checkpointed",
+    /// The roster's file says that the predecessors are retired, and their logs are all there.
+    RegroupRetired = "regroup.retired",
     /// A node is asked to be drained, and has not written it down.
     DrainAsked = "drain.asked",
     /// It has written it down, and goes on as before.

@@ -10,6 +10,7 @@
 //! - **Invariant:** a node id is never taken with another data directory than the one it was known by.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,14 +21,14 @@ use openraft::{ChangeMembers, ServerState};
 
 use super::{Node, Site};
 use crate::failpoint::Operation;
+use crate::group::Group;
+use crate::peers::roster::TurnedAway;
 use crate::raft::{DiskId, Member};
-use crate::responder::Host;
-use crate::roster::TurnedAway;
 use crate::runtime;
 use crate::transport::Lane;
 
 /// How long a change may take before its asker is told that nobody knows yet. Two commits, each a round trip and a sync.
-const CHANGE_MAX: Duration = Duration::from_secs(10);
+pub(super) const CHANGE_MAX: Duration = Duration::from_secs(10);
 
 /// How long a voter that is asked to lead may take: an election, and an entry of its own.
 const LEAD_MAX: Duration = Duration::from_secs(5);
@@ -131,7 +132,7 @@ pub enum ChangeError {
 }
 
 impl Node {
-    /// Changes who keeps, or leads, a shard that this node leads.
+    /// Changes who keeps, or leads, a shard's group, which this node must lead.
     ///
     /// # Errors
     /// When nothing was changed; or, [`ChangeError::Unknown`], when that is not known.
@@ -142,7 +143,8 @@ impl Node {
     ) -> BoxFuture<'_, Result<Changed, ChangeError>> {
         Box::pin(async move {
             let site = Arc::clone(&self.0);
-            let host = site.responder.host(shard).ok_or(ChangeError::NotLeader { leader: None })?;
+            let replica = self.replica(shard).ok_or(ChangeError::NotLeader { leader: None })?;
+            let host = Arc::clone(replica.group());
             // Take the turn here and not in the task: tasks start in any order, so a later call could overtake this one.
             let turn =
                 Arc::clone(&host.change).try_lock_owned().map_err(|_| ChangeError::UnderWay)?;
@@ -169,7 +171,7 @@ struct Now {
 }
 
 impl Now {
-    fn of(host: &Host) -> Result<Self, ChangeError> {
+    fn of(host: &Group) -> Result<Self, ChangeError> {
         let metrics = host.raft.metrics();
         let metrics = metrics.borrow_watched();
         if metrics.state != ServerState::Leader {
@@ -202,11 +204,15 @@ impl Now {
 impl Site {
     async fn change(
         &self,
-        host: &Host,
+        host: &Group,
         shard: u16,
         change: Change,
     ) -> Result<Changed, ChangeError> {
-        if Now::of(host)?.is_joint {
+        let is_joint = Now::of(host)?.is_joint;
+        if host.state.is_sealed() || self.owed_seal(host, true).is_some() {
+            return Err(ChangeError::UnderWay);
+        }
+        if is_joint {
             tracing::warn!(shard, "completing a change that an earlier leader began");
             commit(host, ChangeMembers::AddVoterIds(BTreeSet::new())).await?;
         }
@@ -223,7 +229,7 @@ impl Site {
 
     async fn add_learner(
         &self,
-        host: &Host,
+        host: &Group,
         now: &Now,
         (node, address): (u64, String),
     ) -> Result<Changed, ChangeError> {
@@ -275,7 +281,7 @@ impl Site {
 
     async fn change_voters(
         &self,
-        host: &Host,
+        host: &Group,
         now: &Now,
         add: Option<u64>,
         remove: Option<u64>,
@@ -312,12 +318,12 @@ impl Site {
         Err(ChangeError::AtRisk { alive, voters: voters.len() })
     }
 
-    fn is_alive(&self, node: u64) -> bool {
+    pub(super) fn is_alive(&self, node: u64) -> bool {
         node == self.config.node_id || self.peers.link(node).is_up(Lane::Control)
     }
 
     /// Hands the lead to a voter, and waits until it has it.
-    async fn lead(&self, host: &Host, now: &Now, node: u64) -> Result<Changed, ChangeError> {
+    async fn lead(&self, host: &Group, now: &Now, node: u64) -> Result<Changed, ChangeError> {
         if node == self.config.node_id {
             return Ok(WAS_SO);
         }
@@ -342,7 +348,7 @@ impl Site {
     }
 }
 
-async fn led_by(host: &Host, node: u64) -> Result<Changed, ChangeError> {
+async fn led_by(host: &Group, node: u64) -> Result<Changed, ChangeError> {
     let mut server = host.raft.server_metrics();
     while server.borrow_watched().current_leader != Some(node) {
         server.changed().await.map_err(|_| ChangeError::Unknown)?;
@@ -361,7 +367,7 @@ fn refused(node: u64, away: TurnedAway) -> ChangeError {
     }
 }
 
-async fn remove(host: &Host, now: &Now, node: u64) -> Result<Changed, ChangeError> {
+async fn remove(host: &Group, now: &Now, node: u64) -> Result<Changed, ChangeError> {
     if now.targets.contains(&node) {
         return Err(ChangeError::WrongRole(node));
     }
@@ -374,8 +380,8 @@ async fn remove(host: &Host, now: &Now, node: u64) -> Result<Changed, ChangeErro
 }
 
 /// Commits a change, both halves of it. Who stops voting stays a learner, so that it hears of it.
-async fn commit(host: &Host, change: ChangeMembers<u64, Member>) -> Result<Changed, ChangeError> {
-    let shard = host.shard.number;
+async fn commit(host: &Group, change: ChangeMembers<u64, Member>) -> Result<Changed, ChangeError> {
+    let shard = host.id().first();
     match host.raft.change_membership(change, true).await {
         Ok(done) => {
             tracing::info!(shard, index = done.log_id.index, "the membership has changed");

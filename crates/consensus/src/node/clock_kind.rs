@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::OpenError;
 use super::data_dir::create_mark;
-use crate::register;
+use crate::peers::register;
 
 const MARK: &str = "TEST_CLOCK";
 

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use super::OpenError;
 use crate::backup::is_unfinished;
 use crate::config::{NodeConfig, StoreKind};
-use crate::register;
+use crate::peers::register;
 
 pub(super) fn check(config: &NodeConfig) -> Result<(), OpenError> {
     let dir = &config.data_dir;

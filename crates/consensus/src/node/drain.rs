@@ -4,18 +4,19 @@
 //! restart changes nothing about it. There are two reasons, each with a file of its own: an operator's wish, and a restart
 //! that is under way. Who restarts nodes ends only what it began, and finds what it has not ended.
 
+use std::fmt::Debug;
 use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
+use storage::store::{Files, StoreError};
 
 use super::{Node, Site};
 use crate::failpoint::Operation;
 use crate::stop::StopReason;
 use crate::transport::Lane;
-use storage::store::{Files, StoreError};
 
 /// The marks of the two reasons.
 const BY_WISH: &str = "DRAINED";
@@ -143,7 +144,7 @@ impl Site {
             metrics.state == ServerState::Leader
                 && !others.any(|link| link.is_up(Lane::Control) && link.may_lead())
         });
-        alone.map(|host| host.shard.number)
+        alone.map(|host| host.id().first())
     }
 }
 

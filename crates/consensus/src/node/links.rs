@@ -9,8 +9,8 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 use super::Site;
-use crate::beat;
-use crate::failover;
+use crate::peers::failover;
+use crate::peers::heartbeat;
 use crate::runtime;
 use crate::stop::StopReason;
 use crate::transport::Lane;
@@ -65,7 +65,7 @@ fn begin(site: &Site, peer: u64) -> watch::Sender<bool> {
         Arc::clone(&link),
         stop.subscribe(),
     ));
-    runtime::spawn(beat::beat(Arc::clone(&site.responder), link, stop.subscribe()));
+    runtime::spawn(heartbeat::send(Arc::clone(&site.responder), link, stop.subscribe()));
     stop
 }
 

@@ -1,31 +1,29 @@
 //! Reading what is on the disk: log, checkpoints, identity.
 
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use futures::future::BoxFuture;
-use ledger::{Books, Shards};
+use ledger::GroupId;
 use rand::RngExt;
+use storage::log::{DiskId, Log, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
+use storage::store::{Files, Parts, RealFiles, StateStore};
 use tokio::sync::watch;
 
-use super::{Node, OpenError, Site, Turns};
-use crate::checkpoint::{self, Mark};
+use super::{Found, Node, OpenError, Site, Turns};
 use crate::clock::{Clock, ClusterClock, SystemClocks, TimeSource};
 use crate::config::NodeConfig;
-use crate::log_store::LogStore;
-use crate::machine::Shard;
+use crate::group::open::Folders;
 use crate::offload::Offload;
+use crate::peers::register::Register;
+use crate::peers::responder::Responder;
+use crate::peers::roster::{Known, Roster};
+use crate::peers::witness::Witness;
 use crate::placement::voters;
-use crate::register::Register;
-use crate::responder::Responder;
-use crate::roster::{Known, Roster};
-use crate::state::State;
+use crate::raft::log_store::LogStore;
+use crate::shard::cold;
 use crate::stop::{StopReason, StopSwitch};
 use crate::transport::{Peers, Roads};
-use crate::witness::Witness;
-use storage::log::{DiskId, Log, LogWriter, RealDisk, Recovered, Wal, WriterOptions};
-use storage::store::{Checkpoint, Checkpoints, Files, Parts, RealFiles, StateStore, StoreError};
 
 /// What a node stands on. Simulations bring their own.
 pub struct Ground {
@@ -51,7 +49,7 @@ impl Ground {
     /// What checkpoints are built on: these files and this store.
     #[must_use]
     pub fn parts(files: Arc<dyn Files>, store: Arc<dyn StateStore>) -> Parts {
-        Parts { files, store, filter_of: checkpoint::filter_of }
+        Parts { files, store, filter_of: cold::filter_of }
     }
 }
 
@@ -94,18 +92,21 @@ impl Node {
         check_identity(&known, config.node_id, disk_id, is_new_log)?;
         let configured = (config.shards, config.peers.clone());
         let roster = Roster::new(config.node_id, disk_id, configured, known);
-        let roster = Arc::new(roster.with_test_clock(config.test_clock.is_some()));
+        let roster = Arc::new(
+            roster.with_test_clock(config.test_clock.is_some()).with_first_groups(config.groups),
+        );
         if config.joins {
             roster.settle();
         }
 
-        let (its, its_log, its_stop) = (config.clone(), log.clone(), stop.clone());
-        let (its_parts, its_roster) = (parts.clone(), Arc::clone(&roster));
-        let finding = move || find(&its, &its_log, (&its_parts, &its_roster), &(offload, its_stop));
+        let folders =
+            Folders { config: config.clone(), parts: parts.clone(), offload, stop: stop.clone() };
+        let (its_log, its_roster) = (log.clone(), Arc::clone(&roster));
+        let finding = move || find(&folders.config, &its_log, &its_roster, &folders);
         let found = offload.run(finding).await?;
-        let has_checkpoint = found.values().find(|(_, shard)| shard.state.mark().is_some());
-        if let Some((_, shard)) = has_checkpoint.filter(|_| is_new_log) {
-            return Err(OpenError::LogMissing { shard: shard.number });
+        let has_checkpoint = found.values().find(|(_, state)| state.mark().is_some());
+        if let Some((_, state)) = has_checkpoint.filter(|_| is_new_log) {
+            return Err(OpenError::LogMissing { shard: state.id.first() });
         }
         let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
         let clock = Arc::new(clock.with_test_clock(config.test_clock));
@@ -116,16 +117,15 @@ impl Node {
             Arc::clone(&clock),
             (has_room.subscribe(), going_down.subscribe()),
         );
-        for (group, (log, shard)) in &found {
-            if let Some(mark) = shard.state.mark() {
+        for (group, (log, state)) in &found {
+            if let Some(mark) = state.mark() {
                 roster.record(*group, &mark.meta.last_membership);
             }
-            if !log.is_pristine() || shard.state.mark().is_some() {
+            if !log.is_pristine() || state.mark().is_some() {
                 responder.trace(*group);
             }
         }
-        let left = config.shards.groups().filter(|group| roster.has_left(*group));
-        left.for_each(|group| responder.trace(group));
+        roster.left().into_iter().for_each(|group| responder.trace(group));
         let responder = Arc::new(responder);
         roads.lead_to(&responder);
         Ok(Self(Arc::new(Site {
@@ -142,6 +142,7 @@ impl Node {
             going_down,
             has_room,
             turns: Turns::default(),
+            regrouping: Arc::default(),
             replicas: watch::Sender::default(),
             found: Mutex::new(found),
             sending: Mutex::default(),
@@ -192,87 +193,27 @@ pub(super) fn ground(config: &NodeConfig, offload: Offload) -> Result<Ground, Op
     })
 }
 
-/// Opens the groups that this node votes in when the cluster is made, and those that it has a log of and has not left.
+/// Opens the groups that this node has a log of and has not left, and those that it votes in when the cluster is made.
 fn find(
     config: &NodeConfig,
     log: &Log,
-    (parts, roster): (&Parts, &Roster),
-    around: &(Offload, StopSwitch),
-) -> Result<BTreeMap<u16, (LogStore, Shard)>, OpenError> {
-    let mut found = BTreeMap::new();
-    let logged = log.groups();
-    for number in config.shards.groups() {
-        let is_first = !roster.is_settled() && voters(number, config).contains(&config.node_id);
-        let is_kept = is_first || logged.contains(&number.into());
-        if is_kept && !roster.has_left(number) {
-            found.insert(number, open_shard(config, log, parts, (number, around))?);
+    roster: &Roster,
+    folders: &Folders,
+) -> Result<Found, OpenError> {
+    let logged: BTreeSet<GroupId> = log.groups().into_iter().map(GroupId::from_bits).collect();
+    let mut first = config.shards.first_groups(config.groups);
+    first.retain(|group| !roster.is_settled() && voters(*group, config).contains(&config.node_id));
+    let mut found = Found::new();
+    // Older epochs come first. A group whose predecessor is not retired starts when that has been replayed up to its seal.
+    for group in logged.into_iter().chain(first) {
+        if roster.has_group(group)
+            && !roster.has_left(group)
+            && !found.keys().any(|open| open.overlaps(group))
+        {
+            let log = LogStore::new(log.group(group.to_bits()), folders.offload);
+            let state = folders.open(group, &log)?;
+            found.insert(group, (log, state));
         }
     }
     Ok(found)
-}
-
-/// Where a data directory has a group's checkpoints.
-pub(crate) fn group_dir(data_dir: &Path, shards: Shards, group: u16) -> PathBuf {
-    data_dir.join(if group == shards.meta() { "meta".into() } else { format!("shard-{group:02}") })
-}
-
-/// Opens one shard's part of the disk: nothing of it, if there is nothing. Blocks.
-pub(super) fn open_shard(
-    config: &NodeConfig,
-    log: &Log,
-    parts: &Parts,
-    (number, (offload, stop)): (u16, &(Offload, StopSwitch)),
-) -> Result<(LogStore, Shard), OpenError> {
-    let books = Books { shard: number, shards: config.shards };
-    let dir = group_dir(&config.data_dir, config.shards, number);
-    let log = LogStore::new(log.group(number.into()), *offload);
-    let purged = log.purge_point()?.map(|purged| purged.index);
-    let opened = open_state(&dir, parts, (books, purged));
-    let (checkpoints, image) = opened.map_err(|error| OpenError::Store { shard: number, error })?;
-    let (mark, ledger) = match image {
-        Some((checkpoint, ledger)) => {
-            (Some(Mark::of(&checkpoint, checkpoints.purge_upto())?), ledger)
-        }
-        None => (None, ledger::Ledger::new(books)),
-    };
-    let shard = Shard {
-        number,
-        books,
-        state: Arc::new(State::new(ledger, mark, config.products)),
-        checkpoints: Arc::new(checkpoints),
-        offload: *offload,
-        stop: stop.clone(),
-        meter: config.meter.clone(),
-    };
-    Ok((log, shard))
-}
-
-/// Opens a shard's checkpoints, as many of them as can be believed: the newest, the one before, or none.
-///
-/// Only what lies in the log was ever promised to anybody. So a shard whose checkpoints are bad, or end before its log
-/// begins, has lost nothing that its peers have not: it is opened as if it were new, and its log, or a peer's checkpoint,
-/// makes it whole.
-fn open_state(
-    dir: &std::path::Path,
-    parts: &Parts,
-    (books, purged): (Books, Option<u64>),
-) -> Result<(Checkpoints, Option<(Checkpoint, ledger::Ledger)>), StoreError> {
-    let shard = books.shard;
-    let why = match checkpoint::open(dir, parts.clone(), books) {
-        Ok((checkpoints, opened)) => {
-            for passed in &opened.passed_over {
-                tracing::error!(shard, index = passed.log_index.0, why = %passed.why, "a bad checkpoint");
-            }
-            let newest = opened.image.as_ref().map(|(checkpoint, _)| checkpoint.log_index.0);
-            if newest >= purged {
-                return Ok((checkpoints, opened.image));
-            }
-            let purged = purged.unwrap_or_default();
-            StoreError::Behind { dir: dir.to_path_buf(), checkpoint: newest, purged }
-        }
-        Err(why @ StoreError::Rebuild { .. }) => why,
-        Err(error) => return Err(error),
-    };
-    tracing::error!(shard, %why, "no checkpoint can be used");
-    Ok((Checkpoints::open_anew(dir, parts.clone(), &why)?, None))
 }

@@ -1,14 +1,18 @@
 //! Having a replica's state from a peer, and then running its group.
 
+use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ledger::GroupId;
+use openraft::async_runtime::WatchReceiver;
+
 use super::Site;
-use crate::codec;
-use crate::messages::Wanting;
-use crate::rebuild::{Progress, Rebuild};
+use crate::group::rebuild::{Progress, Rebuild};
+use crate::group::snapshot::Transfer;
+use crate::peers::messages::Wanting;
+use crate::raft::codec;
 use crate::runtime;
-use crate::snapshot::Transfer;
 use crate::stop::StopReason;
 use crate::transport::{Kind, Lane, Message};
 
@@ -40,7 +44,7 @@ impl Site {
     /// Has the state of a replica from a peer, in a task of its own; its group runs when it is there.
     pub(super) fn begin_rebuild(self: &Arc<Self>, rebuild: Rebuild) {
         let (site, rebuild) = (Arc::clone(self), Arc::new(rebuild));
-        let (shard, from) = (rebuild.shard.number, rebuild.from);
+        let (shard, from) = (rebuild.state.id.first(), rebuild.from);
         tracing::error!(shard, from, "the state is lost: a peer is asked for it");
         self.responder.rebuilds.begin(Arc::clone(&rebuild));
         runtime::spawn(async move {
@@ -50,34 +54,41 @@ impl Site {
     }
 
     async fn rebuild(&self, rebuild: &Rebuild) -> Result<(), StopReason> {
-        let group = rebuild.shard.number;
+        let group = rebuild.state.id;
         let mut going_down = self.going_down.subscribe();
+        let mut changes = self.peers.roster.watch();
+        let retired =
+            async { changes.wait_for(|_| !self.peers.roster.has_group(group)).await.is_ok() };
         tokio::select! {
             biased;
             _ = going_down.changed() => return Ok(()),
+            true = retired => {
+                rebuild.state.close().await;
+                self.responder.rebuilds.end(group);
+                return self.purge_retired().await;
+            }
             done = self.fetch(rebuild) => done?,
         }
-        let refused = |error: &std::io::Error| {
-            self.refuse(StopReason::Raft { shard: group, error: error.to_string().into() })
-        };
-        rebuild.reconcile().await.map_err(|error| refused(&error))?;
-        let (log, shard) = (rebuild.log.clone(), rebuild.shard.clone());
-        if let Some(mark) = shard.state.mark() {
-            tracing::info!(shard = group, index = mark.index, "the state is here again");
+        rebuild.reconcile().await.map_err(|error| self.raft_failed(group, &error))?;
+        let (log, state) = (rebuild.log.clone(), Arc::clone(&rebuild.state));
+        if let Some(mark) = state.mark() {
+            tracing::info!(shard = group.first(), index = mark.index, "the state is here again");
         }
-        self.enter(log, shard).await?;
+        self.enter(log, state).await?;
         self.responder.rebuilds.end(group);
         Ok(())
     }
 
     /// Asks one peer after the other, until one has sent what is wanted.
     async fn fetch(&self, rebuild: &Rebuild) -> Result<(), StopReason> {
-        let group = rebuild.shard.number;
+        let group = rebuild.state.id;
         let mut rounds = 0_u64;
         loop {
             let keepers = self.peers.roster.others_of(group);
             if keepers.is_empty() {
-                return Err(self.refuse(StopReason::StateLost { shard: group, from: rebuild.from }));
+                return Err(
+                    self.refuse(StopReason::StateLost { shard: group.first(), from: rebuild.from })
+                );
             }
             let mut is_lost = true;
             for peer in keepers {
@@ -91,10 +102,13 @@ impl Site {
             match (rounds.is_multiple_of(SAID_EVERY), is_lost) {
                 (false, _) => {}
                 (true, false) => {
-                    tracing::warn!(shard = group, "no peer has a checkpoint for this replica yet");
+                    tracing::warn!(
+                        shard = group.first(),
+                        "no peer has a checkpoint for this replica yet"
+                    );
                 }
                 (true, true) => tracing::error!(
-                    shard = group,
+                    shard = group.first(),
                     "every replica of this shard has lost its state, and no log reaches back to its beginning: restore the \
                      cluster from a backup, and keep every data directory until that is done"
                 ),
@@ -107,7 +121,7 @@ impl Site {
     /// Asks a peer, and waits as long as something comes from it.
     async fn has_from(&self, peer: u64, rebuild: &Rebuild) -> Has {
         let head = codec::encode(&rebuild.from);
-        let question = Message::question(rebuild.shard.number, Kind::Want, head);
+        let question = Message::question(rebuild.state.id, Kind::Want, head);
         let answer = self.peers.link(peer).call(Lane::Control, question, ANSWER_TIMEOUT).await;
         let wanting = answer.ok().and_then(|answer| codec::decode::<Wanting>(&answer).ok());
         match wanting {
@@ -130,7 +144,7 @@ impl Site {
             } else if runtime::timeout(QUIET_MAX, progress.changed()).await.is_err() {
                 tracing::warn!(
                     peer,
-                    shard = rebuild.shard.number,
+                    shard = rebuild.state.id.first(),
                     "a peer sends its checkpoint no more"
                 );
                 return Has::NotYet;
@@ -139,10 +153,10 @@ impl Site {
     }
 
     /// Sends a peer that has lost its state the newest checkpoint of a group.
-    pub(super) async fn send_state(&self, group: u16, to: u64) {
+    pub(super) async fn send_state(&self, group: GroupId, to: u64) {
         let Some(host) = self.responder.host(group) else { return };
-        let Some(mark) = host.shard.state.mark() else { return };
-        let Some(vote) = host.log.vote().ok().flatten() else { return };
+        let Some(mark) = host.state.mark() else { return };
+        let vote = host.raft.server_metrics().borrow_watched().vote;
         let link = self.peers.link(to);
         let transfer = Transfer {
             link: &link,
@@ -151,13 +165,13 @@ impl Site {
             install_timeout: Duration::from_millis(self.config.timing.install_snapshot_ms),
         };
         tracing::info!(
-            shard = group,
+            shard = group.first(),
             to,
             index = mark.index,
             "sends its checkpoint to a peer without one"
         );
-        if let Err(error) = transfer.send(vote, mark.into_snapshot(&host.shard)).await {
-            tracing::warn!(shard = group, to, %error, "the checkpoint did not arrive");
+        if let Err(error) = transfer.send(vote, mark.into_snapshot(&host.state)).await {
+            tracing::warn!(shard = group.first(), to, %error, "the checkpoint did not arrive");
         }
     }
 }

@@ -85,7 +85,7 @@ impl Site {
         };
         let kept = Arc::clone(&self.replicas.borrow());
         for replica in kept.values() {
-            let (shard, mut throttle) = (replica.host.shard.clone(), throttle());
+            let (shard, mut throttle) = (replica.shard.clone(), throttle());
             let checkpoints = Arc::clone(&shard.checkpoints);
             let scrubbing = move || checkpoints.scrub(&mut |bytes| throttle.pace(bytes));
             if let Err(error) = self.offload.run(scrubbing).await {

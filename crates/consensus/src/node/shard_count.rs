@@ -16,9 +16,9 @@ use storage::store::{Checkpoints, Parts};
 
 use super::OpenError;
 use super::data_dir::{create_mark, group_dirs, names};
-use crate::codec;
 use crate::config::NodeConfig;
-use crate::log_store::READ_BYTES_MAX;
+use crate::raft::codec;
+use crate::raft::log_store::READ_BYTES_MAX;
 
 const PREFIX: &str = "SHARDS-";
 

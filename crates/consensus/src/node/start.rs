@@ -1,39 +1,40 @@
 //! Taking part: recollect what was promised, start the groups, make a new cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
-use ledger::Time;
+use ledger::{GroupId, Time};
 use openraft::error::{InitializeError, RaftError};
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::{Notify, watch};
 
-use super::{Node, Site, links, tenancy};
-use crate::beat::{self, NO_GROUP};
-use crate::checkpoint::Keeper;
-use crate::codec;
+use super::{Node, Site, hand_over, links, tenancy};
 use crate::config::NodeConfig;
 use crate::failpoint::Operation;
-use crate::leadership::{self, Leadership};
-use crate::log_store::LogStore;
-use crate::machine::{Machine, Shard};
-use crate::merger::Merger;
-use crate::messages::Recalled;
+use crate::group::Group;
+use crate::group::keeper::Keeper;
+use crate::group::leadership::{self, Leadership};
+use crate::group::machine::Machine;
+use crate::group::merger::Merger;
+use crate::group::reads::Reads;
+use crate::group::rebuild::Rebuild;
+use crate::group::state::GroupState;
 use crate::offload::Offload;
+use crate::peers::heartbeat::{self, NO_GROUP};
+use crate::peers::messages::Recalled;
+use crate::peers::witness::Kept;
 use crate::placement::voters;
-use crate::raft::{Member, Raft};
-use crate::reads::Reads;
-use crate::rebuild::Rebuild;
-use crate::replica::Replica;
-use crate::responder::Host;
+use crate::raft::log_store::LogStore;
+use crate::raft::{Member, Raft, codec};
 use crate::runtime;
+use crate::shard::Shard;
+use crate::shard::spill::Spiller;
 use crate::space::{self, Room};
-use crate::spill::Spiller;
 use crate::stop::StopReason;
 use crate::transport::{GroupPeers, Kind, Lane, Message};
-use crate::witness::Kept;
 
 /// Between two rounds of asking the peers.
 const ASK_EVERY: Duration = Duration::from_millis(100);
@@ -70,10 +71,10 @@ impl Node {
             site.recollect(is_new).await?;
             let mut groups = Vec::new();
             let mut is_restored = true;
-            for (log, shard) in site.take_found().into_values() {
-                let group = shard.number;
-                let rebuild = Rebuild::of(&log, &shard);
-                let rebuild = rebuild.map_err(|error| site.refuse(raft_error(group, &error)))?;
+            for (log, state) in site.take_found().into_values() {
+                let group = state.id;
+                let rebuild = Rebuild::of(&log, &state);
+                let rebuild = rebuild.map_err(|error| site.raft_failed(group, &error))?;
                 if let Some(rebuild) = rebuild {
                     site.begin_rebuild(rebuild);
                     continue;
@@ -81,18 +82,19 @@ impl Node {
                 // A restored group begins in term 0, and its first leader ends that term.
                 is_restored = is_restored
                     && log.last_log_id().await.is_ok_and(|last| last.map(codec::term) == Some(0));
-                let raft = Box::pin(site.build_group(log.clone(), shard.clone())).await?;
-                groups.push((raft, log, shard));
+                let raft = Box::pin(site.build_group(log.clone(), Arc::clone(&state))).await?;
+                groups.push((raft, log, state));
             }
-            let log_time = groups.iter().map(|(_, _, shard)| shard.state.ledger().now()).max();
+            let log_time = groups.iter().filter_map(|(_, _, state)| state.log_time()).max();
             if let Some(log_time) = log_time.filter(|time| *time > Time(0)) {
                 site.clock.start_from(log_time, is_restored);
             }
-            for (raft, log, shard) in groups {
-                site.run_group(raft, log, shard);
+            for (raft, log, state) in groups {
+                site.publish(&[site.run_group(raft, log, state)]);
             }
             let (responder, peers) = (Arc::clone(&site.responder), Arc::clone(&site.peers));
-            runtime::spawn(beat::tend(responder, peers, site.going_down.subscribe()));
+            runtime::spawn(heartbeat::tend(responder, peers, site.going_down.subscribe()));
+            runtime::spawn(hand_over::run(Arc::clone(site)));
             site.begin_scrub();
             let calls = site.calls.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(calls) = calls {
@@ -103,7 +105,7 @@ impl Node {
         })
     }
 
-    /// Makes a new cluster: for each shard whose first voter this node is, once all nodes of the configuration have
+    /// Makes a new cluster: for each group whose first voter this node is, once all nodes of the configuration have
     /// answered that they have nothing of it. Returns when there is nothing left to make, at once in a cluster that exists.
     ///
     /// All nodes must answer, not just a majority: the voters' data directories become part of the group, and a majority
@@ -182,10 +184,11 @@ impl Site {
         for recalled in answers.values() {
             for (group, promise) in &recalled.promises {
                 // A group that this node has left counts too: it may come back.
-                let log = LogStore::new(self.log.group((*group).into()), self.offload);
-                let kept = self.kept(&log).await.map_err(|error| raft_error(*group, &error))?;
+                let log = self.log_of(*group);
+                let kept =
+                    self.kept(&log).await.map_err(|error| self.raft_failed(*group, &error))?;
                 if let Err(forgotten) = kept.judge(promise) {
-                    return Err(self.refuse(StopReason::Forgot { shard: *group, forgotten }));
+                    return Err(self.refuse(StopReason::Forgot { shard: group.first(), forgotten }));
                 }
             }
         }
@@ -206,16 +209,23 @@ impl Site {
     pub(super) async fn build_group(
         &self,
         log: LogStore,
-        shard: Shard,
+        state: Arc<GroupState>,
     ) -> Result<Raft, StopReason> {
-        let group = shard.number;
-        let refused = |error: &dyn std::error::Error| self.refuse(raft_error(group, error));
+        let group = state.id;
+        let refused = |error: &dyn std::error::Error| self.raft_failed(group, error);
         let config = raft_config(group, &self.config).map_err(|error| refused(&error))?;
         let (peers, flushed) = (Arc::clone(&self.peers), log.flushed());
         let network = GroupPeers { group, peers, flushed };
-        let turns = Arc::clone(&self.turns.spill);
-        let spiller = Spiller::new(shard.clone(), self.config.checkpoint, turns, self.room());
-        let machine = Machine::new(shard, Arc::clone(&self.peers.roster)).with_spiller(spiller);
+        let spiller = |shard: &Shard| {
+            Spiller::new(
+                shard.clone(),
+                self.config.checkpoint,
+                Arc::clone(&self.turns.spill),
+                self.room(),
+            )
+        };
+        let spillers = state.shards.iter().map(spiller).collect();
+        let machine = Machine::new(state, Arc::clone(&self.peers.roster), spillers);
         let raft = Raft::build(self.config.node_id, Arc::new(config), network, log, machine).await;
         raft.map_err(|fatal| refused(&fatal))
     }
@@ -229,39 +239,46 @@ impl Site {
         }
     }
 
-    pub(super) fn run_group(&self, raft: Raft, log: LogStore, shard: Shard) {
-        // Nobody stands for election before the time is settled; the beats' rhythm allows it.
+    /// Lets a group take part. The caller then publishes it.
+    pub(super) fn run_group(
+        &self,
+        raft: Raft,
+        log: LogStore,
+        state: Arc<GroupState>,
+    ) -> Arc<Group> {
+        // No election starts before the time is settled; the heartbeat task allows it.
         raft.runtime_config().elect(false);
         raft.run();
-
-        let group = shard.number;
-        let host = Arc::new(Host::new(raft.clone(), shard.clone(), log.clone()));
-        self.responder.open(Arc::clone(&host));
-        let (shown, leadership) = watch::channel(Leadership::default());
-        runtime::spawn(leadership::follow(Arc::clone(&host), shown, host.ends.subscribe()));
         let keeper = Arc::new(Keeper {
-            shard,
+            state: Arc::clone(&state),
             raft: raft.clone(),
-            log,
+            log: log.clone(),
             options: self.config.checkpoint,
             turns: Arc::clone(&self.turns.checkpoint),
             room: self.room(),
             merges: Notify::new(),
         });
-        let (turns, ends) = (Arc::clone(&self.turns.merge), host.ends.subscribe());
-        runtime::spawn(Merger { keeper: Arc::clone(&keeper), turns, ends }.run());
-        runtime::spawn(Arc::clone(&keeper).run(host.ends.subscribe()));
-        let replica = Replica {
-            host,
-            keeper,
+        let (shown, leadership) = watch::channel(Leadership::default());
+        let group = Arc::new(Group {
+            reads: Reads::new(raft.clone(), self.peers.read_rounds(state.id)),
+            raft,
+            state,
+            log,
+            keeper: Arc::clone(&keeper),
             leadership,
             has_room: self.has_room.subscribe(),
             clock: Arc::clone(&self.clock),
-            reads: Reads::new(raft, self.peers.read_rounds(group)),
-        };
-        self.change_replicas(|replicas| {
-            replicas.insert(group, Arc::new(replica));
+            receiver: tokio::sync::Mutex::default(),
+            change: Arc::default(),
+            is_ending: AtomicBool::new(false),
+            ends: watch::Sender::new(false),
         });
+        self.responder.open(Arc::clone(&group));
+        runtime::spawn(leadership::follow(Arc::clone(&group), shown, Arc::clone(&self.regrouping)));
+        let (turns, ends) = (Arc::clone(&self.turns.merge), group.ends.subscribe());
+        runtime::spawn(Merger { keeper: Arc::clone(&keeper), turns, ends }.run());
+        runtime::spawn(keeper.run(group.ends.subscribe()));
+        group
     }
 
     async fn initialize(&self) -> Result<(), StopReason> {
@@ -269,11 +286,18 @@ impl Site {
             return Ok(());
         }
         let traces = self.responder.traces();
-        let is_ours = |group: &u16| {
+        let is_ours = |group: &GroupId| {
             let first = voters(*group, &self.config).first().copied();
-            first == Some(self.config.node_id) && !traces.contains(group)
+            first == Some(self.config.node_id) && !traces.iter().any(|trace| trace.overlaps(*group))
         };
-        let mut to_make: BTreeSet<u16> = self.config.shards.groups().filter(is_ours).collect();
+        let mut to_make: BTreeSet<GroupId> = self
+            .config
+            .shards
+            .first_groups(self.config.groups)
+            .into_iter()
+            .filter(is_ours)
+            .collect();
+        let mut reported = None;
         while !to_make.is_empty() {
             if let Some(reason) = self.stop.watch().borrow().clone() {
                 return Err(reason);
@@ -292,6 +316,14 @@ impl Site {
                 }
             }
             if !to_make.is_empty() {
+                if let Some(node) = self.peers.roster.disagrees_on_groups()
+                    && reported.replace(node) != Some(node)
+                {
+                    tracing::error!(
+                        node,
+                        "the cluster is not created: this node and the other differ in `groups`; give all nodes the same topology and release"
+                    );
+                }
                 runtime::sleep(ASK_EVERY).await;
             }
         }
@@ -299,13 +331,18 @@ impl Site {
         Ok(())
     }
 
-    pub(super) fn readiness(&self, group: u16, answers: &BTreeMap<u64, Recalled>) -> Readiness {
-        if answers.values().any(|recalled| recalled.traces.contains(&group)) {
+    pub(super) fn readiness(&self, group: GroupId, answers: &BTreeMap<u64, Recalled>) -> Readiness {
+        if answers
+            .values()
+            .any(|recalled| recalled.traces.iter().any(|trace| trace.overlaps(group)))
+        {
             return Readiness::Exists;
         }
         let own = self.config.node_id;
         let has_answered = |node: u64| node == own || answers.contains_key(&node);
-        if !self.peers.roster.configured().all(has_answered) {
+        if !self.peers.roster.configured().all(has_answered)
+            || self.peers.roster.disagrees_on_groups().is_some()
+        {
             return Readiness::Waiting;
         }
         let start_level = Some(self.peers.roster.common_level());
@@ -317,12 +354,12 @@ impl Site {
         Readiness::Ready(members.collect())
     }
 
-    async fn make(&self, group: u16, members: BTreeMap<u64, Member>) -> Result<(), StopReason> {
+    async fn make(&self, group: GroupId, members: BTreeMap<u64, Member>) -> Result<(), StopReason> {
         let Some(host) = self.responder.host(group) else { return Ok(()) };
-        tracing::info!(group, nodes = ?members.keys().collect::<Vec<_>>(), "making a new group");
+        tracing::info!(%group, nodes = ?members.keys().collect::<Vec<_>>(), "making a new group");
         match host.raft.initialize(members).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
-            Err(error) => Err(self.refuse(raft_error(group, &error))),
+            Err(error) => Err(self.raft_failed(group, &error)),
         }
     }
 }
@@ -337,11 +374,7 @@ pub(super) enum Readiness {
     Ready(BTreeMap<u64, Member>),
 }
 
-fn raft_error(shard: u16, error: &dyn std::error::Error) -> StopReason {
-    StopReason::Raft { shard, error: error.to_string().into() }
-}
-
-fn raft_config(group: u16, config: &NodeConfig) -> Result<Config, openraft::ConfigError> {
+fn raft_config(group: GroupId, config: &NodeConfig) -> Result<Config, openraft::ConfigError> {
     let timing = config.timing;
     // Its lease is as long as its longest time-out, and only when the lease is over does a time-out begin.
     let lease_ms = timing.election_max_ms / 2;

@@ -10,22 +10,23 @@
 //!   everybody who hears a leader), and hears in the leader's first beat that it may go, or in the leader's answer to its
 //!   own: a leader that shares no other group with it does not call it any more, but it goes on calling those that it knew.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
+use ledger::GroupId;
 use openraft::storage::RaftLogStorage;
 use tokio::sync::mpsc;
 
-use super::OpenError;
-use super::Site;
-use super::open::open_shard;
+use super::{OpenError, Site};
 use crate::failpoint::Operation;
-use crate::log_store::LogStore;
-use crate::machine::Shard;
-use crate::messages::Foreign;
-use crate::rebuild::Rebuild;
-use crate::replica::Replica;
-use crate::responder::Call;
+use crate::group::Group;
+use crate::group::open::Folders;
+use crate::group::rebuild::Rebuild;
+use crate::group::state::GroupState;
+use crate::peers::messages::Foreign;
+use crate::peers::responder::Call;
+use crate::raft::log_store::LogStore;
 use crate::runtime;
 use crate::stop::StopReason;
 
@@ -63,49 +64,67 @@ pub(super) async fn run(site: Arc<Site>, mut calls: mpsc::Receiver<Call>) {
 
 impl Site {
     /// Runs a group that a leader has sent something of.
-    async fn join(self: &Arc<Self>, group: u16) -> Result<(), StopReason> {
-        if self.responder.host(group).is_some() || self.responder.rebuilds.get(group).is_some() {
+    async fn join(self: &Arc<Self>, group: GroupId) -> Result<(), StopReason> {
+        if !self.make_way_for(group).await {
             return Ok(());
         }
         Operation::JoinCalled.reached();
-        let (config, log, parts) = (self.config.clone(), self.log.clone(), self.parts.clone());
-        let around = (self.offload, self.stop.clone());
-        let opening = move || open_shard(&config, &log, &parts, (group, &around));
-        let (log, shard) = match self.offload.run(opening).await {
-            Ok(opened) => opened,
-            Err(error) => return Err(self.refuse(opened_badly(group, error))),
-        };
-        tracing::info!(node = self.config.node_id, group, "joins a group");
+        let (config, parts, log) = (self.config.clone(), self.parts.clone(), self.log_of(group));
+        let folders = Folders { config, parts, offload: self.offload, stop: self.stop.clone() };
+        let opened =
+            self.offload.run(move || folders.open(group, &log).map(|state| (log, state))).await;
+        let (log, state) =
+            opened.map_err(|error| self.refuse(opened_badly(group.first(), error)))?;
+        tracing::info!(node = self.config.node_id, %group, "joins a group");
         Operation::JoinOpened.reached();
-        let rebuild = Rebuild::of(&log, &shard);
-        let rebuild = rebuild.map_err(|error| {
-            self.refuse(StopReason::Raft { shard: group, error: error.to_string().into() })
-        })?;
+        let rebuild = Rebuild::of(&log, &state).map_err(|error| self.raft_failed(group, &error))?;
         if let Some(rebuild) = rebuild {
             self.begin_rebuild(rebuild);
             return Ok(());
         }
-        self.enter(log, shard).await
+        self.enter(log, state).await
+    }
+
+    /// Whether a group's shards are free here. If a predecessor has them, the group starts by [hand-over](super::hand_over).
+    async fn make_way_for(&self, group: GroupId) -> bool {
+        let mut others = self.responder.hosts();
+        others.retain(|other| other.id().overlaps(group));
+        let is_taken = others
+            .iter()
+            .any(|other| other.id() == group || other.has_trace() || other.is_ending())
+            || self.responder.rebuilds.groups().iter().any(|other| other.overlaps(group));
+        if is_taken || !self.peers.roster.has_group(group) {
+            return false;
+        }
+        // They were opened for a new cluster, and the cluster turns out to have other groups.
+        for unused in others {
+            self.close_group(&unused).await;
+        }
+        true
     }
 
     /// Runs a group that is opened.
-    pub(super) async fn enter(&self, log: LogStore, shard: Shard) -> Result<(), StopReason> {
-        let group = shard.number;
-        let raft = Box::pin(self.build_group(log.clone(), shard.clone())).await?;
+    pub(super) async fn enter(
+        &self,
+        log: LogStore,
+        state: Arc<GroupState>,
+    ) -> Result<(), StopReason> {
+        let group = state.id;
+        let raft = Box::pin(self.build_group(log.clone(), Arc::clone(&state))).await?;
         Operation::JoinBuilt.reached();
-        if let Some(mark) = shard.state.mark() {
+        if let Some(mark) = state.mark() {
             self.peers.roster.record(group, &mark.meta.last_membership);
         }
         self.peers.roster.set_left(group, false);
         self.keep_roster().await?;
         Operation::JoinKept.reached();
-        self.run_group(raft, log, shard);
+        self.publish(&[self.run_group(raft, log, state)]);
         Operation::JoinRunning.reached();
         Ok(())
     }
 
     /// Sends a peer a checkpoint, unless one is on its way to it already.
-    fn send_once(self: &Arc<Self>, group: u16, to: u64) {
+    fn send_once(self: &Arc<Self>, group: GroupId, to: u64) {
         if !self.sending.lock().unwrap_or_else(PoisonError::into_inner).insert((group, to)) {
             return;
         }
@@ -117,11 +136,11 @@ impl Site {
     }
 
     /// Makes a checkpoint that a peer waits for.
-    fn checkpoint_for_others(self: &Arc<Self>, group: u16) {
-        let Some(replica) = self.replicas.borrow().get(&group).cloned() else { return };
+    fn checkpoint_for_others(self: &Arc<Self>, group: GroupId) {
+        let Some(replica) = self.responder.host(group) else { return };
         runtime::spawn(async move {
             if let Err(error) = replica.checkpoint().await {
-                tracing::warn!(shard = group, %error, "no checkpoint for a peer");
+                tracing::warn!(%group, %error, "no checkpoint for a peer");
             }
         });
     }
@@ -129,15 +148,18 @@ impl Site {
     /// Ends a group of which this node is no member any more, and lets its memory go.
     async fn leave(&self, said: &Foreign) -> Result<(), StopReason> {
         let group = said.group;
-        let Some(replica) = self.replicas.borrow().get(&group).cloned() else { return Ok(()) };
-        if !replica.host.is_foreign(self.config.node_id, said) {
-            // It was had back meanwhile.
+        let Some(replica) = self.responder.host(group) else { return Ok(()) };
+        if !replica.is_foreign(self.config.node_id, said) || replica.state.is_settling() {
+            // It is a member again, or the leader will repeat itself.
             return Ok(());
         }
-        tracing::info!(node = self.config.node_id, group, "leaves a group");
+        tracing::info!(node = self.config.node_id, %group, "leaves a group");
         Operation::LeaveTold.reached();
         if !cover(&replica).await {
             // Without a last checkpoint its log would stay for ever. The leader says again that this node is no member.
+            return Ok(());
+        }
+        if replica.is_ending.swap(true, Ordering::AcqRel) {
             return Ok(());
         }
         Operation::LeaveCovered.reached();
@@ -146,43 +168,28 @@ impl Site {
         self.keep_roster().await?;
         Operation::LeaveKept.reached();
 
-        self.responder.close(group);
-        self.change_replicas(|replicas| {
-            replicas.remove(&group);
-        });
-        replica.host.ends.send_replace(true);
-        if let Err(error) = replica.host.raft.shutdown().await {
-            tracing::error!(group, %error, "a group did not end well");
-        }
-        replica.host.shard.close().await;
+        self.close_group(&replica).await;
         Operation::LeaveEnded.reached();
-        let (log, shard) = (replica.keeper.log.clone(), replica.host.shard.clone());
-        self.let_log_go(log, &shard).await?;
+        // Nothing else would purge it, and it would keep the node's log from shrinking.
+        if let Some(covered) = replica.state.mark().and_then(|mark| mark.meta.last_log_id) {
+            let purged = replica.log.clone().purge(covered).await;
+            purged.map_err(|error| self.raft_failed(group, &error))?;
+        }
         Operation::LeavePurged.reached();
         Ok(())
-    }
-
-    /// Purges what the newest checkpoint covers: nobody else will, and it would keep the node's log from shrinking.
-    async fn let_log_go(&self, mut log: LogStore, shard: &Shard) -> Result<(), StopReason> {
-        let covered = shard.state.mark().and_then(|mark| mark.meta.last_log_id);
-        let Some(covered) = covered else { return Ok(()) };
-        let purged = log.purge(covered).await;
-        purged.map_err(|error| {
-            self.refuse(StopReason::Raft { shard: shard.number, error: error.to_string().into() })
-        })
     }
 }
 
 /// Makes a last checkpoint, unless the newest one covers everything; `false` when the disk has no room for it.
-async fn cover(replica: &Replica) -> bool {
-    let state = &replica.host.shard.state;
+async fn cover(replica: &Group) -> bool {
+    let state = &replica.state;
     let covered = state.mark().map_or(0, |mark| mark.index);
     if covered >= state.applied_index() {
         return true;
     }
     let made = runtime::timeout(CHECKPOINT_MAX, replica.checkpoint()).await;
     if !matches!(made, Ok(Ok(_))) {
-        tracing::warn!(shard = replica.shard(), ?made, "no last checkpoint");
+        tracing::warn!(group = %replica.id(), ?made, "no last checkpoint");
     }
     !matches!(made, Ok(Err(error)) if error.kind() == std::io::ErrorKind::StorageFull)
 }

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
+use ledger::GroupId;
 use ledger::{Books, Ledger};
 
 use super::open::ground;
@@ -20,8 +21,8 @@ use super::start::Readiness;
 use super::*;
 use crate::CheckpointOptions;
 use crate::clock::{Reading, SystemClocks, TimeSource};
-use crate::messages::Recalled;
-use crate::replica::{ProposeError, Refused};
+use crate::peers::messages::Recalled;
+use crate::{ProposeError, Refused};
 
 #[path = "../../tests/nodes/support/mod.rs"]
 mod support;
@@ -35,7 +36,7 @@ async fn reach_a_comparison(cluster: &Cluster) -> u64 {
     let bytes = |number: u64| {
         Bytes::from(batch(NOON, vec![transfer(key(number, NOON), 1, 2, 1)]).encode().unwrap())
     };
-    let proposals = (100..1_100).map(|number| replica.propose(bytes(number)));
+    let proposals = (100..1_100).map(|number| replica.group().propose(bytes(number)));
     let applied = soon("all are applied", join_all(proposals)).await;
     applied.into_iter().map(|applied| applied.unwrap().index).max().unwrap()
 }
@@ -60,7 +61,7 @@ async fn who_differs_from_a_majority_stops() {
     cluster.applied_everywhere(0, opened.index).await;
     let leader = cluster.leader(0).await;
     let odd = (1..=3).find(|id| *id != leader).unwrap();
-    let shard = cluster.replica(odd, 0).host.shard.clone();
+    let shard = cluster.replica(odd, 0).shard.clone();
     shard.state.replace(other_ledger(shard.books));
 
     let last = reach_a_comparison(&cluster).await;
@@ -68,7 +69,7 @@ async fn who_differs_from_a_majority_stops() {
     let reason = soon("it stops", stopped.wait_for(Option::is_some)).await.unwrap().clone();
     assert!(matches!(reason, Some(StopReason::Diverged { shard: 0, index: 1_000 })), "{reason:?}");
     for id in (1..=3).filter(|id| *id != odd) {
-        soon("the others go on", cluster.replica(id, 0).applied(last)).await.unwrap();
+        soon("the others go on", cluster.replica(id, 0).group().applied(last)).await.unwrap();
         assert!(cluster.nodes[&id].node.stopped().borrow().is_none());
     }
 }
@@ -81,15 +82,15 @@ async fn without_a_majority_nothing_more_is_written() {
     let leader = cluster.leader(0).await;
     // The one goes wrong in one way, the other in another.
     for (id, is_empty) in (1..=3).filter(|id| *id != leader).zip([false, true]) {
-        let shard = cluster.replica(id, 0).host.shard.clone();
+        let shard = cluster.replica(id, 0).shard.clone();
         let ledger = if is_empty { Ledger::new(shard.books) } else { other_ledger(shard.books) };
         shard.state.replace(ledger);
     }
     reach_a_comparison(&cluster).await;
-    let state = Arc::clone(&cluster.replica(leader, 0).host.shard.state);
+    let state = Arc::clone(&cluster.replica(leader, 0).group().state);
     support::eventually("it is noticed", || state.is_disputed()).await;
     let bytes = Bytes::from(accounts().encode().unwrap());
-    let refused = cluster.replica(leader, 0).propose(bytes).await.unwrap_err();
+    let refused = cluster.replica(leader, 0).group().propose(bytes).await.unwrap_err();
     assert!(
         matches!(refused, ProposeError::NotProposed { why: Refused::Diverged, .. }),
         "{refused:?}"
@@ -116,7 +117,7 @@ async fn a_new_group_starts_at_the_newest_level_and_stops_at_an_unknown_one() {
     let request = Request { key: key(3, NOON), tenant: TenantId(0), command };
     let bytes = Bytes::from(batch(NOON, vec![request]).encode().unwrap());
     let leader = cluster.leader(0).await;
-    soon("it fails", cluster.replica(leader, 0).propose(bytes)).await.unwrap_err();
+    soon("it fails", cluster.replica(leader, 0).group().propose(bytes)).await.unwrap_err();
     let mut stopped = cluster.nodes[&leader].node.stopped();
     let reason =
         soon("it stops", stopped.wait_for(Option::is_some)).await.unwrap().clone().unwrap();
@@ -133,11 +134,11 @@ async fn a_full_disk_takes_no_more_and_still_answers() {
     let node = &cluster.nodes[&1].node.0;
     let bytes = Bytes::from(accounts().encode().unwrap());
     node.has_room.send_replace(false);
-    let refused = cluster.replica(1, 0).propose(bytes.clone()).await.unwrap_err();
+    let refused = cluster.replica(1, 0).group().propose(bytes.clone()).await.unwrap_err();
     assert!(matches!(refused, ProposeError::NotProposed { why: Refused::DiskFull, .. }));
-    cluster.replica(1, 0).read_index().await.unwrap();
+    cluster.replica(1, 0).group().read_index().await.unwrap();
     node.has_room.send_replace(true);
-    cluster.replica(1, 0).propose(bytes).await.unwrap();
+    cluster.replica(1, 0).group().propose(bytes).await.unwrap();
 }
 
 #[tokio::test]
@@ -157,20 +158,20 @@ async fn a_leader_whose_checkpoints_are_behind_takes_no_more() {
     cluster.nodes.insert(1, running);
     cluster.propose(0, &accounts()).await;
     let (replica, bytes) = (cluster.replica(1, 0), Bytes::from(accounts().encode().unwrap()));
-    let refused = replica.propose(bytes.clone()).await.unwrap_err();
+    let refused = replica.group().propose(bytes.clone()).await.unwrap_err();
     assert!(matches!(refused, ProposeError::NotProposed { why: Refused::Behind, .. }), "{refused}");
-    replica.read_index().await.unwrap();
+    replica.group().read_index().await.unwrap();
 
     // It will not catch up by waiting: others may have the room that it lacks.
-    let (responder, state) = (&cluster.nodes[&1].node.0.responder, &replica.host.shard.state);
+    let (responder, state) = (&cluster.nodes[&1].node.0.responder, &replica.group().state);
     assert!(responder.has_room());
     state.set_lacks_room(true);
-    let refused = replica.propose(bytes.clone()).await.unwrap_err();
+    let refused = replica.group().propose(bytes.clone()).await.unwrap_err();
     assert!(matches!(refused, ProposeError::NotProposed { why: Refused::DiskFull, .. }));
     assert!(!responder.has_room(), "it should not lead");
     state.set_lacks_room(false);
-    replica.checkpoint().await.unwrap();
-    replica.propose(bytes).await.unwrap();
+    replica.group().checkpoint().await.unwrap();
+    replica.group().propose(bytes).await.unwrap();
 }
 
 #[tokio::test]
@@ -191,7 +192,7 @@ async fn the_ledger_waits_for_a_spill_that_is_late() {
     let opened = opening.await;
 
     cluster.propose(0, &batch(NOON, vec![transfer(key(3, NOON), 1, 2, 1)])).await;
-    let written = replica.host.shard.checkpoints.written_upto().unwrap();
+    let written = replica.shard.checkpoints.written_upto().unwrap();
     assert!(written.0 >= opened.index, "memory has no more than two spills");
 }
 
@@ -208,14 +209,14 @@ async fn a_checkpoint_is_not_begun_on_a_disk_that_has_no_room_for_it() {
     let applied = cluster.propose(0, &accounts()).await;
     let (replica, node) = (cluster.replica(1, 0), &cluster.nodes[&1].node);
     node.0.has_room.send_replace(false);
-    let refused = replica.checkpoint().await.unwrap_err();
+    let refused = replica.group().checkpoint().await.unwrap_err();
     assert_eq!(refused.kind(), std::io::ErrorKind::StorageFull, "{refused}");
-    assert!(replica.host.shard.state.mark().is_none());
+    assert!(replica.group().state.mark().is_none());
     assert!(node.stopped().borrow().is_none(), "it goes on");
     let empty = 1 << 20;
-    assert!(replica.keeper.bytes_needed() > empty, "two accounts take something");
+    assert!(replica.group().keeper.bytes_needed() > empty, "two accounts take something");
     node.0.has_room.send_replace(true);
-    assert_eq!(replica.checkpoint().await.unwrap(), applied.index);
+    assert_eq!(replica.group().checkpoint().await.unwrap(), applied.index);
 }
 
 #[tokio::test]
@@ -227,17 +228,14 @@ async fn whoever_waits_to_merge_goes_with_his_shard() {
     for number in 10..20 {
         let paid = batch(NOON, vec![transfer(key(number, NOON), 1, 2, 1)]);
         cluster.propose(0, &paid).await;
-        replica.checkpoint().await.unwrap();
+        replica.group().checkpoint().await.unwrap();
     }
-    assert!(
-        !replica.host.shard.checkpoints.merge_due().is_empty(),
-        "there is something to wait for"
-    );
+    assert!(!replica.shard.checkpoints.merge_due().is_empty(), "there is something to wait for");
     // Meanwhile it has begun to wait.
     cluster.propose(0, &accounts()).await;
-    let tasks = || Arc::strong_count(&replica.keeper) - 1;
+    let tasks = || Arc::strong_count(&replica.group().keeper) - 1;
     assert_eq!(tasks(), 2, "one makes checkpoints, one merges");
-    replica.host.ends.send_replace(true);
+    replica.group().ends.send_replace(true);
     support::eventually("both end", || tasks() == 0).await;
 }
 
@@ -248,17 +246,23 @@ async fn a_group_is_made_only_of_voters_that_all_have_nothing() {
     let node = &running.node.0;
     let pristine = |disk| Recalled { disk: [disk; 16], ..Recalled::default() };
     let mut answers = BTreeMap::from([(2, pristine(2))]);
-    assert!(matches!(node.readiness(0, &answers), Readiness::Waiting), "a majority is not enough");
+    assert!(
+        matches!(node.readiness(GroupId::single(0), &answers), Readiness::Waiting),
+        "a majority is not enough"
+    );
     answers.insert(3, pristine(3));
-    let Readiness::Ready(members) = node.readiness(0, &answers) else {
+    let Readiness::Ready(members) = node.readiness(GroupId::single(0), &answers) else {
         panic!("all have answered")
     };
     assert_eq!(members.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
     assert_eq!((members[&2].disk, members[&3].disk), ([2; 16], [3; 16]));
     assert_eq!(members[&1].disk, node.peers.roster.disk);
-    answers.insert(3, Recalled { traces: BTreeSet::from([0]), ..pristine(3) });
-    assert!(matches!(node.readiness(0, &answers), Readiness::Exists));
-    assert!(matches!(node.readiness(1, &answers), Readiness::Ready(_)));
+    answers.insert(
+        3,
+        Recalled { traces: BTreeSet::from([ledger::GroupId::single(0)]), ..pristine(3) },
+    );
+    assert!(matches!(node.readiness(GroupId::single(0), &answers), Readiness::Exists));
+    assert!(matches!(node.readiness(GroupId::single(1), &answers), Readiness::Ready(_)));
     running.stop().await;
 }
 

@@ -13,8 +13,8 @@ use super::proto::peer_client::PeerClient;
 use super::service::{OTHER_CERTIFICATE, OTHER_DISK};
 use super::tls::PeerTls;
 use super::{FRAME_BYTES, Lane, Link, PARCEL_READ_BYTES_MAX, Parcel, WINDOW_BYTES, parcels};
+use crate::peers::roster::{Roster, TurnedAway};
 use crate::raft::DiskId;
-use crate::roster::{Roster, TurnedAway};
 use crate::runtime;
 
 /// How long connecting and greeting may take.

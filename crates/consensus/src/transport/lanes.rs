@@ -8,13 +8,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures::StreamExt;
+use ledger::GroupId;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::{Message, Refusal};
-use crate::codec;
-use crate::messages::{AppendAnswer, AppendRequest};
-use crate::responder::{Host, Responder};
+use crate::group::Group;
+use crate::peers::messages::{AppendAnswer, AppendRequest};
+use crate::peers::responder::Responder;
+use crate::raft::codec;
 use crate::runtime;
 
 /// Requests of one session that may be under way; the sender keeps to the same number.
@@ -40,7 +42,7 @@ impl Sessions {
         let (group, request) = (question.group, question.request);
         let refuse = |refusal| Message::answer(group, request, Err(refusal));
         let decoded = AppendRequest::decode(&question.head, question.bodies);
-        let host = u16::try_from(group).ok().and_then(|group| responder.host(group));
+        let host = responder.host(GroupId::from_bits(group));
         let (decoded, host) = match (decoded, host) {
             (Ok(decoded), Some(host)) => (decoded, host),
             (Err(error), _) => {
@@ -49,7 +51,7 @@ impl Sessions {
                 return;
             }
             (_, None) => {
-                responder.wanted_by_leader(group);
+                responder.wanted_by_leader(GroupId::from_bits(group));
                 let _gone = answers.send(refuse(Refusal::NotRunning)).await;
                 return;
             }
@@ -60,6 +62,7 @@ impl Sessions {
         }
         let is_new = self.0.get(&group).is_none_or(|session| session.number != decoded.session);
         if is_new {
+            self.0.retain(|group, _| responder.host(GroupId::from_bits(*group)).is_some());
             let requests = begin(&host, group, answers.clone());
             self.0.insert(group, Session { number: decoded.session, requests });
         }
@@ -71,7 +74,7 @@ impl Sessions {
 }
 
 fn begin(
-    host: &Arc<Host>,
+    host: &Arc<Group>,
     group: u32,
     answers: mpsc::Sender<Message>,
 ) -> mpsc::Sender<(u64, crate::raft::AppendEntriesRequest)> {

@@ -13,8 +13,8 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{Kind, Lane, Message, QUEUE_MESSAGES_MAX, Refusal};
+use crate::peers::roster::TurnedAway;
 use crate::raft::DiskId;
-use crate::roster::TurnedAway;
 use crate::runtime;
 
 /// Answers that may be outstanding on one lane. The askers bound themselves far below.
@@ -225,12 +225,12 @@ impl Link {
     }
 
     fn lane(&self, lane: Lane) -> MutexGuard<'_, Option<Connection>> {
-        let [bulk, control, snapshot, mail] = &self.lanes;
+        let [bulk, control, snapshot, cross_shard] = &self.lanes;
         let slot = match lane {
             Lane::Bulk => bulk,
             Lane::Control => control,
             Lane::Snapshot => snapshot,
-            Lane::Mail => mail,
+            Lane::CrossShard => cross_shard,
         };
         slot.lock().unwrap_or_else(PoisonError::into_inner)
     }

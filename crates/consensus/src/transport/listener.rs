@@ -5,11 +5,12 @@
 
 use std::sync::Arc;
 
+use ledger::GroupId;
 use tokio::sync::{Semaphore, mpsc, watch};
 
 use super::lanes::Sessions;
 use super::{Kind, Lane, Message, Refusal};
-use crate::responder::{Asker, Responder};
+use crate::peers::responder::{Asker, Responder};
 use crate::runtime;
 
 /// Questions of one lane that are worked on at a time. Past it the lane is read no further, and its sender's queue
@@ -67,7 +68,11 @@ impl Listener {
         for question in questions {
             // Before anything is answered: what the answer makes the leader do, its peers have to know of.
             if !question.acked.is_empty() {
-                self.responder.hear_acked(self.asker, question.group, &question.acked);
+                self.responder.hear_acked(
+                    self.asker,
+                    GroupId::from_bits(question.group),
+                    &question.acked,
+                );
             }
             if Kind::from_number(question.kind) == Some(Kind::Append) {
                 self.sessions.take(&self.responder, question, &self.answers).await;
@@ -92,11 +97,13 @@ async fn answer(
     answers: &mpsc::Sender<Message>,
 ) {
     let (group, request) = (question.group, question.request);
-    let answer = match (Kind::from_number(question.kind), u16::try_from(group)) {
-        (Some(kind), Ok(group)) => {
-            responder.answer(asker, group, kind, (question.head, question.bodies)).await
+    let answer = match Kind::from_number(question.kind) {
+        Some(kind) => {
+            responder
+                .answer(asker, GroupId::from_bits(group), kind, (question.head, question.bodies))
+                .await
         }
-        (None, _) | (_, Err(_)) => Err(Refusal::Unreadable),
+        None => Err(Refusal::Unreadable),
     };
     // Nobody is left to hear it when the lane has ended.
     let _gone = answers.send(Message::answer(group, request, answer)).await;

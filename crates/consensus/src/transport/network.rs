@@ -4,6 +4,7 @@
 //! votes and reads go one by one on the control lane, so they never wait behind entries.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Debug;
 use std::future::Future;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -11,8 +12,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use futures::stream::BoxStream;
-use futures::{Stream, StreamExt, stream};
+use futures::stream::{self, BoxStream};
+use futures::{Stream, StreamExt};
+use ledger::GroupId;
 use openraft::error::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{SnapshotResponse, StreamAppendError};
@@ -23,19 +25,18 @@ use serde::de::DeserializeOwned;
 use super::lanes::SESSION_REQUESTS_MAX;
 use super::link::Asked;
 use super::{CallError, Kind, Lane, Link, Message};
-use crate::codec;
-use crate::log_store::Flushed;
-use crate::messages::{Acked, AppendAnswer, AppendRequest};
+use crate::group::read_rounds::{ReadRounds, Sent};
+use crate::group::snapshot;
 use crate::offload::Offload;
+use crate::peers::messages::{Acked, AppendAnswer, AppendRequest};
+use crate::peers::roster::Roster;
+use crate::peers::witness::{Promise, Witness};
+use crate::raft::log_store::Flushed;
 use crate::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, Group, LogId, Member, Snapshot,
-    StreamAppendResult, TransferRequest, TransferResponse, Vote, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, LogId, Member, Snapshot, StreamAppendResult,
+    TransferRequest, TransferResponse, Types, Vote, VoteRequest, VoteResponse, codec,
 };
-use crate::read_rounds::{ReadRounds, Sent};
-use crate::roster::Roster;
 use crate::runtime;
-use crate::snapshot;
-use crate::witness::{Promise, Witness};
 
 /// Bytes of entries that one session keeps under way: what a 10 Gb/s link carries in 10 ms, and then some.
 const SESSION_BYTES_MAX: usize = 16 << 20;
@@ -47,7 +48,7 @@ const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a commit notice waits for entries, which would carry it. A notice of its own costs almost as much as an entry.
 const NEWS_WAIT: Duration = Duration::from_millis(1);
 
-type RpcError = RPCError<Group>;
+type RpcError = RPCError<Types>;
 
 /// The links of this node, and what its groups' networks share.
 #[derive(Debug)]
@@ -57,7 +58,7 @@ pub(crate) struct Peers {
     offload: Offload,
     links: RwLock<BTreeMap<u64, Arc<Link>>>,
     next_session: AtomicU64,
-    read_rounds: RwLock<BTreeMap<u16, Arc<ReadRounds>>>,
+    read_rounds: RwLock<BTreeMap<GroupId, Arc<ReadRounds>>>,
 }
 
 impl Peers {
@@ -73,8 +74,9 @@ impl Peers {
     }
 
     /// A group's rounds of reads, which its networks confirm.
-    pub(crate) fn read_rounds(&self, group: u16) -> Arc<ReadRounds> {
+    pub(crate) fn read_rounds(&self, group: GroupId) -> Arc<ReadRounds> {
         let mut rounds = self.read_rounds.write().unwrap_or_else(PoisonError::into_inner);
+        rounds.retain(|_, rounds| Arc::strong_count(rounds) > 1);
         Arc::clone(rounds.entry(group).or_default())
     }
 
@@ -88,7 +90,7 @@ impl Peers {
 /// Makes the networks of one group.
 #[derive(Clone, Debug)]
 pub(crate) struct GroupPeers {
-    pub(crate) group: u16,
+    pub(crate) group: GroupId,
     pub(crate) peers: Arc<Peers>,
     /// How far this node has the group's log on its own disk.
     pub(crate) flushed: Flushed,
@@ -107,7 +109,7 @@ impl GroupPeers {
     }
 }
 
-impl RaftNetworkFactory<Group> for GroupPeers {
+impl RaftNetworkFactory<Types> for GroupPeers {
     type Network = Network;
 
     async fn new_client(&mut self, target: u64, _node: &Member) -> Network {
@@ -122,7 +124,7 @@ impl RaftNetworkFactory<Group> for GroupPeers {
 /// One group's way to one peer.
 #[derive(Clone, Debug)]
 pub(crate) struct Network {
-    group: u16,
+    group: GroupId,
     /// Where entries go. Heartbeats have a network of their own on the control lane.
     lane: Lane,
     link: Arc<Link>,
@@ -342,7 +344,7 @@ async fn oldest_answer(
     answer.unwrap_or(Err(CallError::TimedOut))
 }
 
-impl RaftNetworkV2<Group> for Network {
+impl RaftNetworkV2<Types> for Network {
     type SnapshotData = snapshot::Source;
 
     async fn append_entries(
@@ -415,7 +417,7 @@ impl RaftNetworkV2<Group> for Network {
         snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
-    ) -> Result<SnapshotResponse<Group>, StreamingError<Group>> {
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         let transfer = snapshot::Transfer {
             link: &self.link,
             group: self.group,

@@ -9,8 +9,8 @@ use tokio::sync::watch;
 
 use super::dial::{Way, dial};
 use super::{Lane, Link};
-use crate::responder::Responder;
-use crate::roster::Roster;
+use crate::peers::responder::Responder;
+use crate::peers::roster::Roster;
 
 /// A network between nodes.
 pub(crate) trait Network: Send + Sync {

@@ -16,8 +16,8 @@ use super::{
     FRAME_BYTES, Lane, PARCEL_READ_BYTES_MAX, PROBE_SELDOM, Parcel, QUEUE_MESSAGES_MAX,
     WINDOW_BYTES, parcels,
 };
-use crate::responder::{Asker, Responder};
-use crate::roster::TurnedAway;
+use crate::peers::responder::{Asker, Responder};
+use crate::peers::roster::TurnedAway;
 use crate::runtime;
 
 /// How a node is told that its data directory is not the one it is known by.

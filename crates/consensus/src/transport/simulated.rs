@@ -19,8 +19,8 @@ use super::listener::Listener;
 use super::proto::Greeting;
 use super::roads::{Network, Roads};
 use super::{Lane, Link, Message, QUEUE_MESSAGES_MAX};
-use crate::responder::{Asker, Responder};
-use crate::roster::{Roster, TurnedAway};
+use crate::peers::responder::{Asker, Responder};
+use crate::peers::roster::{Roster, TurnedAway};
 use crate::runtime;
 
 /// How long a greeting may take.

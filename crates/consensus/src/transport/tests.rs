@@ -5,7 +5,8 @@ use futures::StreamExt;
 use super::*;
 
 fn message(bytes: usize) -> Message {
-    let mut message = Message::question(3, Kind::Append, Bytes::from_static(b"head"));
+    let mut message =
+        Message::question(ledger::GroupId::single(3), Kind::Append, Bytes::from_static(b"head"));
     message.bodies.push(vec![0; bytes].into());
     message
 }
@@ -43,7 +44,7 @@ fn numbers_are_stable_and_unique() {
 #[tokio::test]
 async fn a_lane_that_is_down_refuses_and_one_that_breaks_tells_everybody() {
     let link = Link::new(2);
-    let question = || Message::question(0, Kind::Vote, Bytes::new());
+    let question = || Message::question(ledger::GroupId::single(0), Kind::Vote, Bytes::new());
     assert_eq!(link.ask(Lane::Control, question()).await.err(), Some(CallError::Unreachable));
 
     let (mut outbound, waiting) = link.connect(Lane::Control);
@@ -71,8 +72,13 @@ async fn a_question_nobody_waits_for_is_forgotten() {
     let link = Link::new(2);
     let (_outbound, waiting) = link.connect(Lane::Control);
     let within = Duration::from_millis(1);
-    let late =
-        link.call(Lane::Control, Message::question(0, Kind::Vote, Bytes::new()), within).await;
+    let late = link
+        .call(
+            Lane::Control,
+            Message::question(ledger::GroupId::single(0), Kind::Vote, Bytes::new()),
+            within,
+        )
+        .await;
     assert_eq!(late, Err(CallError::TimedOut));
     assert_eq!(waiting.waiting(), 0);
 }
@@ -83,17 +89,24 @@ async fn an_installation_is_asked_for_until_its_answer_is_heard() {
     let (mut outbound, waiting) = link.connect(Lane::Snapshot);
     let install_timeout = std::time::Duration::from_secs(120);
     let offload = crate::offload::Offload::Inline;
-    let transfer = || crate::snapshot::Transfer { link: &link, group: 3, offload, install_timeout };
+    let transfer = || crate::group::snapshot::Transfer {
+        link: &link,
+        group: ledger::GroupId::single(3),
+        offload,
+        install_timeout,
+    };
     let vote = crate::raft::Vote::new_committed(2, 1);
-    let request =
-        crate::snapshot::InstallRequest { vote, offer: crate::snapshot::OfferId::of(b"") };
+    let request = crate::group::snapshot::InstallRequest {
+        vote,
+        offer: crate::group::snapshot::OfferId::of(b""),
+    };
     let begun = tokio::time::Instant::now();
     let receiver = async {
         let _lost = outbound.recv().await.unwrap();
         let _its_answer_is_lost = outbound.recv().await.unwrap();
         let third = outbound.recv().await.unwrap();
         assert_eq!(Kind::from_number(third.kind), Some(Kind::Install));
-        waiting.resolve(Message::answer(3, third.request, Ok(crate::codec::encode(&vote))));
+        waiting.resolve(Message::answer(3, third.request, Ok(crate::raft::codec::encode(&vote))));
     };
     let first = transfer();
     let (installed, ()) = tokio::join!(first.install(request), receiver);

@@ -21,18 +21,18 @@ async fn a_batch_is_applied_on_all_replicas() {
         let balance =
             |number| replica.with_ledger(|ledger| ledger.account(&account(number)).unwrap().posted);
         assert_eq!((balance(1), balance(2)), (600, 1_400), "node {id}");
-        assert_eq!(replica.status().voters, [1, 2, 3]);
+        assert_eq!(replica.group().status().voters, [1, 2, 3]);
     }
     cluster.agree(0);
     let leader = cluster.leader(0).await;
-    cluster.replica(leader, 0).read_index().await.unwrap();
+    cluster.replica(leader, 0).group().read_index().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_is_a_cluster() {
     let mut cluster = Cluster::new(1, 2).await;
     cluster.propose(0, &batch(NOON, vec![open(key(1, NOON), 1, 1_000)])).await;
-    cluster.replica(1, 0).read_index().await.unwrap();
+    cluster.replica(1, 0).group().read_index().await.unwrap();
     cluster.stop(1).await;
     cluster.start_all().await;
     let again = cluster.propose(0, &batch(NOON, vec![open(key(1, NOON), 1, 1_000)])).await;
@@ -46,7 +46,7 @@ async fn batches_enter_the_log_in_the_order_of_the_calls() {
     let replica = cluster.replica(leader, 0);
     let proposals = (0..200).map(|number| {
         let batch = batch(NOON, vec![open(key(number, NOON), u16::try_from(number).unwrap(), 1)]);
-        replica.propose(Bytes::from(batch.encode().unwrap()))
+        replica.group().propose(Bytes::from(batch.encode().unwrap()))
     });
     let applied = soon("all are applied", join_all(proposals)).await;
     let indexes: Vec<u64> = applied.into_iter().map(|applied| applied.unwrap().index).collect();
@@ -65,7 +65,7 @@ async fn another_leads_when_the_leader_dies_and_nothing_is_lost() {
     assert_ne!(old, new);
     // Whoever leads now shows what was acknowledged before, after a read round.
     let replica = cluster.replica(new, 0);
-    soon("the round", replica.read_index()).await.unwrap();
+    soon("the round", replica.group().read_index()).await.unwrap();
     assert_eq!(replica.with_ledger(|ledger| ledger.account(&account(1)).unwrap().posted), 1_000);
     let after = cluster.propose(0, &batch(NOON, vec![transfer(key(3, NOON), 1, 2, 10)])).await;
     assert!(after.index > before.index && after.term > before.term);
@@ -73,7 +73,7 @@ async fn another_leads_when_the_leader_dies_and_nothing_is_lost() {
     cluster.start(old).await.unwrap();
     cluster.applied_everywhere(0, after.index).await;
     cluster.agree(0);
-    assert!(!cluster.replica(old, 0).leadership().borrow().leads);
+    assert!(!cluster.replica(old, 0).group().leadership().borrow().leads);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -102,17 +102,17 @@ async fn a_follower_says_who_leads_and_proposes_nothing() {
     let replica = cluster.replica(follower, 0);
     until(&replica, |now| now.leader == Some(leader)).await;
     let bytes = Bytes::from(batch(NOON, vec![]).encode().unwrap());
-    let refused = replica.propose(bytes).await.unwrap_err();
+    let refused = replica.group().propose(bytes).await.unwrap_err();
     assert_eq!(
         refused,
         ProposeError::NotProposed { leader: Some(leader), why: Refused::NotLeader }
     );
     assert_eq!(
-        replica.read_index().await.unwrap_err(),
+        replica.group().read_index().await.unwrap_err(),
         consensus::ReadError::NotLeader { leader: Some(leader) }
     );
     let huge = Bytes::from(vec![1; consensus::BATCH_BYTES_MAX + 1]);
-    let refused = cluster.replica(leader, 0).propose(huge).await.unwrap_err();
+    let refused = cluster.replica(leader, 0).group().propose(huge).await.unwrap_err();
     assert!(matches!(refused, ProposeError::NotProposed { why: Refused::TooLarge, .. }));
 }
 
@@ -123,7 +123,7 @@ async fn leadership_is_handed_over_on_request() {
     cluster.applied_everywhere(0, opened.index).await;
     let old = cluster.leader(0).await;
     let new = (1..=3).find(|id| *id != old).unwrap();
-    cluster.replica(old, 0).transfer_leadership(new).await;
+    cluster.replica(old, 0).group().transfer_leadership(new).await;
     until(&cluster.replica(new, 0), |now| now.leads).await;
     cluster.propose(0, &batch(NOON, vec![open(key(2, NOON), 2, 1_000)])).await;
 }
@@ -164,7 +164,7 @@ async fn events_go_on_after_one_that_was_seen_or_after_its_time_from_volumes_and
     for ms in 1..=9 {
         cluster.propose(0, &batch(NOON + ms, vec![transfer(key(2 + ms, NOON), 1, 2, 1)])).await;
         if ms % 3 == 0 && ms < 9 {
-            replica.checkpoint().await.unwrap();
+            replica.group().checkpoint().await.unwrap();
         }
     }
     let all =

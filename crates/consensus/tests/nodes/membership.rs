@@ -7,7 +7,7 @@ use crate::support::{
     Cluster, NOON, account, answers, batch, eventually, key, open, soon, transfer, until,
 };
 use bytes::Bytes;
-use consensus::{Change, ChangeError, CheckpointOptions, Mailbox, StopReason};
+use consensus::{BatchHandler, Change, ChangeError, CheckpointOptions, StopReason};
 
 /// A cluster whose checkpoints are made on request only.
 async fn cluster(nodes: u64) -> Cluster {
@@ -31,7 +31,7 @@ async fn history(cluster: &Cluster, first_key: u64, count: u64) -> u64 {
 /// Waits until a node keeps a shard and has applied an entry.
 async fn catches_up(cluster: &Cluster, node: u64, index: u64) {
     eventually("the replica is opened", || cluster.nodes[&node].node.replica(0).is_some()).await;
-    soon("it applies", cluster.replica(node, 0).applied(index)).await.unwrap();
+    soon("it applies", cluster.replica(node, 0).group().applied(index)).await.unwrap();
 }
 
 /// Waits until something holds that has to be asked for.
@@ -68,7 +68,7 @@ async fn a_cluster_grows_from_one_node_to_three_and_its_newest_node_may_lead() {
     let last = history(&cluster, 100, 5).await;
     for node in 1..=3 {
         catches_up(&cluster, node, last).await;
-        assert_eq!(cluster.replica(node, 0).status().voters, [1, 2, 3]);
+        assert_eq!(cluster.replica(node, 0).group().status().voters, [1, 2, 3]);
     }
     cluster.agree(0);
     lead(&cluster, 3).await;
@@ -92,14 +92,15 @@ async fn a_learner_may_come_by_snapshot() {
     let mut cluster = cluster(1).await;
     for round in 1..=2 {
         history(&cluster, 100 * round, 20).await;
-        cluster.replica(1, 0).checkpoint().await.unwrap();
+        cluster.replica(1, 0).group().checkpoint().await.unwrap();
     }
-    eventually("the log is purged", || cluster.replica(1, 0).status().purged.is_some()).await;
+    eventually("the log is purged", || cluster.replica(1, 0).group().status().purged.is_some())
+        .await;
     cluster.join(2).await.unwrap();
     cluster.add_voter(0, 2).await;
     let last = history(&cluster, 300, 5).await;
     catches_up(&cluster, 2, last).await;
-    assert!(cluster.replica(2, 0).status().checkpoint.is_some(), "it came by a snapshot");
+    assert!(cluster.replica(2, 0).group().status().checkpoint.is_some(), "it came by a snapshot");
     cluster.agree(0);
     lead(&cluster, 2).await;
     let again =
@@ -172,11 +173,11 @@ async fn a_removed_replica_ends_and_one_that_was_away_hears_it_and_disturbs_nobo
     cluster.stop(3).await;
     history(&cluster, 100, 5).await;
     cluster.remove(0, 3).await;
-    let term = cluster.replica(1, 0).status().term;
+    let term = cluster.replica(1, 0).group().status().term;
     cluster.start(3).await.unwrap();
     eventually("its replica ends", || cluster.nodes[&3].node.replica(0).is_none()).await;
     let last = history(&cluster, 200, 20).await;
-    assert_eq!(cluster.replica(1, 0).status().term, term, "nobody was disturbed");
+    assert_eq!(cluster.replica(1, 0).group().status().term, term, "nobody was disturbed");
 
     // It comes back, with what it had.
     cluster.add_voter(0, 3).await;
@@ -202,7 +203,7 @@ async fn a_node_id_is_not_taken_with_another_disk_even_after_its_node_has_left()
     eventually("its replica ends", || cluster.nodes[&2].node.replica(0).is_none()).await;
     cluster.stop(2).await;
     // The first node forgets nothing over a restart and a checkpoint.
-    cluster.replica(1, 0).checkpoint().await.unwrap();
+    cluster.replica(1, 0).group().checkpoint().await.unwrap();
     cluster.stop(1).await;
     cluster.start(1).await.unwrap();
 
@@ -219,7 +220,7 @@ async fn a_node_id_is_not_taken_with_another_disk_even_after_its_node_has_left()
     let address = cluster.peers[&2].clone();
     let refused = cluster.change(0, Change::AddLearner { node: 2, address }).await;
     assert_eq!(refused, Err(ChangeError::OtherDisk(2)));
-    assert_eq!(cluster.replica(1, 0).status().voters, [1]);
+    assert_eq!(cluster.replica(1, 0).group().status().voters, [1]);
     history(&cluster, 20, 5).await;
 }
 
@@ -248,7 +249,7 @@ async fn a_change_that_a_leaders_death_cut_short_is_completed_by_asking_again() 
     }
     cluster.change(0, swap.clone()).await.unwrap();
     let leader = cluster.leader(0).await;
-    let status = cluster.replica(leader, 0).status();
+    let status = cluster.replica(leader, 0).group().status();
     assert_eq!((status.voters, status.is_changing), (vec![1, 3, 4], false));
 
     // And back, by asking for the opposite.
@@ -258,7 +259,7 @@ async fn a_change_that_a_leaders_death_cut_short_is_completed_by_asking_again() 
     }
     cluster.change(0, Change::Voters { add: Some(2), remove: Some(4) }).await.unwrap();
     let leader = cluster.leader(0).await;
-    assert_eq!(cluster.replica(leader, 0).status().voters, [1, 2, 3]);
+    assert_eq!(cluster.replica(leader, 0).group().status().voters, [1, 2, 3]);
     let last = history(&cluster, 90, 5).await;
     cluster.applied_everywhere(0, last).await;
     cluster.agree(0);
@@ -266,7 +267,7 @@ async fn a_change_that_a_leaders_death_cut_short_is_completed_by_asking_again() 
 
 /// Waits until a follower has the first half of a change.
 async fn until_changing(cluster: &Cluster, node: u64) {
-    eventually("the change begins", || cluster.replica(node, 0).status().is_changing).await;
+    eventually("the change begins", || cluster.replica(node, 0).group().status().is_changing).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -279,11 +280,11 @@ async fn nodes_that_share_no_group_write_to_each_other() {
     cluster.join(4).await.unwrap();
     cluster.add_voter(1, 4).await;
     for node in [1, 4] {
-        let mailbox: Mailbox = Arc::new(|_, letter| Box::pin(std::future::ready(letter)));
-        cluster.nodes[&node].node.read_mail(mailbox);
+        let mailbox: BatchHandler = Arc::new(|_, letter| Box::pin(std::future::ready(letter)));
+        cluster.nodes[&node].node.handle_batches(mailbox);
     }
     for (from, to, shard) in [(1, 4, 1), (4, 1, 0)] {
-        let mail = cluster.nodes[&from].node.mail();
+        let mail = cluster.nodes[&from].node.shard_lane();
         holds("a letter is answered", async || {
             let letter = Bytes::from_static(b"letter");
             mail.send(to, shard, letter.clone(), Duration::from_secs(1)).await == Ok(letter)

@@ -30,16 +30,19 @@ async fn history(cluster: &Cluster, first_key: u64, count: u64) -> u64 {
 async fn a_restart_begins_at_the_checkpoint_and_the_log_is_purged_up_to_the_older_of_two() {
     let mut cluster = cluster(1).await;
     history(&cluster, 10, 30).await;
-    let first = cluster.replica(1, 0).checkpoint().await.unwrap();
+    let first = cluster.replica(1, 0).group().checkpoint().await.unwrap();
     assert_eq!(
-        cluster.replica(1, 0).status().purged,
+        cluster.replica(1, 0).group().status().purged,
         None,
         "one checkpoint is nothing to fall back to"
     );
     history(&cluster, 40, 30).await;
-    let second = cluster.replica(1, 0).checkpoint().await.unwrap();
+    let second = cluster.replica(1, 0).group().checkpoint().await.unwrap();
     assert!(first < second);
-    eventually("the log is purged", || cluster.replica(1, 0).status().purged == Some(first)).await;
+    eventually("the log is purged", || {
+        cluster.replica(1, 0).group().status().purged == Some(first)
+    })
+    .await;
     // What a volume has leaves memory, and is still found.
     let memory_has = |number| {
         let scoped = transfer(key(number, NOON + number), 1, 2, 1).scoped_key();
@@ -56,7 +59,7 @@ async fn a_restart_begins_at_the_checkpoint_and_the_log_is_purged_up_to_the_olde
     cluster.start_all().await;
     cluster.applied_everywhere(0, last).await;
     let replica = cluster.replica(1, 0);
-    assert_eq!(replica.status().checkpoint, Some(second));
+    assert_eq!(replica.group().status().checkpoint, Some(second));
     assert_eq!(
         replica.with_ledger(|ledger| ledger.account(&account(2)).unwrap().posted),
         1_000_090
@@ -106,7 +109,7 @@ async fn many_statements_at_once_are_those_read_alone_from_memory_and_volumes() 
                 assert_eq!(replica.newest_postings(&accounts, 1_000).await.unwrap(), before);
             }
         };
-        tokio::join!(replica.checkpoint(), reading).0.unwrap();
+        tokio::join!(replica.group().checkpoint(), reading).0.unwrap();
     }
 }
 
@@ -114,9 +117,9 @@ async fn many_statements_at_once_are_those_read_alone_from_memory_and_volumes() 
 async fn a_bad_checkpoint_falls_back_to_the_one_before() {
     let mut cluster = cluster(1).await;
     history(&cluster, 10, 20).await;
-    let first = cluster.replica(1, 0).checkpoint().await.unwrap();
+    let first = cluster.replica(1, 0).group().checkpoint().await.unwrap();
     history(&cluster, 30, 20).await;
-    cluster.replica(1, 0).checkpoint().await.unwrap();
+    cluster.replica(1, 0).group().checkpoint().await.unwrap();
     let last = history(&cluster, 50, 20).await;
     let digest = cluster.replica(1, 0).with_ledger(ledger::Ledger::digest);
     cluster.stop(1).await;
@@ -131,7 +134,7 @@ async fn a_bad_checkpoint_falls_back_to_the_one_before() {
     cluster.start_all().await;
     cluster.applied_everywhere(0, last).await;
     let replica = cluster.replica(1, 0);
-    assert_eq!(replica.status().checkpoint, Some(first));
+    assert_eq!(replica.group().status().checkpoint, Some(first));
     // A new leader's first entry is no batch: the books are what they were.
     assert_eq!(replica.with_ledger(ledger::Ledger::digest), digest);
 }
@@ -140,25 +143,31 @@ async fn a_bad_checkpoint_falls_back_to_the_one_before() {
 async fn who_fell_behind_the_log_gets_a_snapshot_and_may_then_lead() {
     let mut cluster = cluster(3).await;
     history(&cluster, 10, 10).await;
-    let away = (1..=3).find(|id| !cluster.replica(*id, 0).leadership().borrow().leads).unwrap();
+    let away =
+        (1..=3).find(|id| !cluster.replica(*id, 0).group().leadership().borrow().leads).unwrap();
     cluster.stop(away).await;
     // Both others purge what the third one lacks.
     for round in 1..=2 {
         let last = history(&cluster, 100 * round, 20).await;
         cluster.applied_everywhere(0, last).await;
         for id in cluster.nodes.keys() {
-            cluster.replica(*id, 0).checkpoint().await.unwrap();
+            cluster.replica(*id, 0).group().checkpoint().await.unwrap();
         }
     }
     for id in cluster.nodes.keys() {
-        eventually("the log is purged", || cluster.replica(*id, 0).status().purged > Some(15))
-            .await;
+        eventually("the log is purged", || {
+            cluster.replica(*id, 0).group().status().purged > Some(15)
+        })
+        .await;
     }
     let last = history(&cluster, 300, 5).await;
     cluster.start(away).await.unwrap();
     cluster.applied_everywhere(0, last).await;
     cluster.agree(0);
-    assert!(cluster.replica(away, 0).status().checkpoint.is_some(), "it came by a snapshot");
+    assert!(
+        cluster.replica(away, 0).group().status().checkpoint.is_some(),
+        "it came by a snapshot"
+    );
 
     // It leads, and knows keys that it never saw in its log.
     cluster.hand_over(0, away).await;
@@ -183,7 +192,8 @@ async fn checkpoints_are_made_by_themselves_when_enough_log_has_gathered() {
         CheckpointOptions { log_bytes_min: 2_000, look_every, ..CheckpointOptions::default() };
     let cluster = cluster.started().await;
     history(&cluster, 10, 40).await;
-    eventually("a checkpoint", || cluster.replica(1, 0).status().checkpoint.is_some()).await;
+    eventually("a checkpoint", || cluster.replica(1, 0).group().status().checkpoint.is_some())
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -211,7 +221,7 @@ async fn what_was_spilled_is_neither_done_again_nor_lost_with_a_restart() {
         let statement = cluster.replica(1, 0).postings(account(1), None, 100).await.unwrap();
         assert_eq!((statement.len(), statement[0].balance), (41, 1_000_000 - 40));
         if makes_checkpoint {
-            cluster.replica(1, 0).checkpoint().await.unwrap();
+            cluster.replica(1, 0).group().checkpoint().await.unwrap();
         }
         cluster.stop(1).await;
         cluster.start(1).await.unwrap();
@@ -223,7 +233,8 @@ async fn a_disk_that_went_backwards_is_noticed_before_it_votes() {
     let mut cluster = cluster(3).await;
     let early = history(&cluster, 10, 5).await;
     cluster.applied_everywhere(0, early).await;
-    let follower = (1..=3).find(|id| !cluster.replica(*id, 0).leadership().borrow().leads).unwrap();
+    let follower =
+        (1..=3).find(|id| !cluster.replica(*id, 0).group().leadership().borrow().leads).unwrap();
 
     // Keep what its disk holds now, let it acknowledge more, then put the old bytes back.
     cluster.stop(follower).await;
@@ -234,7 +245,7 @@ async fn a_disk_that_went_backwards_is_noticed_before_it_votes() {
     cluster.applied_everywhere(0, last).await;
     let leader = cluster.leader(0).await;
     let acked = |id: u64| {
-        let matched = cluster.replica(leader, 0).status().matched;
+        let matched = cluster.replica(leader, 0).group().status().matched;
         matched.iter().any(|(node, matched)| *node == id && *matched >= Some(last))
     };
     eventually("the leader knows", || acked(follower)).await;
@@ -317,16 +328,19 @@ fn flip_a_byte(path: &Path) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_state_comes_from_a_peer_that_makes_a_checkpoint_for_it() {
     let mut cluster = cluster(3).await;
-    let follower = (1..=3).find(|id| !cluster.replica(*id, 0).leadership().borrow().leads).unwrap();
+    let follower =
+        (1..=3).find(|id| !cluster.replica(*id, 0).group().leadership().borrow().leads).unwrap();
     for round in 1..=2 {
         let last = history(&cluster, 100 * round, 20).await;
         cluster.applied_everywhere(0, last).await;
-        cluster.replica(follower, 0).checkpoint().await.unwrap();
+        cluster.replica(follower, 0).group().checkpoint().await.unwrap();
     }
-    eventually("the log is purged", || cluster.replica(follower, 0).status().purged > Some(15))
-        .await;
+    eventually("the log is purged", || {
+        cluster.replica(follower, 0).group().status().purged > Some(15)
+    })
+    .await;
     let others: Vec<u64> = (1..=3).filter(|id| *id != follower).collect();
-    assert!(others.iter().all(|id| cluster.replica(*id, 0).status().checkpoint.is_none()));
+    assert!(others.iter().all(|id| cluster.replica(*id, 0).group().status().checkpoint.is_none()));
     for lost in ["CURRENT", "shard-00"] {
         cluster.stop(follower).await;
         let shard = cluster.data_dir(follower).join("shard-00");
@@ -344,7 +358,7 @@ async fn a_lost_state_comes_from_a_peer_that_makes_a_checkpoint_for_it() {
         let generations = named.filter(|name| name.to_string_lossy().starts_with("gen-")).count();
         assert_eq!(generations, 1, "what was there before is gone");
         // It goes on like any other: it makes a checkpoint, leads, and knows keys that it has from the peer alone.
-        cluster.replica(follower, 0).checkpoint().await.unwrap();
+        cluster.replica(follower, 0).group().checkpoint().await.unwrap();
         let old = batch(NOON, vec![transfer(key(110, NOON + 110), 1, 2, 1)]);
         assert!(answers(&cluster.propose(0, &old).await)[0].replayed);
     }
@@ -371,7 +385,7 @@ async fn a_leader_whose_disk_went_backwards_is_found_out_by_who_heard_of_the_com
     copy(&dir, &kept);
     let paid = history(&cluster, 200, 1).await;
     // It hears of the commit with the leader's next message, and not only with a beat.
-    soon("the other applies", cluster.replica(other, 0).applied(paid)).await.unwrap();
+    soon("the other applies", cluster.replica(other, 0).group().applied(paid)).await.unwrap();
     cluster.stop(leader).await;
     std::fs::remove_dir_all(&dir).unwrap();
     copy(&kept, &dir);
@@ -417,11 +431,14 @@ async fn who_waits_for_a_state_that_nobody_has_says_so() {
         let last = history(&cluster, 100 * round, 20).await;
         cluster.applied_everywhere(0, last).await;
         for id in 1..=3 {
-            cluster.replica(id, 0).checkpoint().await.unwrap();
+            cluster.replica(id, 0).group().checkpoint().await.unwrap();
         }
     }
     for id in 1..=3 {
-        eventually("the log is purged", || cluster.replica(id, 0).status().purged > Some(15)).await;
+        eventually("the log is purged", || {
+            cluster.replica(id, 0).group().status().purged > Some(15)
+        })
+        .await;
     }
     cluster.stop_all().await;
     let shard = |id: u64| cluster.data_dir(id).join("shard-00");

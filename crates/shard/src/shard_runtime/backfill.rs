@@ -34,5 +34,5 @@ async fn propose(replica: &Replica) -> Option<Applied> {
     let requests = replica.next_backfill().await.ok()?;
     let batch = Batch::new(replica.clock().now(), requests).and_then(|batch| batch.encode());
     let batch = batch.inspect_err(|error| tracing::error!(%error, "the backfill cannot continue"));
-    replica.propose(batch.ok()?.into()).await.ok()
+    replica.group().propose(batch.ok()?.into()).await.ok()
 }

@@ -95,7 +95,7 @@ impl Nemesis {
         let places: Vec<usize> = (0..replicas.len()).collect();
         let replica = self.rng.pick(&places).and_then(|at| replicas.get(at)).map(Arc::clone);
         if let Some(replica) = replica {
-            let made = host.life.live(async move { replica.checkpoint().await });
+            let made = host.life.live(async move { replica.group().checkpoint().await });
             let made = simulated::timeout(MEET_MAX, made).await;
             self.note(format_args!("a checkpoint on node {id}: {made:?}"));
         }
@@ -299,7 +299,7 @@ impl Nemesis {
         };
         let is_led = |shard: u16| {
             self.cluster.leader(shard).is_some_and(|(_, replica)| {
-                let status = replica.status();
+                let status = replica.group().status();
                 let least = status.last_log.unwrap_or(0).saturating_sub(LAG_MAX);
                 let matched = |(_, matched): &(u64, Option<u64>)| matched.unwrap_or(0) >= least;
                 status.is_leader && status.matched.iter().all(matched)

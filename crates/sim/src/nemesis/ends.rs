@@ -115,7 +115,7 @@ impl Nemesis {
     fn led_by(&self, id: u64) -> Option<BTreeMap<u16, Led>> {
         let host = self.cluster.host(id)?;
         let led = |replica: &Arc<Replica>| {
-            let status = replica.status();
+            let status = replica.group().status();
             let own = status.matched.iter().find(|(node, _)| *node == id)?.1;
             let (committed, flushed) = (status.cluster_committed.unwrap_or(0), own.unwrap_or(0));
             let led = Led { term: status.term, committed, flushed, told: 0 };

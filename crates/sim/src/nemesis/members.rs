@@ -81,8 +81,13 @@ impl Nemesis {
             let shard = self.rng.pick(&shards).unwrap_or(0);
             let Some((host, replica)) = self.cluster.leader(shard) else { continue };
             let leader = host.node.id();
-            let others: Vec<u64> =
-                replica.status().voters.into_iter().filter(|node| *node != leader).collect();
+            let others: Vec<u64> = replica
+                .group()
+                .status()
+                .voters
+                .into_iter()
+                .filter(|node| *node != leader)
+                .collect();
             let Some(node) = self.rng.pick(&others) else { continue };
             let keeper = Arc::clone(&host.node);
             let asking =

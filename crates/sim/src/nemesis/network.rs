@@ -64,7 +64,7 @@ impl Nemesis {
     /// A leader's last acknowledgements reach it one by one, after its followers have elected another leader.
     async fn slow_links(&mut self) {
         let Some((_, replica)) = self.cluster.leader(0) else { return };
-        let leader = replica.node();
+        let leader = replica.group().node();
         drop(replica);
         let mut others = self.cluster.ids();
         others.retain(|id| *id != leader);
@@ -92,10 +92,15 @@ impl Nemesis {
         let Some(replica) = self.cluster.host(id).and_then(|host| host.node.replica(0)) else {
             return;
         };
-        let newest =
-            self.cluster.replicas(0).iter().map(|(_, any)| any.status().applied).max().unwrap_or(0);
-        let is_confirmed = replica.read_index().await.is_ok();
-        let shown = replica.status().applied;
+        let newest = self
+            .cluster
+            .replicas(0)
+            .iter()
+            .map(|(_, any)| any.group().status().applied)
+            .max()
+            .unwrap_or(0);
+        let is_confirmed = replica.group().read_index().await.is_ok();
+        let shown = replica.group().status().applied;
         if is_confirmed && shown < newest {
             self.oracle.accuses(format!(
                 "stale read: node {id} confirmed entry {shown} after entry {newest} was applied"

@@ -198,9 +198,10 @@ fn folders(dir: &Path, manifest: &Manifest) -> Result<Vec<Folder>, Failure> {
 fn not_restored(why: &RestoreError) -> Failure {
     match why {
         RestoreError::NotEmpty(_) => Failure::coded("DIRECTORY_NOT_EMPTY", why.to_string()),
-        RestoreError::NotANode(_) | RestoreError::Nested(_) | RestoreError::TestClock => {
-            Failure::config(why.to_string())
-        }
+        RestoreError::NotANode(_)
+        | RestoreError::Nested(_)
+        | RestoreError::TestClock
+        | RestoreError::LevelTooLow(_) => Failure::config(why.to_string()),
         RestoreError::Store(_) => Failure::coded("BACKUP_DAMAGED", why.to_string()),
         RestoreError::Log(_) | RestoreError::Disk(_) => {
             Failure::new(app::exit::IO, why.to_string())

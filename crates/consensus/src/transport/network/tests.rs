@@ -25,7 +25,10 @@ impl Way {
         let voters = vec![BTreeSet::from([1, 2, 3])];
         let nodes: BTreeMap<u64, Member> = (1..=3).map(member).collect();
         let membership = openraft::Membership::new(voters, nodes).unwrap();
-        roster.record(0, &StoredMembership::new(Some(log_id(1, 1)), membership));
+        roster.record(
+            ledger::GroupId::single(0),
+            &StoredMembership::new(Some(log_id(1, 1)), membership),
+        );
         let peers = Arc::new(Peers::new(Arc::new(roster), Arc::default(), Offload::Inline));
         let (outbound, waiting) = peers.link(2).connect(Lane::Bulk);
         Self { peers, flushed: Flushed::default(), outbound, waiting }
@@ -33,7 +36,7 @@ impl Way {
 
     fn network(&self) -> Network {
         let (peers, flushed) = (Arc::clone(&self.peers), self.flushed.clone());
-        GroupPeers { group: 0, peers, flushed }.network(2, Lane::Bulk)
+        GroupPeers { group: ledger::GroupId::single(0), peers, flushed }.network(2, Lane::Bulk)
     }
 
     /// What the leader says beside the next request, and the request's number.
@@ -174,5 +177,5 @@ async fn what_a_follower_says_to_a_question_without_entries_is_remembered_too() 
         way.waiting.resolve(Message::answer(0, number, Ok(matched)));
     });
     assert!(matches!(answer, Some(Ok(Ok(_)))));
-    assert_eq!(way.peers.witness.acked_to(0, 4), [(2, log_id(4, 10))]);
+    assert_eq!(way.peers.witness.acked_to(ledger::GroupId::single(0), 4), [(2, log_id(4, 10))]);
 }

@@ -237,7 +237,7 @@ impl Cluster {
         let replicas =
             self.nodes.iter().filter_map(|(id, running)| Some((*id, running.node.replica(shard)?)));
         let watching = replicas.map(|(id, replica)| {
-            let mut leadership = replica.leadership();
+            let mut leadership = replica.group().leadership();
             Box::pin(async move {
                 if leadership.wait_for(|now| now.leads).await.is_err() {
                     // The node keeps it no more.
@@ -255,7 +255,7 @@ impl Cluster {
         soon("a proposal is applied", async {
             loop {
                 let leader = self.leader(shard).await;
-                match self.replica(leader, shard).propose(bytes.clone()).await {
+                match self.replica(leader, shard).group().propose(bytes.clone()).await {
                     Ok(applied) => return applied,
                     Err(ProposeError::NotProposed { .. }) => tokio::task::yield_now().await,
                     Err(ProposeError::Unknown) => panic!("the outcome is unknown"),
@@ -268,7 +268,9 @@ impl Cluster {
     /// Waits until every running node has applied an entry.
     pub(crate) async fn applied_everywhere(&self, shard: u16, index: u64) {
         for id in self.nodes.keys() {
-            soon("a replica applies", self.replica(*id, shard).applied(index)).await.unwrap();
+            soon("a replica applies", self.replica(*id, shard).group().applied(index))
+                .await
+                .unwrap();
         }
     }
 
@@ -304,7 +306,7 @@ pub(crate) async fn until(
     replica: &Replica,
     wanted: impl FnMut(&Leadership) -> bool,
 ) -> Leadership {
-    let mut leadership = replica.leadership();
+    let mut leadership = replica.group().leadership();
     *soon("the leadership changes", leadership.wait_for(wanted)).await.unwrap()
 }
 
@@ -314,10 +316,10 @@ impl Cluster {
     pub(crate) async fn hand_over(&self, shard: u16, to: u64) {
         let heir = self.replica(to, shard);
         soon("it leads", async {
-            while !heir.leadership().borrow().leads {
+            while !heir.group().leadership().borrow().leads {
                 let leader = self.leader(shard).await;
-                self.replica(leader, shard).transfer_leadership(to).await;
-                let mut leadership = heir.leadership();
+                self.replica(leader, shard).group().transfer_leadership(to).await;
+                let mut leadership = heir.group().leadership();
                 let leads = leadership.wait_for(|now| now.leads);
                 let _asked_again = tokio::time::timeout(Duration::from_secs(2), leads).await;
             }

@@ -1,0 +1,163 @@
+//! Decides when a group's checkpoint is due, and purges the log behind it. The groups of a node take turns.
+
+use std::io;
+use std::sync::Arc;
+
+use openraft::async_runtime::WatchReceiver;
+use tokio::sync::{Notify, Semaphore, watch};
+
+use crate::config::CheckpointOptions;
+use crate::group::machine::Machine;
+use crate::group::state::GroupState;
+use crate::raft::Raft;
+use crate::raft::log_store::LogStore;
+use crate::runtime;
+use crate::shard::{Shard, image};
+use crate::space::Room;
+
+/// Every so many looks it is said again that a checkpoint lacks room: once a minute.
+const SAY_AGAIN_AFTER: u32 = 240;
+
+/// Times the checkpoints of one group.
+pub(crate) struct Keeper {
+    pub(crate) state: Arc<GroupState>,
+    pub(crate) raft: Raft,
+    pub(crate) log: LogStore,
+    pub(crate) options: CheckpointOptions,
+    /// One permit a node: its groups take turns.
+    pub(crate) turns: Arc<Semaphore>,
+    pub(crate) room: Room,
+    /// Who looks for volumes to merge is told of each checkpoint, and when no more will come.
+    pub(crate) merges: Notify,
+}
+
+impl Keeper {
+    /// Looks every now and then whether a checkpoint is due, until the node stops.
+    pub(crate) async fn run(self: Arc<Self>, stop: watch::Receiver<bool>) {
+        self.look(stop).await;
+        self.merges.notify_one();
+    }
+
+    async fn look(&self, mut stop: watch::Receiver<bool>) {
+        let mut looks_without_room = 0_u32;
+        loop {
+            tokio::select! {
+                biased;
+                _ = stop.changed() => return,
+                () = runtime::sleep(self.options.look_every) => {}
+            }
+            if *stop.borrow() || self.state.first().stop.is_stopped() {
+                return;
+            }
+            let failed = if self.is_due() { self.checkpoint().await.err() } else { None };
+            let is_said = looks_without_room.is_multiple_of(SAY_AGAIN_AFTER);
+            let lacks_room =
+                failed.as_ref().is_some_and(|error| error.kind() == io::ErrorKind::StorageFull);
+            looks_without_room = if lacks_room { looks_without_room.wrapping_add(1) } else { 0 };
+            self.state.set_lacks_room(lacks_room);
+            if let Some(error) = failed.filter(|_| is_said || !lacks_room) {
+                tracing::warn!(shard = self.state.id.first(), %error, "no checkpoint");
+            }
+        }
+    }
+
+    /// How many bytes of batches make the next checkpoint due.
+    fn enough(&self) -> u64 {
+        let image_bytes = self.image_bytes();
+        let by_image = image_bytes.saturating_mul(self.options.image_factor);
+        let most = self.options.replay_bytes_max.max(image_bytes / 2);
+        by_image.min(most).max(self.options.log_bytes_min)
+    }
+
+    /// Whether so much has gathered since the last image that nothing more must be taken.
+    pub(crate) fn is_behind(&self) -> bool {
+        let state = &self.state;
+        let gathered = state.bytes_since_image();
+        gathered >= self.options.gathered_bytes_max && gathered >= self.enough().saturating_mul(2)
+    }
+
+    fn is_due(&self) -> bool {
+        let state = &self.state;
+        if state.is_sealed() || state.is_settling() {
+            return false;
+        }
+        let mark = state.mark();
+        let enough = self.enough();
+        // The first comes early, on each replica by another part, so that they do not all write at once.
+        let enough = if mark.is_some() { enough } else { self.part_of(enough) };
+        // A shard that rests still holds the segments that others have filled since.
+        let holds_too_much = self.log.bytes_held() >= self.options.log_held_bytes_max;
+        let purge_upto = mark.and_then(|mark| mark.purge_upto);
+        let could_let_go = purge_upto < Some(state.applied_index());
+        state.bytes_since_image() >= enough || (holds_too_much && could_let_go)
+    }
+
+    /// A part of so many bytes: the first of three replicas' a third, the last one's all of it.
+    fn part_of(&self, bytes: u64) -> u64 {
+        let metrics = self.raft.server_metrics();
+        let metrics = metrics.borrow_watched();
+        let voters: Vec<u64> = metrics.membership_config.membership().voter_ids().collect();
+        let before = voters.iter().filter(|voter| **voter < metrics.id).count() as u64;
+        let parts = (voters.len() as u64).max(1);
+        bytes
+            .checked_div(parts)
+            .unwrap_or(bytes)
+            .saturating_mul(before.saturating_add(1).min(parts))
+    }
+
+    /// What the next checkpoint takes on the disk, about. The older ones go only when it is there.
+    pub(crate) fn bytes_needed(&self) -> u64 {
+        self.state.shards.iter().map(Shard::checkpoint_bytes).fold(0, u64::saturating_add)
+    }
+
+    /// What it will take when it falls due, about.
+    pub(crate) fn bytes_when_due(&self) -> u64 {
+        image::disk_bytes(self.image_bytes(), self.enough())
+    }
+
+    fn image_bytes(&self) -> u64 {
+        self.state.shards.iter().map(|shard| shard.state.image_bytes()).fold(0, u64::saturating_add)
+    }
+
+    /// Makes a checkpoint now, and returns the log index that it covers.
+    ///
+    /// # Errors
+    /// `StorageFull` when the disk has no room for it: then none is begun. Others when the shard stops.
+    pub(crate) async fn checkpoint(&self) -> io::Result<u64> {
+        let turn = self.turns.acquire().await.map_err(io::Error::other)?;
+        let bytes = self.bytes_needed();
+        if !self.room.fits(bytes).await {
+            let why = format!("the disk has no room for the {bytes} bytes that it takes, about");
+            return Err(io::Error::new(io::ErrorKind::StorageFull, why));
+        }
+        if self.state.is_sealed() {
+            return Err(io::Error::other("the group is sealed"));
+        }
+        for shard in &self.state.shards {
+            shard.state.make_way_for_image().await;
+        }
+        let mut written = self.state.checkpoint_ended.subscribe();
+        let mut running = self.raft.server_metrics();
+        self.raft.trigger().snapshot().await.map_err(io::Error::other)?;
+        loop {
+            tokio::select! {
+                biased;
+                _ = written.changed() => break,
+                // What else the group does is of no interest, but it must not end meanwhile.
+                changed = running.changed() => changed.map_err(io::Error::other)?,
+            }
+        }
+        drop(turn);
+        let evicted = self.raft.with_state_machine(|machine: &mut Machine| {
+            machine.evict();
+            Box::pin(std::future::ready(()))
+        });
+        evicted.await.map_err(io::Error::other)?;
+        let mark = self.state.mark().ok_or_else(|| io::Error::other("no checkpoint"))?;
+        if let Some(up_to) = mark.purge_upto {
+            self.raft.trigger().purge_log(up_to).await.map_err(io::Error::other)?;
+        }
+        self.merges.notify_one();
+        Ok(mark.index)
+    }
+}

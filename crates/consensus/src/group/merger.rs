@@ -1,0 +1,115 @@
+//! Merges a shard's volumes beside its checkpoints: of all that a node does it is what can wait longest.
+//!
+//! A merge may rewrite gigabytes. Done at once, by all replicas at the same time, it takes all that their disks can do for a minute, and
+//! the log waits behind it; a low priority for the processor does not change that. So one shard of a node merges at a time, and rests after
+//! each small step, the longer the longer the step took. Until it is done there are more volumes for a look-up to ask. The more they are,
+//! the less it rests: a machine that never rests must not collect them for ever.
+
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use storage::store::StoreError;
+use tokio::sync::{Semaphore, watch};
+
+use crate::group::keeper::Keeper;
+use crate::shard::Shard;
+
+/// With so many volumes waiting a merge does not rest. With the eight of which a run begins it works an eighth of the time.
+const BACKLOG_MAX: u32 = 64;
+
+/// The longest rest: whoever ends the shard waits for it.
+const REST_MAX: Duration = Duration::from_millis(250);
+
+/// How long a merge rests after a step, so that its share of the time is the backlog's of [`BACKLOG_MAX`].
+fn rest_after(step: Duration, backlog: usize) -> Duration {
+    let backlog = u32::try_from(backlog).unwrap_or(u32::MAX);
+    let rest = step.saturating_mul(BACKLOG_MAX.saturating_sub(backlog)).checked_div(backlog);
+    rest.unwrap_or_default().min(REST_MAX)
+}
+
+/// Merges the volumes of one group's shards.
+pub(crate) struct Merger {
+    /// Who makes the shard's checkpoints, and tells of each.
+    pub(crate) keeper: Arc<Keeper>,
+    /// One permit a node: its shards take turns.
+    pub(crate) turns: Arc<Semaphore>,
+    pub(crate) ends: watch::Receiver<bool>,
+}
+
+impl Merger {
+    /// Merges whatever is due after each checkpoint, until the shard ends here.
+    pub(crate) async fn run(self) {
+        loop {
+            for shard in &self.keeper.state.shards {
+                if let Err(error) = self.merge(shard).await {
+                    tracing::warn!(shard = shard.number, %error, "volumes are not merged");
+                }
+            }
+            // The last word may have come while it waited for its turn: there is no other.
+            if self.is_over() {
+                return;
+            }
+            self.keeper.merges.notified().await;
+        }
+    }
+
+    fn is_over(&self) -> bool {
+        *self.ends.borrow() || self.keeper.state.first().stop.is_stopped()
+    }
+
+    /// Merges runs until none is due, or there is no room for the next.
+    async fn merge(&self, shard: &Shard) -> io::Result<()> {
+        let room = &self.keeper.room;
+        while !self.is_over() {
+            let checkpoints = Arc::clone(&shard.checkpoints);
+            let due = checkpoints.merge_due();
+            if due.is_empty() {
+                break;
+            }
+            let bytes = due.iter().fold(0_u64, |sum, volume| sum.saturating_add(volume.len));
+            let _turn = tokio::select! {
+                biased;
+                () = self.keeper.merges.notified() => continue,
+                turn = self.turns.acquire() => turn.map_err(io::Error::other)?,
+            };
+            // What is merged away goes only with the checkpoint after the next one: that one must have room beside it.
+            if !room.fits_beside(bytes.saturating_add(self.keeper.bytes_when_due())).await {
+                break;
+            }
+            let (ends, has_room, offload) =
+                (self.ends.clone(), room.has_room.clone(), shard.offload);
+            let begun = Instant::now();
+            let merging = move || {
+                let mut step_began = Instant::now();
+                checkpoints.merge_once(&mut |_bytes| {
+                    offload.rest(rest_after(step_began.elapsed(), checkpoints.merge_backlog()));
+                    step_began = Instant::now();
+                    !*ends.borrow() && *has_room.borrow()
+                })
+            };
+            match shard.offload.run(merging).await {
+                Ok(Some(volume)) => {
+                    let (shard, bytes, took) = (shard.number, volume.len, begun.elapsed());
+                    tracing::info!(shard, bytes, ?took, "volumes merged");
+                }
+                Ok(None) | Err(StoreError::Busy { .. } | StoreError::Stopped) => break,
+                Err(error) => return Err(shard.store_failed(error)),
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_merge_rests_less_the_more_it_is_behind() {
+        let ms = Duration::from_millis;
+        let rests = [8, 16, 32, 64, 1_000].map(|backlog| rest_after(ms(2), backlog));
+        assert_eq!(rests, [14, 6, 2, 0, 0].map(ms));
+        assert_eq!(rest_after(ms(10_000), 8), REST_MAX);
+    }
+}

@@ -1,0 +1,188 @@
+//! The entry that ends a group, and the rules that decide when a leader logs one.
+//!
+//! A seal is final: entries behind it change nothing. A *split* is one seal, which names the successors. In a *merge*, every group but
+//! the first *yields*, and the first one's seal then names them as its *donors*. A yield names no successor, so exactly one log decides
+//! where a shard goes, and nothing ever has to be undone: a donor belongs to whichever live group lies directly below it.
+
+use std::fmt::Debug;
+
+use bytes::Bytes;
+use ledger::GroupId;
+use serde::{Deserialize, Serialize};
+
+use crate::group::checkpoint::Meta;
+use crate::raft::{Membership, codec};
+
+/// The first byte of a seal. A batch begins with its format's version, which is far lower.
+const TAG: u8 = 254;
+
+/// A successor's log begins so far behind its predecessors' seals. The directory orders placements by log index, and a leader may
+/// log a few more entries before it has applied the seal.
+const INDEX_GAP: u64 = 1_000;
+
+/// Stored in logs: variants are only added at the end (A10).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Seal {
+    /// The group's shards wait for the group below. `towards` is the merge that the operator asked for.
+    Yield { towards: GroupId },
+    /// The shards of this group and of its donors go on in other groups.
+    Replace(Succession),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Succession {
+    pub(crate) donors: Vec<GroupId>,
+    pub(crate) successors: Vec<GroupId>,
+    /// The highest index of a donor's seal.
+    pub(crate) donors_index: u64,
+    /// The last successor's [`Meta::boundary`].
+    pub(crate) boundary: u16,
+}
+
+/// A seal that was applied.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Sealed {
+    pub(crate) seal: Seal,
+    pub(crate) index: u64,
+    /// The membership at the seal, which the successors start with.
+    pub(crate) membership: Membership,
+}
+
+impl Seal {
+    pub(crate) fn encode(&self) -> Bytes {
+        [&[TAG], &codec::encode(self)[..]].concat().into()
+    }
+
+    /// `None` if the payload is no seal. A damaged one is no batch either, and stops the node as such.
+    pub(crate) fn decode(payload: &[u8]) -> Option<Self> {
+        codec::decode(payload.strip_prefix(&[TAG])?).ok()
+    }
+
+    /// Splits a group in front of each of these shards. `None` unless they rise and lie behind its first shard.
+    pub(crate) fn split(group: GroupId, boundary: u16, before: &[u16]) -> Option<Self> {
+        let epoch = group.epoch().checked_add(1).filter(|_| !before.is_empty())?;
+        let firsts = std::iter::once(group.first()).chain(before.iter().copied());
+        let lasts = before.iter().map(|next| next.checked_sub(1)).chain([Some(group.last())]);
+        let successors = firsts.zip(lasts).map(|(first, last)| GroupId::new(first..=last?, epoch));
+        let successors = successors.collect::<Option<_>>()?;
+        Some(Self::Replace(Succession {
+            donors: Vec::new(),
+            successors,
+            donors_index: 0,
+            boundary,
+        }))
+    }
+}
+
+impl Succession {
+    /// Where each successor begins.
+    pub(crate) fn origins(&self, sealed: &Sealed) -> Vec<Meta> {
+        let index = sealed.index.max(self.donors_index).saturating_add(INDEX_GAP);
+        let origin = |group: &GroupId| Meta {
+            boundary: if self.successors.last() == Some(group) {
+                self.boundary
+            } else {
+                group.epoch()
+            },
+            ..Meta::origin(*group, index, sealed.membership.clone())
+        };
+        self.successors.iter().map(origin).collect()
+    }
+}
+
+/// A group that has yielded, as a replica of it shows. That replica may not know that the group was absorbed long ago.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Donor {
+    pub(crate) id: GroupId,
+    pub(crate) towards: GroupId,
+    pub(crate) index: u64,
+    pub(crate) boundary: u16,
+}
+
+/// The seal that a live group owes to these donors, if any. With `is_overdue` it does not wait for the rest of a merge.
+pub(crate) fn answer_donors(
+    group: GroupId,
+    boundary: u16,
+    donors: &[Donor],
+    is_overdue: bool,
+) -> Option<Seal> {
+    let mut merges = donors.iter().map(|donor| donor.towards);
+    if let Some(towards) =
+        merges.find(|towards| towards.supersedes(group) && towards.first() < group.first())
+    {
+        return Some(Seal::Yield { towards });
+    }
+    let mut merge =
+        Succession { donors: Vec::new(), successors: Vec::new(), donors_index: 0, boundary };
+    let (mut last, mut wanted, mut epoch) =
+        (group.last(), group.last(), group.epoch().checked_add(1)?);
+    // A donor that is older than the boundary below it was absorbed, and its shards were split off again.
+    while let Some(donor) = donors.iter().find(|donor| {
+        donor.id.first() == last.saturating_add(1) && donor.id.epoch() >= merge.boundary
+    }) {
+        merge.donors.push(donor.id);
+        (merge.donors_index, merge.boundary) =
+            (merge.donors_index.max(donor.index), donor.boundary);
+        (last, wanted, epoch) =
+            (donor.id.last(), wanted.max(donor.towards.last()), epoch.max(donor.towards.epoch()));
+    }
+    merge.successors.push(GroupId::new(group.first()..=last, epoch)?);
+    (!merge.donors.is_empty() && (last >= wanted || is_overdue)).then_some(Seal::Replace(merge))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id(first: u16, last: u16, epoch: u16) -> GroupId {
+        GroupId::new(first..=last, epoch).unwrap()
+    }
+
+    fn successors(seal: Option<Seal>) -> Vec<GroupId> {
+        let Some(Seal::Replace(succession)) = seal else { panic!("{seal:?}") };
+        succession.successors
+    }
+
+    #[test]
+    fn a_split_covers_exactly_the_group() {
+        let split = |before: &[u16]| Seal::split(id(4, 9, 1), 0, before);
+        assert_eq!(successors(split(&[5, 9])), [id(4, 4, 2), id(5, 8, 2), id(9, 9, 2)]);
+        for wrong in [&[][..], &[0], &[4], &[10], &[6, 6], &[7, 6], &[u16::MAX]] {
+            assert_eq!(split(wrong), None, "{wrong:?}");
+        }
+        assert_eq!(Seal::split(id(4, 9, u16::MAX), 0, &[5]), None, "no epoch is left");
+    }
+
+    #[test]
+    fn one_yield_draws_in_the_rest_of_its_merge() {
+        let towards = id(2, 7, 3);
+        let donor = |id| Donor { id, towards, index: 9, boundary: 2 };
+        let middle = [donor(id(4, 5, 2))];
+        assert_eq!(answer_donors(id(6, 7, 1), 0, &middle, false), Some(Seal::Yield { towards }));
+        for outside in [id(0, 1, 2), id(8, 9, 2)] {
+            assert_eq!(answer_donors(outside, 2, &middle, true), None);
+        }
+        assert_eq!(answer_donors(id(2, 3, 2), 2, &middle, false), None, "it waits for 6-7");
+        assert_eq!(successors(answer_donors(id(2, 3, 2), 2, &middle, true)), [id(2, 5, 3)]);
+        let all = [donor(id(6, 7, 2)), donor(id(4, 5, 2))];
+        assert_eq!(successors(answer_donors(id(2, 3, 2), 2, &all, false)), [towards]);
+    }
+
+    #[test]
+    fn a_donor_is_not_absorbed_twice() {
+        // 0-3 absorbed 4-7 in epoch 2, and epoch 3 split them again. A lagging node still has the old donor.
+        let stale = [Donor { id: id(4, 7, 1), towards: id(0, 7, 2), index: 9, boundary: 0 }];
+        assert_eq!(answer_donors(id(0, 3, 3), 3, &stale, true), None);
+        assert_eq!(answer_donors(id(2, 3, 3), 3, &stale, true), None);
+    }
+
+    #[test]
+    fn ids_of_epoch_0_keep_their_released_bytes() {
+        assert_eq!(codec::encode(&(GroupId::single(64), 7_u8)), codec::encode(&(64_u16, 7_u8)));
+        let ids = vec![GroupId::single(3), id(0, 63, u16::MAX), GroupId::single(0)];
+        assert_eq!(codec::decode::<Vec<GroupId>>(&codec::encode(&ids)).unwrap(), ids);
+        let seal = Seal::Yield { towards: id(2, 7, 3) };
+        assert_eq!(seal.encode()[..], [254, 1, 0, 0, 0, 0, 255, 255, 2, 5, 3, 0]);
+        assert_eq!(Seal::decode(&seal.encode()), Some(seal));
+    }
+}

@@ -1,0 +1,102 @@
+//! How a replica of a group stands.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+
+use ledger::GroupId;
+use openraft::ServerState;
+use openraft::async_runtime::WatchReceiver;
+
+use crate::group::Group;
+
+/// How a replica stands.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ReplicaStatus {
+    /// The group.
+    pub group: GroupId,
+    /// The group has ended, and its successor does not run here yet.
+    pub is_sealed: bool,
+    /// The group comes from a split or a merge, and has not retired its predecessors here yet.
+    pub is_settling: bool,
+    /// The current term.
+    pub term: u64,
+    /// The leader, if this node knows one.
+    pub leader: Option<u64>,
+    /// This node is the leader.
+    pub is_leader: bool,
+    /// The voters; of both sets, while they change.
+    pub voters: Vec<u64>,
+    /// The voters are changing, and the change is not complete.
+    pub is_changing: bool,
+    /// The entry in which this membership stands.
+    pub membership: Option<u64>,
+    /// Everybody in the group, voter or not, and where each listens.
+    pub members: BTreeMap<u64, String>,
+    /// The last entry in this log.
+    pub last_log: Option<u64>,
+    /// The last entry that this node knows committed.
+    pub committed: Option<u64>,
+    /// The last entry that a quorum has, as the leader says; this node may not have it yet.
+    pub cluster_committed: Option<u64>,
+    /// The last entry applied.
+    pub applied: u64,
+    /// The last entry that its newest checkpoint covers.
+    pub checkpoint: Option<u64>,
+    /// The last entry purged from the log.
+    pub purged: Option<u64>,
+    /// The newest digest that replicas compare, and the entry after which it was taken.
+    pub digest: Option<(u64, u128)>,
+    /// Bytes of the node's log that the shard's oldest entry keeps from being removed.
+    pub log_bytes: u64,
+    /// On the leader: the last entry that each replica is known to have.
+    pub matched: Vec<(u64, Option<u64>)>,
+}
+
+impl Group {
+    /// Whether this node, `own`, has lately heard the group's leader, and a majority of its voters. Raft alone remembers
+    /// a leader for as long as there is no other, dead or not.
+    #[must_use]
+    pub fn is_in_touch(&self, own: u64, status: &ReplicaStatus) -> bool {
+        let hears = |node: &u64| *node == own || self.clock.has_heard(*node);
+        let heard = status.voters.iter().filter(|voter| hears(voter)).count();
+        status.leader.as_ref().is_some_and(hears) && heard > status.voters.len() / 2
+    }
+
+    /// Whether the group's replicas are known to differ, so that nothing is proposed.
+    #[must_use]
+    pub fn is_disputed(&self) -> bool {
+        self.state.is_disputed()
+    }
+
+    /// How the replica stands.
+    #[must_use]
+    pub fn status(&self) -> ReplicaStatus {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let matched = metrics.replication.iter().flatten();
+        let members = metrics.membership_config.nodes();
+        ReplicaStatus {
+            group: self.id(),
+            is_sealed: self.state.is_sealed(),
+            is_settling: self.state.is_settling(),
+            term: metrics.vote.leader_id.term,
+            leader: metrics.current_leader,
+            is_leader: metrics.state == ServerState::Leader,
+            voters: metrics.membership_config.voter_ids().collect(),
+            membership: metrics.membership_config.log_id().as_ref().map(|at| at.index),
+            is_changing: metrics.membership_config.get_joint_config().len() > 1,
+            members: members.map(|(node, member)| (*node, member.address.clone())).collect(),
+            last_log: metrics.last_log_index,
+            committed: metrics.local_committed.map(|committed| committed.index),
+            cluster_committed: metrics.cluster_committed.map(|committed| committed.index),
+            applied: self.state.applied_index(),
+            checkpoint: self.state.mark().filter(|mark| mark.is_written).map(|mark| mark.index),
+            purged: metrics.purged.map(|purged| purged.index),
+            digest: self.state.digests().last().map(|at| (at.index, at.digest)),
+            log_bytes: self.keeper.log.bytes_held(),
+            matched: matched
+                .map(|(node, matched)| (*node, matched.map(|matched| matched.index)))
+                .collect(),
+        }
+    }
+}

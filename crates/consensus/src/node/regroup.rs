@@ -1,0 +1,204 @@
+//! The leaders' part of a split or a merge: they log the [seals](crate::group::seal).
+//!
+//! An operator's request logs one seal. The other groups of a merge have the same replicas, so their leaders see that seal on their own
+//! nodes and answer it. From the first seal on, the cluster therefore finishes by itself, whoever leads.
+
+use std::fmt::Debug;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use futures::future::BoxFuture;
+use ledger::GroupId;
+use ledger::directory::LEVEL_3;
+use tokio::sync::OwnedMutexGuard;
+
+use super::change::CHANGE_MAX;
+use super::{Node, Site};
+use crate::failpoint::Operation;
+use crate::group::Group;
+use crate::group::leadership::Leadership;
+use crate::group::propose::ProposeError;
+use crate::group::seal::{self, Donor, Seal, Sealed};
+use crate::runtime;
+
+/// What is to become of a group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Regroup {
+    /// A new group begins at each of these shards.
+    Split(Vec<u16>),
+    /// The groups of these shards become one. Ask any of them but the first.
+    Merge(RangeInclusive<u16>),
+}
+
+/// Why a split or a merge was not begun. All but [`RegroupError::Unknown`] have changed nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RegroupError {
+    /// Ask the leader. The group may also have ended.
+    #[error("this node does not lead the group")]
+    NotLeader {
+        /// The leader, if this node knows one.
+        leader: Option<u64>,
+    },
+    /// Look at the groups again.
+    #[error("the shards do not fit the present groups")]
+    WrongShards,
+    /// Raise the level.
+    #[error("groups need feature level 3, and the cluster is at level {0}")]
+    LevelTooLow(u32),
+    /// Start the node, or replace it.
+    #[error("node {0} has a replica and cannot be reached")]
+    ReplicaDown(u64),
+    /// Move the replicas first.
+    #[error("the groups of a merge must have the same voters")]
+    OtherReplicas,
+    /// Make room.
+    #[error("the disk has no room for the new groups' checkpoints")]
+    DiskFull,
+    /// Ask again when it is done.
+    #[error("another change of the group is under way")]
+    UnderWay,
+    /// Look at the groups again: it may have begun, or may still.
+    #[error("it is not known yet whether the change has begun")]
+    Unknown,
+}
+
+impl Node {
+    /// Begins a split or a merge of a group that this node leads. On success the group is sealed, and the rest follows by itself.
+    ///
+    /// # Errors
+    /// When nothing was changed; or, [`RegroupError::Unknown`], when that is not known.
+    pub fn regroup(
+        &self,
+        group: GroupId,
+        regroup: Regroup,
+    ) -> BoxFuture<'_, Result<(), RegroupError>> {
+        Box::pin(async move {
+            let site = &self.0;
+            let group =
+                site.responder.host(group).ok_or(RegroupError::NotLeader { leader: None })?;
+            let Leadership { leads, leader, .. } = *group.leadership.borrow();
+            if !leads {
+                return Err(RegroupError::NotLeader { leader });
+            }
+            let turn =
+                Arc::clone(&group.change).try_lock_owned().map_err(|_| RegroupError::UnderWay)?;
+            let seal = match regroup {
+                Regroup::Split(before) => {
+                    site.check_ready(&group)?;
+                    Seal::split(group.id(), group.state.boundary(), &before)
+                        .ok_or(RegroupError::WrongShards)?
+                }
+                Regroup::Merge(shards) => {
+                    Seal::Yield { towards: site.check_merge(&group, shards)? }
+                }
+            };
+            Operation::RegroupAsked.reached();
+            match runtime::timeout(CHANGE_MAX, runtime::spawn(log_seal(group, seal, turn))).await {
+                Ok(Ok(Ok(()))) => Ok(()),
+                Ok(Ok(Err(ProposeError::NotProposed { leader, .. }))) => {
+                    Err(RegroupError::NotLeader { leader })
+                }
+                _ => Err(RegroupError::Unknown),
+            }
+        })
+    }
+}
+
+impl Site {
+    fn check_ready(&self, group: &Group) -> Result<(), RegroupError> {
+        let levels =
+            group.state.shards.iter().map(|shard| shard.state.ledger().directory().level());
+        if let Some(level) = levels.min().filter(|level| *level < LEVEL_3) {
+            return Err(RegroupError::LevelTooLow(level));
+        }
+        let status = group.status();
+        if let Some(down) = status.members.keys().find(|node| !self.is_alive(**node)) {
+            return Err(RegroupError::ReplicaDown(*down));
+        }
+        if !self.responder.has_room() {
+            return Err(RegroupError::DiskFull);
+        }
+        let is_busy = status.is_sealed
+            || status.is_settling
+            || status.is_changing
+            || self.owed_seal(group, true).is_some();
+        if is_busy { Err(RegroupError::UnderWay) } else { Ok(()) }
+    }
+
+    /// The group that a merge is to give.
+    fn check_merge(
+        &self,
+        asked: &Group,
+        shards: RangeInclusive<u16>,
+    ) -> Result<GroupId, RegroupError> {
+        let mut sources = self.groups();
+        sources.retain(|source| source.id().shards().any(|shard| shards.contains(&shard)));
+        let epoch = sources
+            .iter()
+            .map(|source| source.id().epoch())
+            .max()
+            .and_then(|epoch| epoch.checked_add(1));
+        let merged = epoch.and_then(|epoch| GroupId::new(shards, epoch)).filter(|merged| {
+            let is_inside = |id: GroupId| merged.has(id.first()) && merged.has(id.last());
+            merged.is_of(self.config.shards)
+                && is_inside(asked.id())
+                && merged.first() < asked.id().first()
+                && sources.iter().all(|source| is_inside(source.id()))
+        });
+        let merged = merged.ok_or(RegroupError::WrongShards)?;
+        sources.iter().try_for_each(|source| self.check_ready(source))?;
+        let voters = asked.status().voters;
+        let are_here = sources.iter().flat_map(|source| source.id().shards()).eq(merged.shards());
+        if !are_here || sources.iter().any(|source| source.status().voters != voters) {
+            return Err(RegroupError::OtherReplicas);
+        }
+        Ok(merged)
+    }
+
+    /// The seal that a group owes to the donors on this node.
+    pub(super) fn owed_seal(&self, group: &Group, is_overdue: bool) -> Option<Seal> {
+        let voters = group.status().voters;
+        let donor = |other: &Arc<Group>| {
+            let sealed = other.state.sealed.borrow();
+            let Some(Sealed { seal: Seal::Yield { towards }, index, membership }) = &*sealed else {
+                return None;
+            };
+            // The successor has this group's voters, and only those with all the shards can elect its first leader.
+            let shared = voters.iter().filter(|voter| membership.get_node(voter).is_some()).count();
+            let donor = Donor {
+                id: other.id(),
+                towards: *towards,
+                index: *index,
+                boundary: other.state.boundary(),
+            };
+            (shared > voters.len() / 2).then_some(donor)
+        };
+        let donors: Vec<Donor> = self.groups().iter().filter_map(donor).collect();
+        seal::answer_donors(group.id(), group.state.boundary(), &donors, is_overdue)
+    }
+
+    /// Logs the seals that the groups led from here owe.
+    pub(super) fn answer_donors(&self, is_overdue: bool) {
+        for group in self.groups() {
+            let leads = group.leadership.borrow().leads;
+            if leads
+                && !group.state.is_sealed()
+                && let Ok(turn) = Arc::clone(&group.change).try_lock_owned()
+                && let Some(seal) = self.owed_seal(&group, is_overdue)
+            {
+                Operation::RegroupFollowing.reached();
+                // If it fails, the next leader sees the same donors.
+                runtime::spawn(log_seal(group, seal, turn));
+            }
+        }
+    }
+}
+
+/// No change of membership begins until the seal is applied or lost.
+async fn log_seal(
+    group: Arc<Group>,
+    seal: Seal,
+    _turn: OwnedMutexGuard<()>,
+) -> Result<(), ProposeError> {
+    group.write(seal.encode()).await.map(drop)
+}

@@ -1,0 +1,10 @@
+//! What a node knows of the other nodes, and what it tells and answers them. [`crate::transport`] carries the messages.
+
+pub(crate) mod failover;
+pub(crate) mod heartbeat;
+pub(crate) mod messages;
+pub(crate) mod register;
+pub(crate) mod responder;
+pub(crate) mod roster;
+pub(crate) mod shard_lane;
+pub(crate) mod witness;

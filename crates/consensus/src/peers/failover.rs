@@ -1,0 +1,101 @@
+//! Elects a new leader as soon as the old one's process is known to be gone.
+//!
+//! Silence proves nothing, so a silent leader keeps its whole election time-out. A *refused* connection is different: the
+//! machine is there, and says that nothing listens. Each follower that sees this drops the leader's lease, and the followers
+//! take turns at starting a pre-vote.
+//!
+//! The signal can be wrong, as behind a firewall that rejects. That costs at most an election: a pre-vote succeeds only if a
+//! majority has dropped the lease, and neither writes nor reads rely on leases.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use openraft::async_runtime::WatchReceiver;
+use tokio::sync::watch;
+
+use crate::group::Group;
+use crate::peers::responder::Responder;
+use crate::raft::{TransferRequest, Vote};
+use crate::runtime;
+use crate::transport::Link;
+
+/// One follower's turn: enough for a pre-vote and a synced vote within a region.
+const TURN: Duration = Duration::from_millis(40);
+
+/// About a second of turns. After that, the ordinary time-outs take over.
+const TURNS_MAX: usize = 25;
+
+/// An election that has no winner after this many turns is taken for a split vote.
+const SPLIT_VOTE_TURNS: usize = 4;
+
+/// Replaces a peer as the leader of its groups whenever it begins to refuse connections.
+pub(crate) async fn watch_peer(
+    responder: Arc<Responder>,
+    link: Arc<Link>,
+    mut stop: watch::Receiver<bool>,
+) {
+    let mut is_refused = link.watch_refused();
+    let watching = async {
+        while is_refused.changed().await.is_ok() {
+            if *is_refused.borrow_and_update() {
+                let hosts = responder.hosts();
+                join_all(hosts.iter().map(|host| replace(&responder, host, link.peer))).await;
+            }
+        }
+    };
+    tokio::select! {
+        biased;
+        _ = stop.changed() => {}
+        () = watching => {}
+    }
+}
+
+/// Campaigns in one group, if `gone` leads it.
+async fn replace(responder: &Responder, host: &Group, gone: u64) {
+    let old = vote(host);
+    if !old.committed || old.leader_id.voted_for != gone {
+        return;
+    }
+    tracing::info!(shard = host.id().first(), leader = gone, "the leader refuses connections");
+    // A transfer to any other node is openraft's only way to end a lease early.
+    let _stopped = host.raft.handle_transfer_leader(TransferRequest::new(old, gone, None)).await;
+
+    campaign(responder, host, old, Some(gone), host.id().first().into()).await;
+}
+
+/// Elects the first leader of a group that has just started, without waiting for a time-out. `rank` picks the first candidate.
+pub(crate) async fn elect_first(responder: &Responder, host: &Group, rank: usize) {
+    let vote = vote(host);
+    if vote.leader_id.term == 0 {
+        campaign(responder, host, vote, None, rank).await;
+    }
+}
+
+/// Takes turns with the other voters until the vote `old` has given way to a leader.
+async fn campaign(responder: &Responder, host: &Group, old: Vote, gone: Option<u64>, rank: usize) {
+    let mut voters: Vec<u64> =
+        host.raft.server_metrics().borrow_watched().membership_config.voter_ids().collect();
+    voters.retain(|voter| Some(*voter) != gone);
+    // Groups start with different followers, so that no node inherits them all.
+    let turns = voters.iter().cycle().skip(rank).take(TURNS_MAX);
+    let (mut seen, mut next_attempt) = (old, 0);
+    for (turn, candidate) in turns.enumerate() {
+        let now = vote(host);
+        if now.committed && now != old {
+            return;
+        }
+        if now != seen {
+            (seen, next_attempt) = (now, turn.saturating_add(SPLIT_VOTE_TURNS));
+        }
+        if *candidate == responder.roster.node && turn >= next_attempt && responder.may_campaign() {
+            let with_pre_vote = true;
+            let _stopped = host.raft.trigger().elect(with_pre_vote).await;
+        }
+        runtime::sleep(TURN).await;
+    }
+}
+
+fn vote(host: &Group) -> Vote {
+    host.raft.server_metrics().borrow_watched().vote
+}

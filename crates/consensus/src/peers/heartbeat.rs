@@ -1,0 +1,170 @@
+//! Beats: what every node tells every other one several times a second.
+//!
+//! A beat carries what this node has seen others promise, its newest digests, and which nodes there are; its answer carries
+//! a wall clock. The
+//! same rhythm acts on what the clocks say: a node whose own clock is wrong does not stand for election, and hands over
+//! what it leads; so does one whose disk is nearly full, to somebody who has room.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ledger::GroupId;
+use openraft::ServerState;
+use openraft::async_runtime::WatchReceiver;
+use tokio::sync::watch;
+
+use crate::clock::ClockAlarm;
+use crate::group::Group;
+use crate::peers::messages::{HeartbeatAnswer, NodeHeartbeat};
+use crate::peers::responder::Responder;
+use crate::peers::witness::Promise;
+use crate::raft::codec;
+use crate::runtime;
+use crate::transport::{Kind, Lane, Link, Message, Peers};
+
+/// Between two beats to the same peer.
+pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_millis(200);
+
+/// An answer that comes later than this says nothing about a clock.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The group number under which nodes speak for themselves. No shard has it.
+pub(crate) const NO_GROUP: GroupId = GroupId::from_bits(0xffff);
+
+/// Beats to one peer until the node stops.
+pub(crate) async fn send(
+    responder: Arc<Responder>,
+    link: Arc<Link>,
+    mut stop: watch::Receiver<bool>,
+) {
+    while !*stop.borrow() {
+        let sent = responder.clock.reading();
+        let beat = NodeHeartbeat {
+            wall_ms: sent.wall_ms,
+            promises: responder.witness.all(),
+            digests: responder
+                .hosts()
+                .iter()
+                .filter(|host| host.is_established())
+                .map(|host| (host.id(), host.state.digests().newest()))
+                .collect(),
+            foreign: responder.foreign_to(link.peer),
+            nodes: responder.roster.nodes(),
+        };
+        let question = Message::question(NO_GROUP, Kind::NodeHeartbeat, codec::encode(&beat));
+        let answer = link.call(Lane::Control, question, ANSWER_TIMEOUT).await;
+        match answer.map(|answer| codec::decode::<HeartbeatAnswer>(&answer)) {
+            Ok(Ok(answer)) => {
+                responder.clock.heard(link.peer, answer.wall_ms, sent);
+                link.set_may_lead(answer.may_lead);
+                responder.heed(&answer.foreign);
+            }
+            Ok(Err(error)) => {
+                tracing::error!(peer = link.peer, %error, "an answer that cannot be read");
+            }
+            Err(error) => tracing::trace!(peer = link.peer, %error, "no answer to a beat"),
+        }
+        pause(&mut stop).await;
+    }
+}
+
+/// Looks after this node's own groups in the same rhythm, until the node stops.
+pub(crate) async fn tend(
+    responder: Arc<Responder>,
+    peers: Arc<Peers>,
+    mut stop: watch::Receiver<bool>,
+) {
+    let mut alarm_before = None;
+    while !*stop.borrow() {
+        if let Some(newest) =
+            responder.hosts().iter().filter_map(|host| host.state.log_time()).max()
+        {
+            responder.clock.observe(newest);
+        }
+        // Reading the clock is what settles it.
+        let _now = responder.clock.now();
+        let is_drained = *responder.is_drained.borrow();
+        let may_lead = responder.may_campaign();
+        let alarm = responder.clock.alarm();
+        let kind = alarm.as_ref().map(std::mem::discriminant);
+        if std::mem::replace(&mut alarm_before, kind) != kind {
+            match alarm {
+                Some(alarm) => tracing::error!(%alarm, "clock alarm"),
+                None => tracing::info!("the clock alarm is over"),
+            }
+        }
+        let is_off = matches!(alarm, Some(ClockAlarm::Off { .. }));
+        for host in responder.hosts() {
+            note_acknowledgements(&responder, &host);
+            // A group in which nothing was ever committed is known to the node that makes it alone: if that one never
+            // stood for election, nobody would. It hands over as soon as it leads.
+            let is_unmade = host.raft.metrics().borrow_watched().last_applied.is_none();
+            host.raft.runtime_config().elect(may_lead || (is_off && is_unmade));
+            // Who has heard no other clock does not stand for election; only a clock that is known to be wrong is a
+            // reason to give up a lead.
+            // Where nobody has room, whoever leads goes on, and refuses: then there are reads at least.
+            if is_drained || is_off || !responder.has_room() {
+                hand_over(&peers, &host).await;
+            }
+        }
+        pause(&mut stop).await;
+    }
+}
+
+async fn pause(stop: &mut watch::Receiver<bool>) {
+    tokio::select! {
+        biased;
+        _ = stop.changed() => {}
+        () = runtime::sleep(HEARTBEAT_EVERY) => {}
+    }
+}
+
+/// A leader notes what its followers, and it itself, have acknowledged.
+fn note_acknowledgements(responder: &Responder, host: &Group) {
+    let metrics = host.raft.metrics();
+    // One value, so that the term is the one in which they acknowledged.
+    let metrics = metrics.borrow_watched();
+    let Some(replication) =
+        metrics.replication.as_ref().filter(|_| metrics.state == ServerState::Leader)
+    else {
+        return;
+    };
+    let term = metrics.vote.leader_id.term;
+    for (node, matched) in replication {
+        if let (Some(matched), Some(disk)) = (matched, responder.roster.disk_of(*node)) {
+            let promise = Promise { disk, term, acked: Some((term, *matched)) };
+            responder.witness.note(host.id(), *node, &promise);
+        }
+    }
+}
+
+/// A leader that should not lead asks the best follower to that may.
+async fn hand_over(peers: &Peers, host: &Group) {
+    let best = {
+        let metrics = host.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        if metrics.state != ServerState::Leader {
+            return;
+        }
+        let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();
+        let matched = metrics.replication.iter().flatten();
+        matched
+            .filter(|(node, matched)| {
+                **node != peers.roster.node
+                    && voters.contains(node)
+                    && matched.is_some()
+                    && peers.link(**node).may_lead()
+                    && peers.link(**node).is_up(Lane::Control)
+            })
+            .max_by_key(|(_, matched)| **matched)
+            .map(|(node, _)| *node)
+    };
+    if let Some(best) = best {
+        tracing::warn!(
+            shard = host.id().first(),
+            to = best,
+            "this node should not lead: handing over"
+        );
+        let _stopped = host.raft.trigger().transfer_leader(best).await;
+    }
+}

@@ -1,0 +1,449 @@
+//! What this node answers when its peers ask: openraft's requests to the group they concern, the rest here.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use bytes::Bytes;
+use ledger::GroupId;
+use openraft::ServerState;
+use openraft::async_runtime::WatchReceiver;
+use openraft::error::Fatal;
+use storage::store::StoreError;
+use tokio::sync::{mpsc, watch};
+
+use crate::clock::ClusterClock;
+use crate::failpoint::Operation;
+use crate::group::rebuild::Rebuilds;
+use crate::group::snapshot::InstallRequest;
+use crate::group::state::GroupState;
+use crate::group::{Group, digest};
+use crate::peers::messages::{
+    Acked, AppendAnswer, AppendRequest, Foreign, HeartbeatAnswer, NodeHeartbeat, Recalled, Wanting,
+};
+use crate::peers::roster::Roster;
+use crate::peers::shard_lane;
+use crate::peers::witness::{Promise, Witness};
+use crate::raft::codec::{self, CodecError};
+use crate::raft::{DiskId, Snapshot, TransferRequest, Types, VoteRequest};
+use crate::stop::StopReason;
+use crate::transport::{Kind, Refusal};
+
+/// What a leader's word means for the groups that run here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Call {
+    /// A leader sends entries of a group that does not run here.
+    Join(GroupId),
+    /// A leader says that this node is no member of a group that runs here.
+    Leave(Foreign),
+    /// A replica elsewhere has lost its state, and wants this node's newest checkpoint.
+    Send {
+        /// The group.
+        group: GroupId,
+        /// The node that wants it.
+        to: u64,
+    },
+    /// A replica elsewhere wants a later checkpoint than there is.
+    Checkpoint(GroupId),
+}
+
+/// Calls that may wait. Leaders repeat them.
+const CALLS_MAX: usize = 128;
+
+/// Who asks.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Asker {
+    pub(crate) node: u64,
+    pub(crate) disk: DiskId,
+}
+
+/// Everything a peer's question may touch.
+pub(crate) struct Responder {
+    pub(crate) roster: Arc<Roster>,
+    pub(crate) witness: Arc<Witness>,
+    pub(crate) clock: Arc<ClusterClock>,
+    hosts: RwLock<BTreeMap<GroupId, Arc<Group>>>,
+    /// The groups whose state is on its way back from a peer, and that do not run before it is there.
+    pub(crate) rebuilds: Rebuilds,
+    /// Who reads the cross-shard batches to this node's shards.
+    pub(crate) handler: shard_lane::Slot,
+    /// The groups of which this node had anything when it was opened, or has left.
+    traces: RwLock<BTreeSet<GroupId>>,
+    /// Groups that have had a leader, and whose predecessors this node has not retired yet. At most one for each shard.
+    established: RwLock<BTreeSet<GroupId>>,
+    calls: mpsc::Sender<Call>,
+    /// Nothing is to be led from here, by an operator's wish or for a restart.
+    pub(crate) is_drained: watch::Sender<bool>,
+    /// It is for a restart.
+    pub(crate) is_restarting: watch::Sender<bool>,
+    /// Turns false when the disk is nearly full: others had better lead then.
+    has_room: watch::Receiver<bool>,
+    /// Turns true when the node goes down: the lanes to it end then.
+    pub(crate) going_down: watch::Receiver<bool>,
+}
+
+impl std::fmt::Debug for Responder {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Responder").field("roster", &self.roster).finish_non_exhaustive()
+    }
+}
+
+impl Responder {
+    /// A responder without groups, and the calls that it receives.
+    pub(crate) fn new(
+        roster: Arc<Roster>,
+        witness: Arc<Witness>,
+        clock: Arc<ClusterClock>,
+        (has_room, going_down): (watch::Receiver<bool>, watch::Receiver<bool>),
+    ) -> (Self, mpsc::Receiver<Call>) {
+        let (calls, coming) = mpsc::channel(CALLS_MAX);
+        let responder = Self {
+            roster,
+            witness,
+            clock,
+            hosts: RwLock::default(),
+            rebuilds: Rebuilds::default(),
+            traces: RwLock::default(),
+            established: RwLock::default(),
+            handler: shard_lane::Slot::new(),
+            calls,
+            is_drained: watch::Sender::new(false),
+            is_restarting: watch::Sender::new(false),
+            has_room,
+            going_down,
+        };
+        (responder, coming)
+    }
+
+    /// Begins to answer for a group.
+    pub(crate) fn open(&self, host: Arc<Group>) {
+        let mut hosts = self.hosts.write().unwrap_or_else(PoisonError::into_inner);
+        hosts.insert(host.id(), host);
+    }
+
+    /// A group that runs here.
+    pub(crate) fn host(&self, group: GroupId) -> Option<Arc<Group>> {
+        self.hosts.read().unwrap_or_else(PoisonError::into_inner).get(&group).cloned()
+    }
+
+    /// All groups that run here.
+    pub(crate) fn hosts(&self) -> Vec<Arc<Group>> {
+        self.hosts.read().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+    }
+
+    /// Whether the disk has room for what is written day by day, and for each checkpoint that is due.
+    pub(crate) fn has_room(&self) -> bool {
+        *self.has_room.borrow() && !self.hosts().iter().any(|host| host.state.lacks_room())
+    }
+
+    /// Whether this node may stand for election.
+    pub(crate) fn may_campaign(&self) -> bool {
+        self.clock.may_lead() && !*self.is_drained.borrow()
+    }
+
+    /// Stops answering for a group.
+    pub(crate) fn close(&self, group: GroupId) {
+        self.hosts.write().unwrap_or_else(PoisonError::into_inner).remove(&group);
+    }
+
+    /// Notes that this node has something of a group that may not run.
+    pub(crate) fn trace(&self, group: GroupId) {
+        self.traces.write().unwrap_or_else(PoisonError::into_inner).insert(group);
+    }
+
+    /// The groups of which this node has anything: a vote, an entry, a checkpoint, or the memory of having left.
+    pub(crate) fn traces(&self) -> BTreeSet<GroupId> {
+        let mut traces = self.traces.read().unwrap_or_else(PoisonError::into_inner).clone();
+        let hosts = self.hosts();
+        traces.extend(hosts.iter().filter(|host| host.has_trace()).map(|host| host.id()));
+        traces
+    }
+
+    /// A leader sent something for a group that does not run here: it is to be opened.
+    pub(crate) fn wanted_by_leader(&self, group: GroupId) {
+        if self.roster.has_group(group) {
+            self.call(Call::Join(group));
+        }
+    }
+
+    fn note_established(&self, group: GroupId) {
+        if self.roster.is_news(group) {
+            let mut known = self.established.write().unwrap_or_else(PoisonError::into_inner);
+            known.retain(|known| !group.overlaps(*known) || known.supersedes(group));
+            if !known.iter().any(|known| known.overlaps(group)) {
+                known.insert(group);
+            }
+        }
+    }
+
+    /// The groups that peers know to have had a leader, and whose predecessors this node has not retired yet.
+    pub(crate) fn established(&self) -> BTreeSet<GroupId> {
+        let mut known = self.established.write().unwrap_or_else(PoisonError::into_inner);
+        known.retain(|group| self.roster.is_news(*group));
+        known.clone()
+    }
+
+    fn call(&self, call: Call) {
+        // What does not fit is said again: by a leader's next entries, or by its next beat.
+        let _full = self.calls.try_send(call);
+    }
+
+    /// Answers anything but entries, which have their own way in.
+    pub(crate) async fn answer(
+        &self,
+        asker: Asker,
+        group: GroupId,
+        kind: Kind,
+        (head, bodies): (Bytes, Vec<Bytes>),
+    ) -> Result<Bytes, Refusal> {
+        match kind {
+            Kind::NodeHeartbeat => self.beat(asker, &head),
+            Kind::Recall => Ok(codec::encode(&self.recall(asker))),
+            Kind::Heartbeat => self.heartbeat(group, &head, bodies).await,
+            Kind::Vote => self.vote(asker, group, &head).await,
+            Kind::PreVote => {
+                let answer = self.running_or_new(group)?.raft.pre_vote(read(&head)?).await;
+                Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))
+            }
+            Kind::Transfer => {
+                let request: TransferRequest = read(&head)?;
+                if *self.is_drained.borrow() && *request.to_node_id() == self.roster.node {
+                    return Err(Refusal::Drained);
+                }
+                if *request.to_node_id() == self.roster.node {
+                    Operation::LeadTold.reached();
+                }
+                let answer = self.running(group)?.raft.handle_transfer_leader(request).await;
+                Ok(codec::encode(&answer.map_err(|_stopped: Fatal<Types>| Refusal::NotRunning)?))
+            }
+            Kind::Offer | Kind::Piece | Kind::Install if self.rebuilds.get(group).is_some() => {
+                let rebuild = self.rebuilds.get(group).ok_or(Refusal::NotRunning)?;
+                rebuild.answer(asker.node, kind, (&head, bodies.first())).await
+            }
+            Kind::Want => self.want(asker, group, &head),
+            Kind::Offer => {
+                let host = takes_snapshots(self.running_or_called(group)?)?;
+                let offered =
+                    host.receiver.lock().await.offered(&host.state, (asker.node, &head)).await;
+                Operation::SnapshotOffered.reached();
+                received(&host.state, offered)
+            }
+            Kind::Piece => {
+                let host = takes_snapshots(self.running(group)?)?;
+                let body = bodies.first().ok_or(Refusal::Unreadable)?;
+                let taken =
+                    host.receiver.lock().await.piece(&host.state, asker.node, (&head, body)).await;
+                received(&host.state, taken)
+            }
+            Kind::Install => self.install(asker, group, &head).await,
+            Kind::CrossShard => {
+                let handler = self.handler.get().ok_or(Refusal::NotRunning)?;
+                let batch = bodies.into_iter().next().ok_or(Refusal::Unreadable)?;
+                Ok(handler(group.first(), batch).await)
+            }
+            Kind::Answer | Kind::Refusal | Kind::Append => Err(Refusal::Unreadable),
+        }
+    }
+
+    fn running(&self, group: GroupId) -> Result<Arc<Group>, Refusal> {
+        self.host(group).ok_or(Refusal::NotRunning)
+    }
+
+    /// The same; if it does not run here, a leader wants it to.
+    fn running_or_called(&self, group: GroupId) -> Result<Arc<Group>, Refusal> {
+        self.running(group).inspect_err(|_| self.wanted_by_leader(group))
+    }
+
+    /// The same; if this node never had anything of the group, its first leader may need its vote. Who has left a group
+    /// votes in it only after a leader has had it back.
+    fn running_or_new(&self, group: GroupId) -> Result<Arc<Group>, Refusal> {
+        self.running(group).inspect_err(|_| {
+            if !self.traces().contains(&group) {
+                self.wanted_by_leader(group);
+            }
+        })
+    }
+
+    async fn heartbeat(
+        &self,
+        group: GroupId,
+        head: &[u8],
+        bodies: Vec<Bytes>,
+    ) -> Result<Bytes, Refusal> {
+        let AppendRequest { request, .. } =
+            AppendRequest::decode(head, bodies).map_err(|error| unreadable(&error))?;
+        let last = request.entries.last().map_or(request.prev_log_id, |entry| Some(entry.log_id));
+        let prev = request.prev_log_id;
+        let host = self.running_or_called(group)?;
+        host.check_append(&request)?;
+        let answer = host.raft.append_entries(request).await;
+        let answer = answer.map_err(|_stopped| Refusal::NotRunning)?;
+        Ok(codec::encode(&AppendAnswer::from(answer.into_stream_result(prev, last))))
+    }
+
+    async fn vote(&self, asker: Asker, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+        let request: VoteRequest = read(head)?;
+        let term = request.vote.leader_id.term;
+        let answer = self.running_or_new(group)?.raft.vote(request).await;
+        // Whoever asks for votes has voted for itself.
+        self.witness.note(group, asker.node, &Promise { disk: asker.disk, term, acked: None });
+        Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))
+    }
+
+    /// A leader says beside its entries how far the nodes of a group have its log.
+    pub(crate) fn hear_acked(&self, asker: Asker, group: GroupId, acked: &[u8]) {
+        let Ok(acked) = read::<Acked>(acked) else { return };
+        let Acked { term, by } = acked;
+        for (node, last) in by {
+            let disk = self.roster.disk_of(node).or((node == asker.node).then_some(asker.disk));
+            if let Some(disk) = disk.filter(|_| node != self.roster.node) {
+                self.witness.note(group, node, &Promise { disk, term, acked: Some((term, last)) });
+            }
+        }
+    }
+
+    fn beat(&self, asker: Asker, head: &[u8]) -> Result<Bytes, Refusal> {
+        let beat: NodeHeartbeat = read(head)?;
+        for (group, node, promise) in &beat.promises {
+            if *node != self.roster.node && self.roster.has_group(*group) {
+                self.witness.note(*group, *node, promise);
+            }
+        }
+        self.roster.hear(beat.nodes);
+        for (group, digests) in &beat.digests {
+            self.note_established(*group);
+            if let Some(host) = self.host(*group) {
+                self.compare(&host.state, asker.node, digests);
+            }
+        }
+        self.heed(&beat.foreign);
+        let may_lead = self.may_campaign() && self.has_room();
+        let wall_ms = self.clock.reading().wall_ms;
+        Ok(codec::encode(&HeartbeatAnswer {
+            wall_ms,
+            may_lead,
+            foreign: self.foreign_to(asker.node),
+        }))
+    }
+
+    /// The groups that this node leads and another is no member of. Only what is committed counts, and nothing while a
+    /// change is under way.
+    pub(crate) fn foreign_to(&self, node: u64) -> Vec<Foreign> {
+        let said = self.hosts().into_iter().filter_map(|host| {
+            let metrics = host.raft.metrics();
+            let metrics = metrics.borrow_watched();
+            let committed = &metrics.committed_membership_config;
+            let is_settled = committed.log_id() == metrics.membership_config.log_id();
+            let leads = metrics.state == ServerState::Leader;
+            let index = committed.log_id().as_ref().filter(|_| leads && is_settled)?.index;
+            let group = host.id();
+            committed.get_node(&node).is_none().then_some(Foreign { group, index })
+        });
+        said.collect()
+    }
+
+    /// Leaves the groups of which leaders say that this node is no member.
+    pub(crate) fn heed(&self, foreign: &[Foreign]) {
+        for said in foreign {
+            self.note_established(said.group);
+            let host = self.host(said.group);
+            if host.is_some_and(|host| host.is_foreign(self.roster.node, said)) {
+                self.call(Call::Leave(*said));
+            }
+        }
+    }
+
+    fn compare(&self, state: &GroupState, node: u64, digests: &[crate::peers::messages::DigestAt]) {
+        match state.compare(self.roster.node, node, digests) {
+            digest::Verdict::Agreed => {}
+            digest::Verdict::Alone { index } => {
+                state.first().stop.stop(StopReason::Diverged { shard: state.id.first(), index });
+            }
+            digest::Verdict::NoMajority { index } => {
+                tracing::error!(
+                    shard = state.id.first(),
+                    index,
+                    "no majority agrees on the ledger: no more writes"
+                );
+            }
+        }
+    }
+
+    /// A replica whose state is lost wants a checkpoint. A newer one is made for it, if that can help.
+    fn want(&self, asker: Asker, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+        let from: u64 = read(head)?;
+        if self.rebuilds.get(group).is_some() {
+            return Ok(codec::encode(&Wanting::Lost));
+        }
+        let state = &self.running(group)?.state;
+        let has_it = state.mark().is_some_and(|mark| mark.is_written && mark.index >= from);
+        if has_it {
+            self.call(Call::Send { group, to: asker.node });
+        } else if state.applied_index() >= from {
+            self.call(Call::Checkpoint(group));
+        }
+        Ok(codec::encode(if has_it { &Wanting::Coming } else { &Wanting::Later }))
+    }
+
+    fn recall(&self, asker: Asker) -> Recalled {
+        Recalled {
+            promises: self.witness.of(asker.node, asker.disk),
+            disk: self.roster.disk,
+            traces: self.traces(),
+        }
+    }
+
+    async fn install(&self, asker: Asker, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+        let request @ InstallRequest { vote, offer } = read(head)?;
+        let host = takes_snapshots(self.running(group)?)?;
+        let mut receiver = host.receiver.lock().await;
+        let Some((meta, snapshot)) = receiver.finish(asker.node, offer) else {
+            let answered = receiver.answered(request).ok_or(Refusal::OutOfStep)?;
+            return Ok(codec::encode(&answered));
+        };
+        host.check_leader_log(&vote, meta.last_log_id)?;
+        let snapshot = Snapshot { meta: meta.into(), snapshot };
+        Operation::SnapshotReceived.reached();
+        let answer = host.raft.install_full_snapshot(vote, snapshot).await;
+        Operation::SnapshotTaken.reached();
+        let answer = answer.map_err(|_stopped| Refusal::NotRunning)?.vote;
+        receiver.set_answered(request, answer);
+        Ok(codec::encode(&answer))
+    }
+}
+
+/// A sealed group has given its shards away, and a settling one shares their folders with its predecessors. The leader asks again.
+fn takes_snapshots(group: Arc<Group>) -> Result<Arc<Group>, Refusal> {
+    if group.state.is_sealed() || group.state.is_settling() {
+        Err(Refusal::NotRunning)
+    } else {
+        Ok(group)
+    }
+}
+
+pub(crate) fn read<T: serde::de::DeserializeOwned>(head: &[u8]) -> Result<T, Refusal> {
+    codec::decode(head).map_err(|error| unreadable(&error))
+}
+
+fn unreadable(error: &CodecError) -> Refusal {
+    tracing::error!(%error, "a question that cannot be read");
+    Refusal::Unreadable
+}
+
+/// What a transfer's receiver says. A disk that fails while it receives stops the node like any other.
+pub(crate) fn received(
+    state: &GroupState,
+    next: Result<crate::group::snapshot::Next, StoreError>,
+) -> Result<Bytes, Refusal> {
+    match next {
+        Ok(next) => Ok(codec::encode(&next)),
+        Err(error @ (StoreError::Io { .. } | StoreError::Backend { .. } | StoreError::Stopped)) => {
+            let _stopped = state.first().store_failed(error);
+            Err(Refusal::NotRunning)
+        }
+        Err(error) => {
+            tracing::warn!(shard = state.id.first(), %error, "a snapshot's piece is refused");
+            Err(Refusal::OutOfStep)
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Carries cross-shard batches to a shard on another node, or on this one.
+//!
+//! Consensus does not read them. A batch may arrive and its answer be lost, so the sender must be able to repeat it.
+
+use std::fmt::Debug;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use ledger::GroupId;
+
+use crate::peers::responder::Responder;
+use crate::runtime;
+use crate::transport::{CallError, Kind, Lane, Message, Peers};
+
+/// Takes in the batches to a node's shards: which shard, and the batch; gives the answer.
+pub type BatchHandler = Arc<dyn Fn(u16, Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>;
+
+/// Where batches go out.
+#[derive(Clone)]
+pub struct ShardLane {
+    responder: Arc<Responder>,
+    peers: Arc<Peers>,
+}
+
+impl std::fmt::Debug for ShardLane {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ShardLane").field("node", &self.node()).finish_non_exhaustive()
+    }
+}
+
+/// Why a batch brought no answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ShardLaneError {
+    /// It was not delivered.
+    #[error("the batch was not delivered")]
+    NotDelivered,
+    /// It may have been.
+    #[error("the batch may have arrived, but no answer came")]
+    NoAnswer,
+}
+
+impl ShardLane {
+    pub(crate) const fn new(responder: Arc<Responder>, peers: Arc<Peers>) -> Self {
+        Self { responder, peers }
+    }
+
+    /// The node that this is.
+    #[must_use]
+    pub fn node(&self) -> u64 {
+        self.peers.roster.node
+    }
+
+    /// Every other node that is known, in the order of their ids: also those that this one has never spoken with, for a
+    /// shard can have moved to them.
+    #[must_use]
+    pub fn nodes(&self) -> Vec<u64> {
+        self.peers.roster.others()
+    }
+
+    /// Sends a batch to a shard on a node, this one included, and waits for the answer.
+    ///
+    /// # Errors
+    /// When there is none in time.
+    pub async fn send(
+        &self,
+        to: u64,
+        shard: u16,
+        batch: Bytes,
+        within: Duration,
+    ) -> Result<Bytes, ShardLaneError> {
+        if to == self.node() {
+            let handler = self.responder.handler.get().ok_or(ShardLaneError::NotDelivered)?;
+            let answered = runtime::timeout(within, handler(shard, batch)).await;
+            return answered.map_err(|_late| ShardLaneError::NoAnswer);
+        }
+        // It may share no group with this node, which has had nothing to say to it so far.
+        self.peers.roster.want(to);
+        let mut question =
+            Message::question(GroupId::single(shard), Kind::CrossShard, Bytes::new());
+        question.bodies.push(batch);
+        let answer = self.peers.link(to).call(Lane::CrossShard, question, within).await;
+        answer.map_err(|error| match error {
+            CallError::Unreachable | CallError::Refused(_) => ShardLaneError::NotDelivered,
+            CallError::Broken | CallError::TimedOut | CallError::Unreadable => {
+                ShardLaneError::NoAnswer
+            }
+        })
+    }
+}
+
+/// Where batches come in: set once, when the node's shards are there to read them.
+pub(crate) type Slot = OnceLock<BatchHandler>;

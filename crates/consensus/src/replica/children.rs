@@ -1,0 +1,77 @@
+//! Scans of child records, over memory and the volumes.
+
+use std::fmt::Debug;
+
+use ledger::{Child, ChildScan, ColdName, Corrupt, Direction, Parent};
+use storage::store::{Cold, Interval, StoreError};
+
+use crate::group::reads::ReadError;
+use crate::replica::Replica;
+use crate::shard::cold::filter_of_name;
+
+#[derive(Debug, thiserror::Error)]
+enum ScanError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Record(#[from] Corrupt),
+}
+
+impl Replica {
+    /// The result of each scan. It has every child that was applied before this call.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn children(&self, scans: &[ChildScan]) -> Result<Vec<Vec<Child>>, ReadError> {
+        // Memory first: whatever leaves it meanwhile is in the volumes by then.
+        let mut results: Vec<Vec<Child>> = self
+            .with_ledger(|ledger| scans.iter().map(|scan| ledger.recent_children(scan)).collect());
+        let shard = &self.shard;
+        let cold = shard.checkpoints.cold();
+        if !scans.iter().any(|scan| cold.maybe(filter_of_name(&ColdName::Newest(scan.parent)))) {
+            return Ok(results);
+        }
+        let scans = scans.to_vec();
+        let read = shard.offload.run(move || {
+            for (scan, found) in scans.iter().zip(&mut results) {
+                scan_volumes(&cold, scan, found)?;
+            }
+            Ok(results)
+        });
+        read.await.map_err(|error| match error {
+            ScanError::Store(error) => self.failed(error),
+            ScanError::Record(error) => self.corrupt(error),
+        })
+    }
+}
+
+/// A child can be backdated, so a volume's times bound its children only from above.
+fn scan_volumes(cold: &Cold, scan: &ChildScan, found: &mut Vec<Child>) -> Result<(), ScanError> {
+    let sought = filter_of_name(&ColdName::Newest(scan.parent));
+    let volumes = cold.volumes();
+    let mut volumes: Vec<_> = volumes.iter().filter(|volume| volume.may_contain(sought)).collect();
+    if scan.direction == Direction::NewestFirst {
+        volumes.reverse();
+    }
+    for volume in volumes {
+        let rest = scan.narrowed(found);
+        if volume.facts().interval.last_ms.0 < rest.after.at.0 || rest.after >= rest.before {
+            continue;
+        }
+        // Journal blocks have no time, but each lies in the volume of its log index.
+        let Interval { first, last, .. } = volume.facts().interval;
+        if scan.parent == Parent::JOURNAL
+            && (last.0 < rest.after.index || rest.before.index < first.0)
+        {
+            continue;
+        }
+        let ((lower, upper), limit) = (rest.key_range(), usize::from(scan.limit));
+        let records: Result<Vec<_>, StoreError> = match scan.direction {
+            Direction::OldestFirst => volume.range(&lower, &upper).take(limit).collect(),
+            Direction::NewestFirst => volume.range_rev(&upper, &lower).take(limit).collect(),
+        };
+        let children = records?.into_iter().map(|(key, value)| Child::from_cold(&key, &value));
+        scan.merge(found, children.collect::<Result<Vec<_>, _>>()?);
+    }
+    Ok(())
+}

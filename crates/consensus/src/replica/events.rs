@@ -1,0 +1,128 @@
+//! An account's events, from volumes and memory as one sequence.
+
+use std::sync::Arc;
+
+use ledger::{
+    AccountId, ColdName, ColdValue, Corrupt, Event, EventFilter, EventId, EventPlace, Posting,
+    Time, event_ranges,
+};
+use storage::store::{LogIndex, Volume};
+
+use crate::group::reads::ReadError;
+use crate::replica::Replica;
+use crate::shard::cold::of_account;
+
+/// Events that are read at once, where it is looked for those that are later than a time.
+const EVENTS_AT_ONCE: usize = 1_000;
+
+impl Replica {
+    /// Up to `limit` of an account's events after a place, the oldest first: from the volumes, and then from memory.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn events(
+        &self,
+        account: AccountId,
+        after: EventPlace,
+        (filter, limit): (EventFilter, usize),
+    ) -> Result<Vec<(EventPlace, Event)>, ReadError> {
+        // Memory first, and the volumes only for what is older: all of that was there by then, of both kinds. Of what is applied meanwhile,
+        // a posting might be found and the report before it not.
+        let (recent, index) = self
+            .with_ledger(|ledger| (ledger.events(account, after, (filter, limit)), ledger.index()));
+        let unapplied = EventPlace { index: index.saturating_add(1), number: 0 };
+        let before = recent.first().map_or(unapplied, |(place, _)| *place);
+        let ranges = event_ranges(account, (after, before), filter);
+        let shard = &self.shard;
+        let cold = shard.checkpoints.cold();
+        let scan = move |(lower, upper): (Vec<u8>, Vec<u8>)| {
+            cold.scan((&lower, &upper), LogIndex(after.index), (of_account(account), limit))
+        };
+        let scan_all = move || ranges.into_iter().map(scan).collect::<Result<Vec<_>, _>>();
+        let scanned = shard.offload.run(scan_all).await.map_err(|error| self.failed(error))?;
+
+        let (mut events, postings) =
+            read(scanned.into_iter().flatten()).map_err(|error| self.corrupt(error))?;
+        self.with_ledger(|ledger| events.extend(postings.iter().map(|it| ledger.event_of(it))));
+        events.sort_by_key(|(place, _)| *place);
+        events.extend(recent);
+        events.truncate(limit);
+        Ok(events)
+    }
+
+    /// The same after one event that somebody has seen. Where this log has another one there, because it was restored or is another shard's,
+    /// those are meant that are later.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn events_since(
+        &self,
+        account: AccountId,
+        seen: EventId,
+        (filter, limit): (EventFilter, usize),
+    ) -> Result<Vec<(EventPlace, Event)>, ReadError> {
+        let known = self.events(account, seen.place.before(), (EventFilter::All, 1)).await?;
+        let is_it = |(place, event): &(EventPlace, Event)| {
+            *place == seen.place && event.at == seen.at && seen.shard == self.shard()
+        };
+        if known.first().is_some_and(is_it) {
+            return self.events(account, seen.place, (filter, limit)).await;
+        }
+        // Postings first: whatever is applied after that look is not before the place that it gives.
+        let index = self.place_at(account, seen.at.plus_ms(1)).await?.index;
+        let posting = EventPlace { index, number: 0 };
+        let first =
+            self.report_after(account, seen.at).await?.map_or(posting, |it| it.min(posting));
+        // Between that place and the first later posting there may be older reports.
+        let (mut after, mut later) = (first.before(), Vec::new());
+        while later.len() < limit {
+            let page = self.events(account, after, (filter, EVENTS_AT_ONCE)).await?;
+            let Some((last, _)) = page.last() else { break };
+            after = *last;
+            later.extend(page.into_iter().filter(|(_, event)| event.at > seen.at));
+        }
+        later.truncate(limit);
+        Ok(later)
+    }
+
+    /// Where the first report to an account stands that is later than a log time.
+    async fn report_after(
+        &self,
+        account: AccountId,
+        at: Time,
+    ) -> Result<Option<EventPlace>, ReadError> {
+        // What lies in volumes that end before is older.
+        let volumes = self.shard.checkpoints.cold().volumes();
+        let ends_before = |volume: &&Arc<Volume>| volume.facts().interval.last_ms.0 <= at.0;
+        let older = volumes.iter().take_while(ends_before).last();
+        let index = older.map_or(0, |volume| volume.facts().interval.last.0);
+        let mut after = EventPlace { index, number: u32::MAX };
+        loop {
+            let page =
+                self.events(account, after, (EventFilter::WithoutPostings, EVENTS_AT_ONCE)).await?;
+            let Some((last, _)) = page.last() else { return Ok(None) };
+            after = *last;
+            if let Some((place, _)) = page.iter().find(|(_, event)| event.at > at) {
+                return Ok(Some(*place));
+            }
+        }
+    }
+}
+
+/// An account's reports, and its postings.
+type Records = (Vec<(EventPlace, Event)>, Vec<Posting>);
+
+fn read(records: impl Iterator<Item = (Vec<u8>, Vec<u8>)>) -> Result<Records, Corrupt> {
+    let (mut reports, mut postings) = (Vec::new(), Vec::new());
+    for (key, value) in records {
+        let name = ColdName::parse(&key)?;
+        if let ColdName::Event(key) = name
+            && let ColdValue::Event(event) = ColdValue::read(&name, &value)?
+        {
+            reports.push((key.place, event));
+        } else {
+            postings.push(Posting::from_cold(&key, &value)?);
+        }
+    }
+    Ok((reports, postings))
+}

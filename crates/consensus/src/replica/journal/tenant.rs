@@ -1,0 +1,161 @@
+//! A tenant's part of the journal, found through its pointers.
+
+use std::collections::BTreeSet;
+
+use ledger::{
+    BookedJournal, Child, ChildScan, Currency, Direction, JournalBlock, Parent, Posting, Sequence,
+    TenantId, TransferId,
+};
+
+use super::BLOCKS_AT_ONCE_MAX;
+use crate::group::reads::ReadError;
+use crate::replica::Replica;
+
+/// Blocks in the first round of a read. A block has one to about 64 rows, so rounds double from here.
+const FIRST_ROUND: usize = 3;
+
+/// Pointers in the first scan of a read. With full batches these fill any page, and more would only reach into more volumes.
+const FIRST_POINTERS: u16 = 4;
+
+type Row = (Sequence, Posting, Currency);
+
+/// What a pointer refers to.
+enum Target {
+    /// A block, by log index and position.
+    Block((u64, u16)),
+    /// One posting of level 1.
+    Line(Sequence),
+}
+
+struct Query {
+    tenant: TenantId,
+    bounds: (Sequence, Sequence),
+    direction: Direction,
+    limit: usize,
+    /// Whether a journal gives only the tenant's first debit, and not all its postings.
+    is_payments: bool,
+}
+
+impl Query {
+    fn rows(&self, journal: &BookedJournal) -> impl Iterator<Item = Row> {
+        let (after, before) = self.bounds;
+        let own = journal.postings().filter(|(posting, owner, _)| {
+            *owner == Some(self.tenant) && !(self.is_payments && posting.key.is_credit())
+        });
+        own.take(if self.is_payments { 1 } else { usize::MAX })
+            .map(|(posting, _, currency)| (posting.sequence(), posting, currency))
+            .filter(move |(sequence, ..)| after < *sequence && *sequence < before)
+    }
+
+    /// A pointer's targets that can have rows within the bounds, in the order of the read.
+    fn targets(&self, pointer: &Child) -> Vec<Target> {
+        let (Sequence { at, index, .. }, (after, before)) = (pointer.sequence, self.bounds);
+        let start = |position| Sequence::of_journal(at, (index, position));
+        let starts: Vec<Sequence> = JournalBlock::positions(pointer).map(start).collect();
+        if starts.is_empty() {
+            return vec![Target::Line(pointer.sequence)];
+        }
+        let passed = starts.partition_point(|start| *start <= after).saturating_sub(1);
+        let within = starts.into_iter().skip(passed).filter(|start| *start < before);
+        let targets = within.map(|start| Target::Block(start.journal()));
+        match self.direction {
+            Direction::OldestFirst => targets.collect(),
+            Direction::NewestFirst => targets.rev().collect(),
+        }
+    }
+}
+
+impl Replica {
+    /// Up to `limit` postings on a tenant's accounts, strictly between two sequences; fewer only at
+    /// the end. The backfill must have ended.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn tenant_postings(
+        &self,
+        tenant: TenantId,
+        bounds: (Sequence, Sequence),
+        direction: Direction,
+        limit: usize,
+    ) -> Result<Vec<Row>, ReadError> {
+        self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments: false }).await
+    }
+
+    /// As [`Self::tenant_postings`], but only the first debit of each journal.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn tenant_payments(
+        &self,
+        tenant: TenantId,
+        bounds: (Sequence, Sequence),
+        direction: Direction,
+        limit: usize,
+    ) -> Result<Vec<Row>, ReadError> {
+        self.follow_pointers(&Query { tenant, bounds, direction, limit, is_payments: true }).await
+    }
+
+    async fn follow_pointers(&self, query: &Query) -> Result<Vec<Row>, ReadError> {
+        let (mut after, mut before) = query.bounds;
+        if after.index > self.last_index_of_level_1() {
+            // An entry's pointer sorts before its later postings.
+            after.number = 0;
+        }
+        // A scan has all entries that were applied before it, but may have only some of the later ones.
+        let (at, index) = self.with_ledger(|ledger| (ledger.now(), ledger.index()));
+        before = before.min(Sequence { at, index, number: u32::MAX });
+        let (parent, limit) = (Parent::paid_by(query.tenant), FIRST_POINTERS);
+        let mut scan = ChildScan { parent, after, before, direction: query.direction, limit };
+        let (mut rows, mut round) = (Vec::new(), FIRST_ROUND);
+        loop {
+            let pointers = self.pointers(query, scan).await?;
+            let targets: Vec<Target> = pointers.iter().flat_map(|it| query.targets(it)).collect();
+            let mut left = targets.as_slice();
+            while !left.is_empty() && rows.len() < query.limit {
+                let (next, later) = left.split_at(round.min(left.len()));
+                rows.extend(self.rows_of(query, next).await?);
+                (left, round) = (later, round.saturating_mul(2).min(BLOCKS_AT_ONCE_MAX.into()));
+            }
+            if rows.len() >= query.limit || pointers.len() < scan.limit.into() {
+                rows.truncate(query.limit);
+                return Ok(rows);
+            }
+            scan = ChildScan { limit: BLOCKS_AT_ONCE_MAX, ..scan.continued(&pointers) };
+        }
+    }
+
+    async fn pointers(&self, query: &Query, paid: ChildScan) -> Result<Vec<Child>, ReadError> {
+        let (mut scans, mut pointers) = (vec![paid], Vec::new());
+        if !query.is_payments {
+            scans.push(ChildScan { parent: Parent::received_by(query.tenant), ..paid });
+        }
+        paid.merge(&mut pointers, self.children(&scans).await?.into_iter().flatten());
+        Ok(pointers)
+    }
+
+    async fn rows_of(&self, query: &Query, targets: &[Target]) -> Result<Vec<Row>, ReadError> {
+        let (mut scans, mut lines, mut names) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        for target in targets {
+            match *target {
+                Target::Block(place) => scans.push(JournalBlock::scan_holding(place)),
+                Target::Line(sequence) => {
+                    let (index, position) = sequence.journal();
+                    names.insert(TransferId { shard: self.shard(), index, position });
+                    lines.insert(sequence);
+                }
+            }
+        }
+        let mut rows = Vec::new();
+        for block in self.scan_blocks(&scans).await? {
+            rows.extend(self.decode(&block)?.iter().flat_map(|journal| query.rows(journal)));
+        }
+        for journal in self.backfilled_journals(&names).await?.values() {
+            rows.extend(query.rows(journal).filter(|(sequence, ..)| lines.contains(sequence)));
+        }
+        rows.sort_by_key(|(sequence, ..)| *sequence);
+        if query.direction == Direction::NewestFirst {
+            rows.reverse();
+        }
+        Ok(rows)
+    }
+}

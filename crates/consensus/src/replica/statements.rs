@@ -1,0 +1,66 @@
+//! Statements oldest first, and the newest lines of many at once.
+
+use ledger::{AccountId, ColdName, Posting, PostingKey, posting_range};
+use storage::store::{LogIndex, Stretch};
+
+use crate::group::reads::ReadError;
+use crate::replica::Replica;
+use crate::shard::cold::of_account;
+
+impl Replica {
+    /// Up to `limit` of an account's postings from a key on, oldest first.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    pub async fn postings_from(
+        &self,
+        first: PostingKey,
+        limit: usize,
+    ) -> Result<Vec<Posting>, ReadError> {
+        // Memory first: whatever leaves it meanwhile is in the volumes by then.
+        let recent = self.with_ledger(|ledger| ledger.postings_from(first, limit));
+        let (lower, (_, past_all)) = (ColdName::Posting(first).key(), posting_range(first.account));
+        let upper = recent.first().map_or(past_all, |oldest| ColdName::Posting(oldest.key).key());
+        let shard = &self.shard;
+        let (cold, sought) = (shard.checkpoints.cold(), of_account(first.account));
+        let scan = move || cold.scan((&lower, &upper), LogIndex(first.index), (sought, limit));
+        let older = shard.offload.run(scan).await.map_err(|error| self.failed(error))?;
+        let older = older.iter().map(|(key, value)| Posting::from_cold(key, value));
+        let postings = older.chain(recent.into_iter().map(Ok)).take(limit);
+        postings.collect::<Result<_, _>>().map_err(|error| self.corrupt(error))
+    }
+
+    /// What [`Self::postings`] finds of each account from its newest line on, with one walk through each volume for all.
+    ///
+    /// # Errors
+    /// When a volume cannot be read; the node then stops.
+    ///
+    /// # Panics
+    /// When the accounts do not rise strictly.
+    pub async fn newest_postings(
+        &self,
+        accounts: &[AccountId],
+        limit: usize,
+    ) -> Result<Vec<Vec<Posting>>, ReadError> {
+        // Memory first: what leaves it meanwhile is in the volumes by then, and those are asked only for what is older. The
+        // ledger is held for one account at a time.
+        let recent = |account| self.with_ledger(|ledger| ledger.postings(account, None, limit));
+        let mut pages: Vec<Vec<Posting>> = accounts.iter().map(recent).collect();
+        let older = |(account, page): (&AccountId, &Vec<Posting>)| {
+            let (lower, past_all) = posting_range(*account);
+            let upper = page.last().map_or(past_all, |oldest| ColdName::Posting(oldest.key).key());
+            let limit = limit.saturating_sub(page.len());
+            Stretch { upper, lower, sought: of_account(*account), limit }
+        };
+        let stretches: Vec<Stretch> = accounts.iter().zip(&pages).map(older).collect();
+        let shard = &self.shard;
+        let cold = shard.checkpoints.cold();
+        let scanned = shard.offload.run(move || cold.scan_rev_each(&stretches)).await;
+        for (page, records) in pages.iter_mut().zip(scanned.map_err(|error| self.failed(error))?) {
+            for (key, value) in records {
+                page.push(Posting::from_cold(&key, &value).map_err(|error| self.corrupt(error))?);
+            }
+        }
+        Ok(pages)
+    }
+}

@@ -1,0 +1,89 @@
+//! Finds records that have left memory. Each volume's filter rules out most look-ups.
+
+use ledger::{AccountId, ChildScan, ColdName, ColdValue, ScopedKey, made_at, posting_filter};
+use storage::store::{Cold, FilterItem, MadeMs, Sought, StoreError};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::failpoint::Plant;
+
+/// What a filter knows a record by. All postings and events of an account share an item, so that a statement skips volumes.
+/// So do all children of a parent.
+pub(crate) fn filter_of(key: &[u8], value: &[u8]) -> Option<Sought> {
+    let history = key.strip_prefix(b"p").or_else(|| key.strip_prefix(b"e"));
+    let account = history.and_then(|rest| rest.first_chunk::<16>());
+    let mut sought = match account {
+        Some(account) => of_account(AccountId::from_u128(u128::from_be_bytes(*account))),
+        None => by_name(ledger::parent_key(key).unwrap_or(key)),
+    };
+    if Plant::SkewedKeys.is_on() && sought.made.is_some() {
+        sought.made = executed_at(key, value);
+    }
+    Some(sought)
+}
+
+/// What a record is known by that is looked for by its whole name.
+fn by_name(key: &[u8]) -> Sought {
+    Sought { item: FilterItem(xxh3_64(key)), made: made_at(key).map(|made| MadeMs(made.0)) }
+}
+
+/// When a key was used, and not when it was made.
+fn executed_at(key: &[u8], value: &[u8]) -> Option<MadeMs> {
+    match ColdValue::read(&ColdName::parse(key).ok()?, value).ok()? {
+        ColdValue::Outcome(kept) => Some(MadeMs(kept.at.0)),
+        ColdValue::Hold(_)
+        | ColdValue::Reversal(_)
+        | ColdValue::Legs(..)
+        | ColdValue::Posting(_)
+        | ColdValue::Incoming(_)
+        | ColdValue::Order(_)
+        | ColdValue::Child(_)
+        | ColdValue::Event(_) => None,
+    }
+}
+
+/// What a filter knows all postings and events of an account by.
+pub(crate) fn of_account(account: AccountId) -> Sought {
+    Sought { item: FilterItem(posting_filter(account)), made: None }
+}
+
+/// The same, by a record's name.
+pub(crate) fn filter_of_name(name: &ColdName) -> Sought {
+    match name {
+        ColdName::Posting(posting) => of_account(posting.account),
+        ColdName::Event(event) => of_account(event.account),
+        ColdName::Child(parent, _) => by_name(&ColdName::Newest(*parent).key()),
+        ColdName::Outcome(_)
+        | ColdName::Newest(_)
+        | ColdName::Hold(_)
+        | ColdName::Reversal(_)
+        | ColdName::Legs(_)
+        | ColdName::Incoming(_)
+        | ColdName::Order(_) => by_name(&name.key()),
+    }
+}
+
+/// Whether volumes whose youngest key is `newest` may have a key's outcome; `false` is certain.
+#[inline]
+pub(crate) fn may_have_outcome(cold: &Cold, newest: Option<MadeMs>, scoped: &ScopedKey) -> bool {
+    let is_younger = scoped.key.time().is_some_and(|made| newest < Some(MadeMs(made.0)));
+    !is_younger && cold.maybe(filter_of_name(&ColdName::Outcome(*scoped)))
+}
+
+/// Reads records; those that do not exist are left out.
+pub(crate) fn look_up(
+    cold: &Cold,
+    names: Vec<ColdName>,
+) -> Result<Vec<(ColdName, Vec<u8>)>, StoreError> {
+    let mut found = Vec::with_capacity(names.len());
+    for name in names {
+        let sought = filter_of_name(&name);
+        let value = if let ColdName::Newest(parent) = name {
+            let (lower, upper) = ChildScan::newest(parent).key_range();
+            cold.last((&upper, &lower), sought)?
+        } else {
+            cold.get(&name.key(), sought)?
+        };
+        found.extend(value.map(|value| (name, value)));
+    }
+    Ok(found)
+}

@@ -1,0 +1,233 @@
+//! A shard's ledger, shared between the one task that changes it and everybody who reads.
+
+use std::fmt::Debug;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use ledger::{CUT_IMAGE_MS_MAX, History, Image, Ledger, Products, Time};
+use tokio::sync::OwnedMutexGuard;
+
+use crate::backup::StateImage;
+
+/// The ledger and what is known about it outside of it.
+///
+/// The lock is held for one batch or one read at a time, and never across an await. Only the state machine's task changes
+/// what it says, so it is all but uncontended.
+#[derive(Debug)]
+pub(crate) struct State {
+    ledger: Mutex<Ledger>,
+    /// The product rules, for a ledger that replaces this one.
+    products: &'static dyn Products,
+    /// Changes when a snapshot replaces the ledger: what was frozen before is of another life.
+    life: AtomicU64,
+    /// Held from when history is frozen until it is written: the next one would have the same records once more.
+    writing: Arc<tokio::sync::Mutex<()>>,
+    /// An image is about to be taken: no spill begins, for the shard would wait for its end.
+    is_image_wanted: AtomicBool,
+    /// The life in which a history was frozen that a volume has now, and its number.
+    written: Mutex<Option<(u64, u64)>>,
+    /// The size of the newest checkpoint's image. The store knows it too, behind a lock that it holds while it waits for the disk.
+    image_bytes: AtomicU64,
+    /// Bytes of requests applied since history was last frozen.
+    bytes_since_history: AtomicU64,
+    /// What the last state cut found, for a while.
+    state_image: Mutex<Option<Arc<StateImage>>>,
+}
+
+impl State {
+    pub(crate) fn new(ledger: Ledger, products: &'static dyn Products) -> Self {
+        Self {
+            ledger: Mutex::new(ledger.with_products(products)),
+            products,
+            life: AtomicU64::new(0),
+            writing: Arc::default(),
+            is_image_wanted: AtomicBool::new(false),
+            written: Mutex::new(None),
+            image_bytes: AtomicU64::new(0),
+            bytes_since_history: AtomicU64::new(0),
+            state_image: Mutex::default(),
+        }
+    }
+
+    /// # Panics
+    /// When the ledger has panicked: what it holds then may be half of a change, and nobody may read it.
+    pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
+        self.ledger.lock().expect("a ledger that panicked stops the node")
+    }
+
+    /// The ledger's log time; nothing when the ledger has panicked.
+    pub(crate) fn log_time(&self) -> Option<ledger::Time> {
+        self.ledger.lock().ok().map(|ledger| ledger.now())
+    }
+
+    pub(crate) fn image_bytes(&self) -> u64 {
+        self.image_bytes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_image_bytes(&self, bytes: u64) {
+        self.image_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn add_history(&self, bytes: u64) {
+        self.bytes_since_history.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn bytes_since_history(&self) -> u64 {
+        self.bytes_since_history.load(Ordering::Relaxed)
+    }
+
+    /// Returns when no spill is being written, and lets none begin before the next image: then [`Self::freeze`] holds up no batch.
+    pub(crate) async fn make_way_for_image(&self) {
+        self.is_image_wanted.store(true, Ordering::Release);
+        self.until_history_is_written().await;
+    }
+
+    /// Lets spills begin although an image is wanted: that is taken between two runs of entries, and one that catches up may be a gigabyte.
+    pub(crate) fn put_history_first(&self) {
+        self.is_image_wanted.store(false, Ordering::Release);
+    }
+
+    /// Returns when what is frozen, with an image or without, is in a volume or given up.
+    pub(crate) async fn until_history_is_written(&self) {
+        drop(self.writing.lock().await);
+    }
+
+    /// Takes an image, once no spill is being written. Called between two batches.
+    pub(crate) async fn freeze(&self) -> (Image, Writing) {
+        let turn = Arc::clone(&self.writing).lock_owned().await;
+        self.is_image_wanted.store(false, Ordering::Release);
+        self.evict();
+        let image = self.ledger().freeze();
+        let writing = self.begin_writing(image.history(), turn);
+        (image, writing)
+    }
+
+    /// Freezes history alone, and says up to which step. `None` while the one before is being written or has not left memory, or an
+    /// image is wanted.
+    pub(crate) fn freeze_history(&self) -> Option<(History, u64, Writing)> {
+        let turn = Arc::clone(&self.writing).try_lock_owned().ok()?;
+        if self.written().is_some() || self.is_image_wanted.load(Ordering::Acquire) {
+            return None;
+        }
+        let mut ledger = self.ledger();
+        let history = ledger.freeze_history();
+        let writing = self.begin_writing(&history, turn);
+        Some((history, ledger.index(), writing))
+    }
+
+    fn begin_writing(&self, history: &History, turn: OwnedMutexGuard<()>) -> Writing {
+        self.bytes_since_history.store(0, Ordering::Relaxed);
+        Writing { life: self.life.load(Ordering::Acquire), history: history.number(), _turn: turn }
+    }
+
+    /// Keeps what a state cut found, in the place of what an earlier one did, and not in that of a later one.
+    pub(crate) fn keep_state_image(&self, image: StateImage) {
+        let mut slot = self.state_image_slot();
+        let is_later = |kept: &Arc<StateImage>| kept.cut() > image.cut();
+        if !slot.as_ref().is_some_and(is_later) {
+            let gone = slot.replace(Arc::new(image));
+            drop((slot, gone));
+        }
+    }
+
+    /// Lets go of what a state cut found, when its time is over. Whoever reads it keeps it.
+    pub(crate) fn pass_state_image(&self, now: Time) {
+        let mut slot = self.state_image_slot();
+        let is_over = |kept: &Arc<StateImage>| kept.at().plus_ms(CUT_IMAGE_MS_MAX) <= now;
+        let gone = if slot.as_ref().is_some_and(is_over) { slot.take() } else { None };
+        drop((slot, gone));
+    }
+
+    /// What a state cut found, while it is kept.
+    pub(crate) fn state_image(&self, cut: u64) -> Option<Arc<StateImage>> {
+        self.state_image_slot().clone().filter(|kept| kept.cut() == cut)
+    }
+
+    fn state_image_slot(&self) -> MutexGuard<'_, Option<Arc<StateImage>>> {
+        // It is replaced whole: a panic elsewhere leaves nothing half done.
+        self.state_image.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Look-ups find a history in a volume: it may leave memory, between two batches.
+    pub(crate) fn is_written(&self, writing: Writing) {
+        *self.written() = Some((writing.life, writing.history));
+        drop(writing);
+    }
+
+    fn written(&self) -> MutexGuard<'_, Option<(u64, u64)>> {
+        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Lets go of what is written. Called between two batches, so that nothing a batch names leaves memory between its
+    /// fetch and its apply.
+    pub(crate) fn evict(&self) {
+        let mut written = self.written();
+        if let Some((life, history)) = written.take()
+            && life == self.life.load(Ordering::Acquire)
+        {
+            self.ledger().evict(history);
+        }
+    }
+
+    /// Puts another ledger in the place of this one.
+    pub(crate) fn replace(&self, ledger: Ledger) {
+        // Whoever freezes sees a ledger with its own life.
+        let mut current = self.ledger();
+        *current = ledger.with_products(self.products);
+        self.life.fetch_add(1, Ordering::AcqRel);
+        self.bytes_since_history.store(0, Ordering::Relaxed);
+    }
+}
+
+/// A history on its way to the disk. While there is one, no other is frozen.
+#[derive(Debug)]
+pub(crate) struct Writing {
+    life: u64,
+    history: u64,
+    _turn: OwnedMutexGuard<()>,
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use ledger::{Books, Shards};
+
+    use super::*;
+
+    fn state() -> State {
+        State::new(
+            Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() }),
+            &ledger::NoProducts,
+        )
+    }
+
+    #[test]
+    fn no_history_is_frozen_while_memory_has_the_one_before() {
+        let state = state();
+        let (.., writing) = state.freeze_history().unwrap();
+        assert!(state.freeze_history().is_none() && state.freeze().now_or_never().is_none());
+        state.is_written(writing);
+        assert!(state.freeze_history().is_none());
+        state.evict();
+        assert!(state.freeze_history().is_some());
+    }
+
+    #[test]
+    fn who_wants_an_image_waits_for_a_spill_so_that_the_shard_need_not() {
+        let state = state();
+        let (.., writing) = state.freeze_history().unwrap();
+        assert!(state.make_way_for_image().now_or_never().is_none());
+        drop(writing);
+        assert!(state.freeze_history().is_none(), "no other begins");
+        assert!(state.freeze().now_or_never().is_some());
+        assert!(state.freeze_history().is_some());
+    }
+
+    #[test]
+    fn history_does_not_wait_for_an_image_without_end() {
+        let state = state();
+        assert!(state.make_way_for_image().now_or_never().is_some());
+        state.put_history_first();
+        assert!(state.freeze_history().is_some());
+    }
+}

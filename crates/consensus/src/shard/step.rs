@@ -1,0 +1,97 @@
+//! One step of a shard: fetch what the batch names and memory lacks, then apply.
+//!
+//! Records leave memory only between two steps, so what a batch names stays where its fetch saw it. Any error stops the node: a disk
+//! error must never become an outcome, or replicas would differ.
+
+use std::any::Any;
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use ledger::{Batch, ColdName, Decided, Fetched, LevelUnknown, ScopedKey};
+
+use crate::backup::StateImage;
+use crate::shard::Shard;
+use crate::shard::cold::{filter_of_name, look_up, may_have_outcome};
+use crate::stop::StopReason;
+
+impl Shard {
+    /// Applies a batch as step `index`.
+    pub(crate) async fn step(&self, index: u64, batch: &Batch) -> io::Result<Decided> {
+        let shard = self.number;
+        self.state.evict();
+        let fetched = self.fetch(batch).await?;
+        // Nothing else changes the ledger, and this one is not used again after a panic. Release
+        // builds abort on a panic, so only bugs may take that path.
+        let applied = catch_unwind(AssertUnwindSafe(|| {
+            self.state.ledger().try_apply(index, batch, &fetched)
+        }));
+        let applied = applied.map_err(|panic| {
+            self.fail(StopReason::Ledger { shard, index, why: words(panic.as_ref()).into() })
+        })?;
+        let decided = applied.map_err(|unknown| self.too_old(index, unknown))?;
+        if let Some((order, why)) = decided.failed_step {
+            tracing::warn!(shard, index, %order, code = why.code(), "an order could not take its step");
+        }
+        self.look_for_state_cut();
+        Ok(decided)
+    }
+
+    /// Stops the node at an entry that brings a feature level which this release does not know.
+    pub(crate) fn too_old(&self, index: u64, unknown: LevelUnknown) -> io::Error {
+        self.fail(StopReason::Newer { shard: self.number, index, unknown })
+    }
+
+    /// Keeps what a state cut found in the batch that was applied just now, with the volumes that belong to it: another
+    /// checkpoint may seal others before anybody asks.
+    fn look_for_state_cut(&self) {
+        let state = &self.state;
+        let (now, taken) = {
+            let mut ledger = state.ledger();
+            (ledger.now(), ledger.take_state_image())
+        };
+        state.pass_state_image(now);
+        let Some((cut, image)) = taken else { return };
+        match StateImage::new((self.number, cut), image, &self.checkpoints.cold().volumes()) {
+            Some(image) => state.keep_state_image(image),
+            None => {
+                let shard = self.number;
+                tracing::warn!(shard, cut, "no state for a backup here: its volumes are not known");
+            }
+        }
+    }
+
+    /// Reads what a batch names and memory lacks. Most batches name nothing of the kind, and do not wait.
+    async fn fetch(&self, batch: &Batch) -> io::Result<Fetched> {
+        let cold = self.checkpoints.cold();
+        let maybe = |name: &ColdName| cold.maybe(filter_of_name(name));
+        let newest = cold.newest();
+        let may_be_cold = |scoped: &ScopedKey| may_have_outcome(&cold, newest, scoped);
+        let mut names = Vec::new();
+        let mut fetched = {
+            let ledger = self.state.ledger();
+            ledger.missing_among(batch, may_be_cold, |name| {
+                if maybe(&name) {
+                    names.push(name);
+                }
+            });
+            ledger.begin_fetch()
+        };
+        if names.is_empty() {
+            return Ok(fetched);
+        }
+        let found = self.offload.run(move || look_up(&cold, names)).await;
+        for (name, value) in found.map_err(|error| self.store_failed(error))? {
+            let shard = self.number;
+            fetched
+                .put(name, &value)
+                .map_err(|error| self.fail(StopReason::Record { shard, error }))?;
+        }
+        Ok(fetched)
+    }
+}
+
+/// What a panic said.
+fn words(panic: &(dyn Any + Send)) -> &str {
+    let owned = || panic.downcast_ref::<String>().map(String::as_str);
+    panic.downcast_ref::<&str>().copied().or_else(owned).unwrap_or("nothing")
+}
