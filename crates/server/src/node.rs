@@ -143,6 +143,7 @@ impl Plan {
             self.topology.shards(),
             &products::Business,
         );
+        config.groups = self.topology.groups;
         config.replicas = self.topology.replication();
         config.joins = self.joins;
         config.test_clock = self.topology.test_clock_start();

@@ -1,5 +1,7 @@
 //! The operators' API as a gRPC service: how a node does, and changes of who keeps and leads its shards.
 
+mod regroup;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -18,7 +20,7 @@ use wire::proto::cluster::cluster_server::{Cluster as ClusterRpc, ClusterServer}
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHashes,
     GetNodeRequest, Leader, ListDayHashesRequest, MemberState, NodeStatus, PeerState,
-    ReadStateRequest, RecordRaiseReply, RecordRaiseRequest, RecordSettingsRequest,
+    ReadStateRequest, RecordRaiseReply, RecordRaiseRequest, RecordSettingsRequest, RegroupRequest,
     RemoveLearnerRequest, ReplicaState, RestartNodeRequest, RetireNodeRequest, Role,
     SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
 };
@@ -129,7 +131,7 @@ impl ClusterRpc for Operations {
         // Who has left for good is nobody's peer, whatever this node was told when it began.
         status.peers.retain(|peer| !self.registrar.is_retired(peer.node_id));
         status.is_started = self.node.has_started();
-        replica.shard()s = self.shards.count().into();
+        status.shards = self.shards.count().into();
         status.fixed_settings = self.settings.stored().into_iter().collect();
         status.has_test_clock = self.node.clock().is_test_clock();
         status.level = self.registrar.level();
@@ -191,6 +193,15 @@ impl ClusterRpc for Operations {
         let by = attribution(&request)?;
         let TransferLeaderRequest { shard, node_id } = request.into_inner();
         self.change(shard, Change::Lead { node: node(node_id)? }, by).await
+    }
+
+    async fn regroup(
+        &self,
+        request: Request<RegroupRequest>,
+    ) -> Result<Response<ChangeReply>, Status> {
+        let by = attribution(&request)?;
+        let is_new = self.split_or_merge(request.into_inner(), by).await?;
+        Ok(Response::new(ChangeReply { is_new }))
     }
 
     async fn set_drained(
@@ -520,5 +531,8 @@ fn replica_state(replica: &Replica) -> ReplicaState {
         purged_index: status.purged.unwrap_or(0),
         log_bytes: status.log_bytes,
         log_time_ms: replica.with_ledger(Ledger::now).0,
+        group_id: Some(status.group.to_bits()),
+        is_sealed: status.is_sealed,
+        is_settling: status.is_settling,
     }
 }

@@ -48,6 +48,10 @@ pub struct Topology {
     pub name: String,
     /// Number of shards, 1 to 64. It cannot change after the cluster is created.
     shards: u16,
+    /// Number of Raft groups that carry the shards of a new or restored cluster, from 1 to `shards`; one for each shard
+    /// if unset. It is ignored once data exists: use `paycore cluster scale` then.
+    #[serde(default)]
+    pub groups: Option<u16>,
     /// Replicas per shard, 1 to 9, capped at the number of nodes.
     #[serde(default = "three")]
     #[schema(default = three)]
@@ -333,6 +337,9 @@ impl Topology {
         }
         if !(1..=NODES_MAX).contains(&self.replicas) {
             wrong.push(format!("`replicas` is {}; use 1 to {NODES_MAX}", self.replicas));
+        }
+        if let Some(groups) = self.groups.filter(|groups| !(1..=self.shards).contains(groups)) {
+            wrong.push(format!("`groups` is {groups}; use 1 to `shards` ({})", self.shards));
         }
         wrong.extend(self.risk.as_ref().and_then(RiskSpec::wrong));
         wrong.extend(self.callbacks.as_ref().and_then(CallbackSpec::wrong));

@@ -11,6 +11,7 @@ pub(crate) struct Builder {
     program: PathBuf,
     nodes: u64,
     shards: u16,
+    groups: Option<u16>,
     template: Option<&'static str>,
     config: String,
     files: Vec<(String, String)>,
@@ -26,6 +27,7 @@ impl Cluster {
             program: std::env::var_os("PAYCORE_TEST_BINARY").map_or(BINARY.into(), PathBuf::from),
             nodes: 1,
             shards: 1,
+            groups: None,
             template: None,
             config: String::new(),
             files: Vec::new(),
@@ -43,6 +45,11 @@ impl Builder {
 
     pub(crate) fn shards(self, shards: u16) -> Self {
         Self { shards, ..self }
+    }
+
+    /// How many Raft groups carry the shards at first. By default each shard is its own.
+    pub(crate) fn groups(self, groups: u16) -> Self {
+        Self { groups: Some(groups), ..self }
     }
 
     /// The file in `cluster-config/` that the topology starts from, which also names the cluster.
@@ -172,6 +179,9 @@ impl Builder {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-config").join(file);
         let text = std::fs::read_to_string(path).unwrap();
         let mut text = text.replace("shards = 1\n", &format!("shards = {}\n", self.shards));
+        if let Some(groups) = self.groups {
+            text.insert_str(0, &format!("groups = {groups}\n"));
+        }
         if let Some(clients) = self.tls_clients {
             let files =
                 "ca = \"certs/ca.pem\"\ncert = \"certs/{id}.pem\"\nkey = \"certs/{id}.key\"";

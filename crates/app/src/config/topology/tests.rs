@@ -127,6 +127,18 @@ fn what_cannot_work_is_refused_all_at_once() {
 }
 
 #[test]
+fn every_group_needs_a_shard() {
+    let groups = |count: u16| {
+        let text = GOOD.replace("shards = 1", &format!("shards = 4\ngroups = {count}"));
+        read(&text).map(|read| read.groups)
+    };
+    assert_eq!(read(GOOD).unwrap().groups, None);
+    assert_eq!((groups(1), groups(4)), (Ok(Some(1)), Ok(Some(4))));
+    assert_eq!(groups(0).unwrap_err(), "t.toml: `groups` is 0; use 1 to `shards` (4)");
+    assert_eq!(groups(5).unwrap_err(), "t.toml: `groups` is 5; use 1 to `shards` (4)");
+}
+
+#[test]
 fn a_shard_has_three_replicas_unless_the_file_says_otherwise() {
     let five = (2..=5).fold(GOOD.to_owned(), |text, id| {
         text + &format!("\n[[nodes]]\nid = {id}\ngrpc = \"host-{id}:7100\"\n")

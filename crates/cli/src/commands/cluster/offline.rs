@@ -172,6 +172,7 @@ fn config(order: &RestoreRequest<'_>, topology: &Topology) -> Result<NodeConfig,
     let (peers, shards) = (topology.peers(), topology.shards());
     let mut config =
         NodeConfig::new(order.node, order.data.to_path_buf(), peers, shards, &products::Business);
+    config.groups = topology.groups;
     config.replicas = topology.replication();
     config.test_clock = topology.test_clock_start();
     Ok(config)
