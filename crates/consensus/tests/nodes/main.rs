@@ -8,6 +8,7 @@
 )]
 
 mod cluster;
+mod groups;
 mod membership;
 mod recovery;
 mod support;

@@ -53,6 +53,7 @@ pub(crate) struct Cluster {
     pub(crate) dir: tempfile::TempDir,
     pub(crate) peers: BTreeMap<u64, String>,
     pub(crate) shards: u16,
+    pub(crate) groups: Option<u16>,
     pub(crate) checkpoint: CheckpointOptions,
     pub(crate) timing: Timing,
     pub(crate) nodes: BTreeMap<u64, Running>,
@@ -76,6 +77,7 @@ impl Cluster {
             dir,
             peers,
             shards,
+            groups: None,
             checkpoint,
             timing: Timing {
                 election_min_ms: 800,
@@ -122,6 +124,7 @@ impl Cluster {
         let shards = Shards::new(self.shards).unwrap();
         let mut config =
             NodeConfig::new(id, self.data_dir(id), self.peers.clone(), shards, &ReportsOpenings);
+        config.groups = self.groups;
         config.checkpoint = self.checkpoint;
         config.log.segment_bytes = 4 << 20;
         config.timing = self.timing;
