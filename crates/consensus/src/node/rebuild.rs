@@ -56,13 +56,16 @@ impl Site {
     async fn rebuild(&self, rebuild: &Rebuild) -> Result<(), StopReason> {
         let group = rebuild.state.id;
         let mut going_down = self.going_down.subscribe();
-        let mut changes = self.peers.roster.watch();
-        let retired =
-            async { changes.wait_for(|_| !self.peers.roster.has_group(group)).await.is_ok() };
+        // A second task on the roster's watch channel would wake in a random order, and a seed would no longer fix the trace.
+        let retired = async {
+            while self.peers.roster.has_group(group) {
+                runtime::sleep(ASK_EVERY).await;
+            }
+        };
         tokio::select! {
             biased;
             _ = going_down.changed() => return Ok(()),
-            true = retired => {
+            () = retired => {
                 rebuild.state.close().await;
                 self.responder.rebuilds.end(group);
                 return self.purge_retired().await;
@@ -85,6 +88,10 @@ impl Site {
         let mut rounds = 0_u64;
         loop {
             let keepers = self.peers.roster.others_of(group);
+            if keepers.is_empty() && !self.peers.roster.has_group(group) {
+                // The group is retired, and the caller is about to notice.
+                return std::future::pending().await;
+            }
             if keepers.is_empty() {
                 return Err(
                     self.refuse(StopReason::StateLost { shard: group.first(), from: rebuild.from })
