@@ -33,6 +33,7 @@
 
 #[cfg(not(feature = "planted"))]
 mod absent;
+mod observer;
 mod operation;
 #[cfg(feature = "planted")]
 mod planted;
@@ -44,6 +45,9 @@ pub(crate) use absent::{Crew, Shift};
 #[cfg(not(feature = "planted"))]
 pub use absent::{Traffic, arm, loses_payment};
 pub use ledger::Plant;
+#[cfg(feature = "simulated")]
+pub use observer::observe;
+pub use observer::{Observed, ShardStep};
 pub use operation::Operation;
 #[cfg(feature = "planted")]
 pub(crate) use planted::{Crew, Shift};

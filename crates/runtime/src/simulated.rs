@@ -96,6 +96,12 @@ impl Life {
         paused.into_iter().for_each(Waker::wake);
     }
 
+    /// Whether the caller runs within this life.
+    #[must_use]
+    pub fn is_running(&self) -> bool {
+        CURRENT.with_borrow(|current| Arc::ptr_eq(&current.0, &self.0))
+    }
+
     /// Whether it stands still.
     #[must_use]
     pub fn is_paused(&self) -> bool {

@@ -14,6 +14,7 @@ use crate::host::{Host, Plan};
 use crate::leader_terms::LeaderTerms;
 use crate::machine::{Machine, Watchmaker};
 use crate::outside::Outside;
+use crate::owners::Owners;
 use crate::receiver::Receiver;
 use crate::rng::Rng;
 use crate::trace::Trace;
@@ -28,6 +29,7 @@ pub(crate) struct Cluster {
     pub(crate) watchmaker: Watchmaker,
     /// The gateways' streams to the nodes.
     pub(crate) wires: Wires,
+    pub(crate) owners: Owners,
     seed: u64,
     places: Arc<Mutex<BTreeMap<u64, Place>>>,
 }
@@ -51,11 +53,21 @@ impl Cluster {
         let calendar = draw.calendar();
         let outside = Outside { bank: Bank::new(seed, calendar), receiver: Receiver::new(seed) };
         let leader_terms = LeaderTerms::default();
-        let plan =
-            Plan { nodes, replicas, shards, network, trace, leader_terms, outside, calendar };
+        let plan = Plan {
+            nodes,
+            replicas,
+            shards,
+            groups: draw.groups,
+            network,
+            trace,
+            leader_terms,
+            outside,
+            calendar,
+        };
         let (watchmaker, places) = (Watchmaker::default(), Arc::default());
         let wires = Wires::new(Rng::of(seed, "wires"));
-        let cluster = Self { plan, sky, watchmaker, wires, seed, places };
+        let cluster =
+            Self { plan, sky, watchmaker, wires, owners: Owners::default(), seed, places };
         for id in 1..=nodes {
             cluster.add(id);
         }
@@ -100,12 +112,13 @@ impl Cluster {
         self.ids().into_iter().filter_map(replica).collect()
     }
 
-    /// The node that leads a shard, and its replica, if there is one; of two, the later.
+    /// The node that leads a shard's current group, and its replica, if there is one; of two, the later.
     pub(crate) fn leader(&self, shard: u16) -> Option<(Arc<Host>, Arc<Replica>)> {
         let replicas = self.replicas(shard);
         let leads = |replica: &Arc<Replica>| {
             let leadership = *replica.group().leadership().borrow();
-            leadership.leads.then_some(leadership.term)
+            (leadership.leads && self.owners.is_current(replica.group().id()))
+                .then_some(leadership.term)
         };
         let leading =
             replicas.into_iter().filter_map(|(id, replica)| Some((leads(&replica)?, id, replica)));
@@ -113,14 +126,17 @@ impl Cluster {
         Some((self.host(id)?, replica))
     }
 
-    /// Who keeps each group to begin with: dealt out in turn, as the nodes do it.
+    /// Who keeps each shard to begin with: the groups are dealt out in turn, as the nodes do it.
     pub(crate) fn first_keepers(&self) -> BTreeMap<u16, BTreeSet<u64>> {
-        let Plan { nodes, replicas, shards, .. } = &self.plan;
-        let keepers = |shard: u16| {
-            let of = (0..*replicas).map(|n| u64::from(shard).saturating_add(n));
+        let Plan { nodes, replicas, shards, groups, .. } = &self.plan;
+        let keepers = |place: u64| -> BTreeSet<u64> {
+            let of = (0..*replicas).map(|n| place.saturating_add(n));
             of.map(|n| n.checked_rem(*nodes).unwrap_or(0).saturating_add(1)).collect()
         };
-        shards.groups().map(|shard| (shard, keepers(shard))).collect()
+        let groups = shards.first_groups(*groups).into_iter().zip(0..);
+        let places =
+            groups.flat_map(|(group, place)| group.shards().map(move |shard| (shard, place)));
+        places.map(|(shard, place)| (shard, keepers(place))).collect()
     }
 
     /// Starts a node where none runs.

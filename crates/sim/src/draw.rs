@@ -17,7 +17,7 @@ use crate::work::Work;
 /// One seed in so many has all kinds of harm and all kinds of work.
 const ALL_EVERY: u64 = 8;
 
-/// The seeds up to this one draw no later work ([`Work::is_later`]): planted bugs are looked for among them.
+/// The seeds up to this one draw no later work ([`Work::is_later`]) and no groups of several shards: planted bugs are looked for among them.
 const FIRST_SEEDS: u64 = 100;
 
 /// One later seed in so many is a credit run. It is odd, so that these do not all replace runs with a quota.
@@ -33,6 +33,8 @@ pub struct Draw {
     pub nodes: u64,
     /// Shards beside the meta group, 2 to 8.
     pub shards: u16,
+    /// Groups to begin with. Without a number each shard is its own group, as below feature level 3.
+    pub groups: Option<u16>,
     /// Replicas of each group, 3 or 5, and never more than there are nodes.
     pub replicas: u64,
     /// Clients that work at the same time.
@@ -86,6 +88,13 @@ impl Draw {
         faults.extend(some_of(Part::Gateways, &mut apart));
         faults.extend(some_of(Part::Sessions, &mut later));
         faults.extend(some_of(Part::Links, &mut Rng::of(seed, "links")));
+        let mut groups = None;
+        if seed > FIRST_SEEDS {
+            let mut rng = Rng::of(seed, "groups");
+            groups = rng.pick(&Vec::from_iter(1..=shards)).filter(|groups| *groups < shards);
+            faults.extend(some_of(Part::Groups, &mut rng));
+            faults.insert(Fault::Regroup);
+        }
         let mut work: BTreeMap<Work, u64> = BTreeMap::new();
         let mut products = Rng::of(seed, "products");
         for kind in Work::ALL.into_iter().filter(|kind| seed > FIRST_SEEDS || !kind.is_later()) {
@@ -108,6 +117,7 @@ impl Draw {
         Self {
             nodes,
             shards,
+            groups,
             replicas,
             clients,
             gateways,
@@ -165,6 +175,7 @@ impl fmt::Display for Draw {
         let Self {
             nodes,
             shards,
+            groups,
             replicas,
             clients,
             gateways,
@@ -177,6 +188,9 @@ impl fmt::Display for Draw {
         let work: Vec<_> = work.iter().map(|(kind, weight)| format!("{kind}:{weight}")).collect();
         let faults: Vec<_> = faults.iter().map(|fault| fault.name()).collect();
         write!(f, "nodes={nodes} shards={shards} replicas={replicas} clients={clients} ")?;
+        if let Some(groups) = groups {
+            write!(f, "groups={groups} ")?;
+        }
         if *gateways > 0 {
             write!(f, "gateways={gateways} ")?;
         }
@@ -223,6 +237,14 @@ impl FromStr for Draw {
         if gateways > GATEWAYS_MAX || sessions > sessions_max {
             return Err(bad());
         }
+        let groups = fields.get("groups").map(|groups| {
+            groups
+                .parse::<u16>()
+                .ok()
+                .filter(|groups| (1..=shards).contains(groups))
+                .ok_or_else(bad)
+        });
+        let groups = groups.transpose()?;
         let has_quota = match perhaps("year")? {
             0 => false,
             2018 => true,
@@ -231,6 +253,7 @@ impl FromStr for Draw {
         Ok(Self {
             nodes,
             shards,
+            groups,
             replicas,
             clients,
             gateways,
@@ -258,7 +281,14 @@ mod tests {
         let line = "nodes=3 shards=2 replicas=3 clients=9 harm=9000 work= faults=kill";
         let draw: Draw = line.parse().unwrap();
         assert_eq!((draw.gateways, draw.sessions), (0, 0));
-        for bad in ["year=2019", "gateways=4", "sessions=1", "gateways=1 sessions=10"] {
+        for bad in [
+            "year=2019",
+            "groups=0",
+            "groups=3",
+            "gateways=4",
+            "sessions=1",
+            "gateways=1 sessions=10",
+        ] {
             assert!(format!("{line} {bad}").parse::<Draw>().is_err(), "{bad}");
         }
         for bad in ["", "nodes=3", "nodes=9 shards=2 replicas=3 clients=1 harm=1 work= faults="] {
@@ -279,10 +309,14 @@ mod tests {
 
     #[test]
     fn every_kind_is_drawn() {
-        let drawn: Vec<Draw> = (1..=200).map(Draw::of).collect();
+        let drawn: Vec<Draw> = (51..=250).map(Draw::of).collect();
         for fault in Fault::ALL {
             let with = drawn.iter().filter(|draw| draw.faults.contains(&fault)).count();
             assert!((40..=180).contains(&with), "{fault} in {with} of 200");
+        }
+        for groups in [None, Some(1), Some(2)] {
+            let regroups = |draw: &&Draw| draw.faults.contains(&Fault::Regroup);
+            assert!(drawn.iter().filter(regroups).any(|draw| draw.groups == groups), "{groups:?}");
         }
         for nodes in 3..=7 {
             assert!(drawn.iter().any(|draw| draw.nodes == nodes), "{nodes} nodes");

@@ -69,11 +69,21 @@ pub enum Fault {
     GatewayDrain,
     /// The links to a leader take seconds but keep their order, and then its own messages stop arriving.
     SlowLink,
+    /// An operator splits and merges groups throughout the run.
+    Regroup,
+    /// A second operator asks for another split or merge at the same moment.
+    RegroupRace,
+    /// One node or all crash at a step of a split or a merge.
+    RegroupCrash,
+    /// A replica is down from before a seal until the successors have settled.
+    RegroupMissed,
+    /// One node or all crash when only some shards of a group have their new checkpoint.
+    TornCheckpoint,
 }
 
 impl Fault {
     /// All of them, those of the network first.
-    pub const ALL: [Self; 31] = [
+    pub const ALL: [Self; 36] = [
         Self::CutOff,
         Self::Split,
         Self::OneWay,
@@ -105,7 +115,20 @@ impl Fault {
         Self::GatewayKill,
         Self::GatewayPause,
         Self::GatewayDrain,
+        Self::Regroup,
+        Self::RegroupRace,
+        Self::RegroupCrash,
+        Self::RegroupMissed,
+        Self::TornCheckpoint,
     ];
+
+    /// Whether it ends with the replacement of a node. No replica may begin to move meanwhile.
+    pub(crate) const fn costs_a_node(self) -> bool {
+        matches!(
+            self,
+            Self::Flip | Self::RottenCheckpoint | Self::StaleDisk | Self::LostDisk | Self::LostEnd
+        )
+    }
 
     /// Whether it comes over the network, at the same time as harm to a node.
     pub(crate) const fn is_of_the_network(self) -> bool {
@@ -132,6 +155,11 @@ impl Fault {
             }
             Self::SessionBreak | Self::GatewayDrain => Part::Sessions,
             Self::SlowLink => Part::Links,
+            Self::Regroup
+            | Self::RegroupRace
+            | Self::RegroupCrash
+            | Self::RegroupMissed
+            | Self::TornCheckpoint => Part::Groups,
             Self::Kill
             | Self::Power
             | Self::Blackout
@@ -194,6 +222,11 @@ impl Fault {
             Self::SessionBreak => "session-break",
             Self::GatewayDrain => "gateway-drain",
             Self::SlowLink => "slow-link",
+            Self::Regroup => "regroup",
+            Self::RegroupRace => "regroup-race",
+            Self::RegroupCrash => "regroup-crash",
+            Self::RegroupMissed => "regroup-missed",
+            Self::TornCheckpoint => "torn-checkpoint",
         }
     }
 }
@@ -209,6 +242,8 @@ pub(crate) enum Part {
     Sessions,
     /// Slow links.
     Links,
+    /// Splits and merges.
+    Groups,
 }
 
 impl fmt::Display for Fault {

@@ -41,6 +41,8 @@ pub(crate) struct Plan {
     /// Replicas of each group.
     pub(crate) replicas: u64,
     pub(crate) shards: Shards,
+    /// Groups to begin with; `None` for one for each shard.
+    pub(crate) groups: Option<u16>,
     pub(crate) network: SimNetwork,
     pub(crate) trace: Trace,
     pub(crate) leader_terms: LeaderTerms,
@@ -60,6 +62,7 @@ impl Plan {
         let mut config =
             NodeConfig::new(id, data_dir(), peers, self.shards, &crate::debts::WithDebts);
         config.test_clock = self.calendar.skips.then(|| ledger::Time(self.calendar.honest_ms()));
+        config.groups = self.groups;
         config.joins = id > self.nodes;
         config.replicas = usize::try_from(self.replicas).unwrap_or(usize::MAX);
         config.log.segment_bytes = SEGMENT_BYTES;

@@ -47,6 +47,7 @@ mod nights;
 mod operator;
 mod oracle;
 mod outside;
+mod owners;
 mod receiver;
 mod report;
 mod rng;

@@ -4,6 +4,7 @@
 //! again when nobody answered.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -37,6 +38,20 @@ struct Plan {
     /// What will have bitten when the plan is carried out.
     under_way: Vec<Fault>,
     is_done: bool,
+    /// Whether replicas may be moved for a merge.
+    may_align: bool,
+}
+
+impl Plan {
+    /// Gives these shards the keepers of the first.
+    fn align(&mut self, shards: RangeInclusive<u16>) {
+        let first = self.keepers.get(shards.start()).cloned().unwrap_or_default();
+        for (_, keepers) in self.keepers.range_mut(shards).filter(|(_, keepers)| **keepers != first)
+        {
+            keepers.clone_from(&first);
+            self.is_done = false;
+        }
+    }
 }
 
 impl Operator {
@@ -44,13 +59,36 @@ impl Operator {
     pub(crate) fn new(cluster: Cluster, bites: Bites) -> Self {
         let keepers = cluster.first_keepers();
         let (leaving, under_way) = (BTreeSet::new(), Vec::new());
-        let plan = Plan { keepers, leaving, under_way, is_done: true };
+        let plan = Plan { keepers, leaving, under_way, is_done: true, may_align: true };
         Self { cluster, bites, plan: Arc::new(Mutex::new(plan)) }
     }
 
-    /// Who is to keep each group.
+    /// Who is to keep each shard.
     pub(crate) fn keepers(&self) -> Keepers {
         self.plan().keepers.clone()
+    }
+
+    /// Who is to keep each group, by its first shard.
+    pub(crate) fn group_keepers(&self) -> Keepers {
+        let (mut keepers, groups) = (self.keepers(), self.cluster.owners.current());
+        keepers.retain(|shard, _| {
+            !groups.iter().any(|group| group.has(*shard) && group.first() != *shard)
+        });
+        keepers
+    }
+
+    /// Plans the same keepers for these shards, if nothing else is planned. Returns whether replicas have to move.
+    pub(crate) fn align(&self, shards: RangeInclusive<u16>) -> bool {
+        let mut plan = self.plan();
+        if !plan.is_done || !plan.may_align {
+            return false;
+        }
+        plan.align(shards);
+        !plan.is_done
+    }
+
+    pub(crate) fn allow_aligning(&self, may_align: bool) {
+        self.plan().may_align = may_align;
     }
 
     /// Whether everything is as it is to be.
@@ -58,7 +96,7 @@ impl Operator {
         self.plan().is_done
     }
 
-    /// From now on a node keeps in a group what another kept. When it is so, the fault that it is has bitten.
+    /// From now on a node keeps what another kept, in the group that begins with `shard`. When it is so, the fault that it is has bitten.
     pub(crate) fn replace(&self, shard: u16, old: u64, new: u64, why: Option<Fault>) {
         let mut plan = self.plan();
         if let Some(keepers) = plan.keepers.get_mut(&shard)
@@ -68,6 +106,7 @@ impl Operator {
             plan.under_way.extend(why);
             plan.is_done = false;
         }
+        self.follow_groups(&mut plan);
     }
 
     /// A node is to be switched off when it keeps nothing any more.
@@ -79,10 +118,10 @@ impl Operator {
     pub(crate) async fn work(self) {
         loop {
             if !self.is_done() {
-                let keepers = self.keepers();
+                let keepers = self.group_keepers();
                 let steps = keepers.iter().map(|(shard, keepers)| self.step(*shard, keepers));
                 let done = join_all(steps).await;
-                if done.into_iter().all(|is_done| is_done) && self.keepers() == keepers {
+                if done.into_iter().all(|is_done| is_done) && self.group_keepers() == keepers {
                     self.carried_out();
                 }
             }
@@ -122,8 +161,15 @@ impl Operator {
         false
     }
 
+    /// A group's first shard decides for the others, also when a merge has overtaken a plan.
+    fn follow_groups(&self, plan: &mut Plan) {
+        self.cluster.owners.current().into_iter().for_each(|group| plan.align(group.shards()));
+    }
+
     fn plan(&self) -> MutexGuard<'_, Plan> {
-        self.plan.lock().unwrap_or_else(PoisonError::into_inner)
+        let mut plan = self.plan.lock().unwrap_or_else(PoisonError::into_inner);
+        self.follow_groups(&mut plan);
+        plan
     }
 }
 
@@ -135,7 +181,8 @@ fn next(status: &ReplicaStatus, keepers: &BTreeSet<u64>, leader: u64) -> Option<
         return Some(Change::AddLearner { node: *node, address: address(*node) });
     }
     let add = keepers.difference(&voters).next().copied();
-    let remove = voters.difference(keepers).next().copied();
+    // The leader goes last, so that it has an heir even if all voters change.
+    let remove = voters.difference(keepers).copied().min_by_key(|node| *node == leader);
     if remove == Some(leader) {
         let matched: BTreeMap<u64, Option<u64>> = status.matched.iter().copied().collect();
         let heirs = voters.intersection(keepers);

@@ -32,6 +32,10 @@ pub struct Report {
     pub reads: u64,
     /// How often another leader followed one.
     pub leader_changes: u64,
+    /// How often a group was split.
+    pub splits: u64,
+    /// How often groups were merged.
+    pub merges: u64,
     /// How often each kind of fault has bitten.
     pub bites: BTreeMap<Fault, u64>,
     /// How often the later kinds of work came to each of their ends, under names like `top-up:done`.
@@ -69,6 +73,8 @@ impl Report {
             "given_up": self.given_up,
             "reads": self.reads,
             "leader_changes": self.leader_changes,
+            "splits": self.splits,
+            "merges": self.merges,
             "simulated_ms": u64::try_from(self.elapsed.as_millis()).unwrap_or(u64::MAX),
             "counts": self.counts(),
             "bites": bites,
@@ -87,6 +93,7 @@ impl fmt::Display for Report {
         write!(f, "{acknowledged} acknowledged, {replayed} replayed, ")?;
         write!(f, "{} in sessions, {} given up, {reads} reads, ", self.in_sessions, self.given_up)?;
         write!(f, "{kinds} kinds of fault, {leader_changes} changes of leader, ")?;
+        write!(f, "{} splits, {} merges, ", self.splits, self.merges)?;
         write!(f, "{} s", self.elapsed.as_secs())?;
         for (end, count) in &self.ends {
             write!(f, ", {count} {end}")?;
@@ -120,6 +127,10 @@ pub struct Summary {
     pub acknowledged: u64,
     /// Outcomes that the SDK's sessions brought.
     pub in_sessions: u64,
+    /// How often a group was split.
+    pub splits: u64,
+    /// How often groups were merged.
+    pub merges: u64,
     /// How often the later kinds of work came to each of their ends.
     pub ends: BTreeMap<String, u64>,
     /// Of each kind of fault: in how many runs it was drawn, in how many it has bitten, and how often altogether.
@@ -136,6 +147,8 @@ impl Summary {
         more(&mut self.failed, u64::from(!report.broken.is_empty()));
         more(&mut self.acknowledged, report.acknowledged);
         more(&mut self.in_sessions, report.in_sessions);
+        more(&mut self.splits, report.splits);
+        more(&mut self.merges, report.merges);
         self.simulated = self.simulated.saturating_add(report.elapsed);
         for (end, count) in &report.ends {
             more(self.ends.entry(end.clone()).or_default(), *count);
@@ -152,8 +165,9 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { seeds, counted, failed, acknowledged, in_sessions, ends, faults, simulated } =
-            self;
+        let Self {
+            seeds, counted, failed, acknowledged, in_sessions, ends, faults, simulated, ..
+        } = self;
         writeln!(f, "fault               drawn   bitten    times")?;
         for (fault, [drawn, bitten, times]) in faults {
             writeln!(f, "{:<18} {drawn:>6} {bitten:>8} {times:>8}", fault.name())?;
@@ -163,6 +177,7 @@ impl fmt::Display for Summary {
         }
         write!(f, "{seeds} seeds, {counted} count, {failed} failed; ")?;
         write!(f, "{acknowledged} acknowledged, {in_sessions} outcomes in sessions, ")?;
+        write!(f, "{} splits, {} merges, ", self.splits, self.merges)?;
         write!(f, "{} simulated seconds", simulated.as_secs())
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use consensus::failpoint::{self, Observed};
 use futures::future::{join, join_all};
 use ledger::{AccountId, Event, EventFilter, EventPlace, Order, OrderId, Posting};
 use runtime::simulated;
@@ -21,6 +22,7 @@ use crate::invariants::{self, View};
 use crate::nemesis::Nemesis;
 use crate::operator::Operator;
 use crate::oracle::Oracle;
+use crate::owners::Owners;
 use crate::report::Report;
 use crate::session::Session;
 use crate::trace::Trace;
@@ -67,6 +69,9 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         let session = Session::new((seed, number), around, Arc::clone(&streams), through);
         Client::new(session, draw.clone(), Arc::clone(&accounts))
     };
+    let around = (cluster.clone(), gateways.clone(), oracle.clone());
+    let nemesis = Nemesis::new(seed, around, operator.clone(), bites.clone());
+    observe(cluster.owners.clone(), nemesis.clone());
 
     let mut first = client(draw.clients, &[]);
     begin(&cluster, &oracle, &mut first).await;
@@ -75,8 +80,6 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     }
     simulated::spawn(operator.clone().work());
     let until = simulated::elapsed().saturating_add(draw.harm());
-    let around = (cluster.clone(), gateways.clone(), oracle.clone());
-    let nemesis = Nemesis::new(seed, around, operator.clone(), bites.clone());
     let mut clients: Vec<Client> =
         (0..draw.clients).map(|number| client(number, &gateways.ids())).collect();
     let working = join_all(clients.iter_mut().map(|client| client.work(until)));
@@ -104,7 +107,8 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     };
     let broken = invariants::broken(&view);
     note_end(&cluster, &trace);
-    let (trace, events) = trace.sum();
+    failpoint::observe(None);
+    let ((trace, events), (splits, merges)) = (trace.sum(), cluster.owners.splits_and_merges());
     Report {
         seed,
         draw,
@@ -115,12 +119,23 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         given_up: oracle.given_up(),
         reads: u64::try_from(oracle.sights().len()).unwrap_or(u64::MAX),
         leader_changes: cluster.plan.leader_terms.changes(),
+        splits,
+        merges,
         bites: bites.counts(),
         ends: effects.into_iter().flat_map(|effects| effects.ends).chain(oracle.ends()).collect(),
         trace,
         events,
         elapsed: simulated::elapsed(),
     }
+}
+
+/// Passes on what the nodes report from the inside.
+fn observe(owners: Owners, nemesis: Nemesis) {
+    failpoint::observe(Some(Box::new(move |observed| match observed {
+        Observed::Reached(step) => nemesis.reached(step),
+        Observed::Opened(group) => owners.opened(group),
+        Observed::Stepped(step) => owners.stepped(step),
+    })));
 }
 
 /// What follows from all that clients heard, and from what the bank did.
@@ -303,6 +318,9 @@ fn note_end(cluster: &Cluster, trace: &Trace) {
         for (node, replica) in cluster.replicas(shard) {
             let (index, digest) = replica.with_ledger(|ledger| (ledger.index(), ledger.digest()));
             trace.note(format_args!("shard {shard} on node {node}: {digest:032x} at {index}"));
+            if replica.group().id().first() == shard {
+                trace.note(format_args!("node {node}: {:?}", replica.group().status()));
+            }
         }
     }
 }

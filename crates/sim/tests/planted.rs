@@ -11,7 +11,7 @@ use ledger::Plant;
 
 /// Bugs, and a seed that catches each. When what seeds draw has changed it may be another's turn; then the first
 /// that catches it stands in the output.
-const CAUGHT: [(Plant, u64); 35] = [
+const CAUGHT: [(Plant, u64); 39] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -47,6 +47,10 @@ const CAUGHT: [(Plant, u64); 35] = [
     (Plant::LendAfterClosing, 1),
     (Plant::LateAcknowledgement, 1),
     (Plant::LeaveChargeOpen, 1),
+    (Plant::ServeSealed, 1),
+    (Plant::MixCheckpoints, 1),
+    (Plant::ForgetChannels, 1),
+    (Plant::RetireEarly, 1),
 ];
 
 /// What clusters are drawn to be for [`Plant::PlainRead`]: it takes many reads, and leaders that do not hear of the next one.
@@ -67,6 +71,10 @@ const CREDIT: &str = "nodes=3 shards=2 replicas=3 clients=40 harm=25000 work=cre
 
 /// The same for the bug in the gateway's charge-and-pay flow.
 const CODES: &str = "nodes=3 shards=2 replicas=3 clients=8 gateways=2 harm=5000 work=payment-code:1 faults=kill,gateway-kill";
+
+/// The same for the bugs of groups. With few clients, no later payment wakes a channel that was forgotten.
+const GROUPS: &str = "nodes=3 shards=4 replicas=3 clients=3 groups=2 harm=12000 work=transfer:1 \
+                      faults=regroup,regroup-crash,torn-checkpoint,blackout";
 
 /// A bug that so many seeds do not notice is missed.
 const SEEDS_MAX: u64 = 100;
@@ -113,6 +121,9 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         Plant::PlainRead => Some(READS),
         Plant::LateAcknowledgement => Some(SLOW_LINKS),
         Plant::LeaveChargeOpen => Some(CODES),
+        Plant::ServeSealed | Plant::MixCheckpoints | Plant::ForgetChannels | Plant::RetireEarly => {
+            Some(GROUPS)
+        }
         _ => None,
     }
 }

@@ -3,13 +3,16 @@
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use sim::{Draw, Report, Summary, run};
+use sim::{Draw, Fault, Report, Summary, run};
 
 /// Seeds of each run of the tests; `make sim` runs more.
 const SEEDS: u64 = 24;
 
 /// How many of them have to count: a seed may draw little harm, or harm that leaves little time for work.
 const COUNTED_MIN: u64 = 18;
+
+/// From this seed on, every run splits and merges groups.
+const FIRST_WITH_GROUPS: u64 = 101;
 
 /// Every seed that ever failed, one a line: the seed, what it was drawn to be, and after a `#` what was wrong.
 const FAILED_ONCE: &str = include_str!("failed-once.txt");
@@ -109,6 +112,29 @@ fn seeds_hold() {
 }
 
 #[test]
+fn groups_split_and_merge_under_every_aimed_fault() {
+    let mut missing =
+        vec![Fault::RegroupRace, Fault::RegroupCrash, Fault::RegroupMissed, Fault::TornCheckpoint];
+    let mut summary = Summary::default();
+    for first in (FIRST_WITH_GROUPS..).step_by(2).take(30) {
+        let runs = [first, first + 1].map(|seed| {
+            let mut draw = Draw::of(seed);
+            draw.faults.extend(&missing);
+            (seed, draw)
+        });
+        for report in run_all(&runs) {
+            assert!(report.broken.is_empty(), "{report}");
+            missing.retain(|fault| !report.bites.contains_key(fault));
+            summary.add(&report);
+        }
+        if missing.is_empty() && summary.splits >= 8 && summary.merges >= 8 {
+            return;
+        }
+    }
+    panic!("too few splits or merges, or no seed has {missing:?}: {summary}");
+}
+
+#[test]
 fn later_work_is_done_and_holds() {
     let draw = |options: &str, work: &str| -> Draw {
         let cluster = "nodes=3 shards=2 replicas=3 clients=24 harm=7000";
@@ -172,14 +198,18 @@ fn seeds_that_ever_failed_hold() {
 
 #[test]
 fn the_same_seed_gives_the_same_trace_in_every_process() {
+    let seed = FIRST_WITH_GROUPS;
     let of_process = || {
-        let ran = Command::new(env!("CARGO_BIN_EXE_sim")).args(["--seed", "5"]).output().unwrap();
+        let ran = Command::new(env!("CARGO_BIN_EXE_sim"))
+            .args(["--seed", &seed.to_string()])
+            .output()
+            .unwrap();
         String::from_utf8(ran.stdout).unwrap()
     };
     let first = of_process();
     assert_eq!(first, of_process());
     // In a process that has run another seed before, it is the same still.
     let _other = run(6, &Draw::of(6), false);
-    let draw = Draw::of(5);
-    assert_eq!(first.trim_end(), format!("{draw}\n{}", run(5, &draw, false)));
+    let draw = Draw::of(seed);
+    assert_eq!(first.trim_end(), format!("{draw}\n{}", run(seed, &draw, false)));
 }

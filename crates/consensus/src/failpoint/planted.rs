@@ -10,7 +10,7 @@ use ledger::{Command, Message, Plant};
 use rustix::process::{Signal, getpid, kill_process};
 use storage::failpoint::Failpoint;
 
-use super::{Moment, Operation, Part, Step};
+use super::{Moment, Observed, Operation, Part, Step};
 use crate::raft::Membership;
 
 /// Where files say who is to die, and what this process is called there.
@@ -75,6 +75,7 @@ impl Traffic {
 impl Operation {
     /// The step is reached: who is to die there does.
     pub fn reached(self) {
+        Observed::Reached(self).report();
         strike(&self);
     }
 }

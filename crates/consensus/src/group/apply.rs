@@ -15,7 +15,7 @@ use std::sync::atomic::Ordering;
 
 use ledger::{AccountId, Batch, Decided, Ledger, OrderId, PeerSet, Request, Said, Slot, TenantId};
 
-use crate::failpoint::Plant;
+use crate::failpoint::{Observed, Plant, ShardStep};
 use crate::group::state::GroupState;
 use crate::shard::Shard;
 use crate::shard::spill::Spiller;
@@ -73,6 +73,7 @@ pub(crate) struct Applier {
 
 impl Applier {
     pub(crate) fn new(state: Arc<GroupState>, spillers: Vec<Spiller>) -> Self {
+        Observed::Opened(state.id).report();
         let mut applier = Self { state, spillers, senders: Vec::new(), requests_in_turn: 0 };
         applier.reset();
         applier
@@ -185,6 +186,9 @@ impl Applier {
         bytes: usize,
         effects: &mut Vec<ShardEffects>,
     ) -> io::Result<Decided> {
+        let (group, at, requests) = (self.state.id, batch.at(), batch.requests().len());
+        Observed::Stepped(ShardStep { group, shard: shard.number, index: step, at, requests })
+            .report();
         let decided = shard.step(step, batch).await?;
         let mut sent_to = PeerSet::default();
         for peer in decided.sent_to.iter() {

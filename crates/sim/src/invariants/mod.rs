@@ -14,6 +14,7 @@ mod i13_events;
 mod i13_settings;
 mod i14_frozen;
 mod i15_replicas;
+mod i17_owners;
 mod i3_channels;
 mod i4_holds;
 mod i5_envelopes;
@@ -35,7 +36,7 @@ use crate::oracle::Oracle;
 
 pub(crate) use a7_time::is_ahead;
 
-/// Who is to keep each group.
+/// Who is to keep each shard.
 pub(crate) type Keepers = BTreeMap<u16, BTreeSet<u64>>;
 
 /// What there is to look at.
@@ -74,6 +75,7 @@ impl View<'_> {
 /// Everything that does not hold.
 pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
     let checks = [
+        i17_owners::check,
         a4_outcomes::check,
         service_orders::check,
         appeals::check,
@@ -105,6 +107,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
 /// was read, and every bank has said what it did.
 pub(crate) fn is_at_rest(cluster: &Cluster, keepers: &Keepers) -> bool {
     i15_replicas::are_level(cluster, keepers)
+        && i17_owners::are_settled(cluster)
         && i3_channels::are_empty(cluster)
         && i7_repayments::are_over(cluster)
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use consensus::{OpenError, StopReason};
+use ledger::GroupId;
 use runtime::simulated;
 use storage::log::Options;
 use storage::log::sim_disk::Operation;
@@ -219,9 +220,10 @@ impl Nemesis {
         simulated::sleep(long).await;
         simulated::sleep(PEACE_MIN).await;
         // What a leader has counted then, others know by now. Of a group whose log is empty, all is in a checkpoint.
-        let after = self.counted(id);
+        let mut after = self.counted(id);
         simulated::sleep(PEACE_MIN).await;
-        if !after.iter().any(|(group, last)| before.get(group).is_some_and(|was| was < last)) {
+        after.retain(|group, last| before.get(group).is_some_and(|was| *was < *last));
+        if after.is_empty() {
             return;
         }
         self.crash(id, false);
@@ -231,6 +233,7 @@ impl Nemesis {
             Fate::Stopped(reason @ StopReason::Forgot { .. }) => {
                 self.note(format_args!("node {id} is found out: {reason}"));
             }
+            Fate::TakesPart if self.have_ended(&after) => {}
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::TakesPart | Fate::Hangs) => {
                 self.wonder(id, &fate);
             }
@@ -253,6 +256,11 @@ impl Nemesis {
         }
         self.bites.bit(Fault::LostDisk);
         self.replace_dead(id);
+    }
+
+    /// Whether all these groups were split or merged. Nobody remembers what a node promised in a retired group.
+    pub(super) fn have_ended(&self, groups: &BTreeMap<u32, u64>) -> bool {
+        !groups.keys().any(|group| self.cluster.owners.is_current(GroupId::from_bits(*group)))
     }
 
     pub(super) fn wonder(&self, id: u64, fate: &Fate) {
@@ -313,9 +321,9 @@ impl Nemesis {
     fn counted(&self, id: u64) -> BTreeMap<u32, u64> {
         let of = |shard: u16| {
             let (_, leader) = self.cluster.leader(shard)?;
-            let matched = leader.status().matched;
+            let matched = leader.group().status().matched;
             let (_, counted) = *matched.iter().find(|(node, _)| *node == id)?;
-            Some((shard.into(), counted?))
+            Some((leader.group().id().to_bits(), counted?))
         };
         self.cluster.plan.shards.groups().filter_map(of).collect()
     }

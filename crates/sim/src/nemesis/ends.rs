@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use consensus::{Replica, StopReason};
+use consensus::{Group, StopReason};
 use runtime::simulated;
 
 use super::Nemesis;
@@ -71,6 +71,7 @@ impl Nemesis {
             Fate::Stopped(reason @ StopReason::Forgot { .. }) => {
                 self.note(format_args!("node {id} is found out: {reason}"));
             }
+            Fate::TakesPart if self.have_ended(&told) => {}
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::TakesPart | Fate::Hangs) => {
                 self.wonder(id, &fate);
             }
@@ -85,25 +86,25 @@ impl Nemesis {
         &self,
         id: u64,
         before: &BTreeMap<u32, u64>,
-    ) -> Option<BTreeMap<u16, u64>> {
+    ) -> Option<BTreeMap<u32, u64>> {
         let until = simulated::elapsed().saturating_add(QUIET_MAX);
         let (mut led, mut quiet) = (self.led_by(id)?, 0_u32);
         while simulated::elapsed() < until {
             simulated::sleep(LOOK_EVERY).await;
             let now = self.led_by(id)?;
-            let is_new = |(shard, now): (&u16, &Led)| {
-                led.get(shard).is_none_or(|led| led.committed < now.committed)
+            let is_new = |(group, now): (&u32, &Led)| {
+                led.get(group).is_none_or(|led| led.committed < now.committed)
             };
             quiet = if now.iter().any(is_new) { 0 } else { quiet.saturating_add(1) };
             led = now
                 .into_iter()
-                .map(|(shard, now)| (shard, led.get(&shard).copied().unwrap_or_default().next(now)))
+                .map(|(group, now)| (group, led.get(&group).copied().unwrap_or_default().next(now)))
                 .collect();
-            let is_more = |(shard, led): (&u16, &Led)| {
-                let was = before.get(&u32::from(*shard)).copied();
-                (was.unwrap_or(0) < led.told).then_some((*shard, led.told))
+            let is_more = |(group, led): (&u32, &Led)| {
+                let was = before.get(group).copied();
+                (was.unwrap_or(0) < led.told).then_some((*group, led.told))
             };
-            let told: BTreeMap<u16, u64> = led.iter().filter_map(is_more).collect();
+            let told: BTreeMap<u32, u64> = led.iter().filter_map(is_more).collect();
             if quiet >= QUIET_LOOKS && !told.is_empty() {
                 return Some(told);
             }
@@ -112,15 +113,15 @@ impl Nemesis {
     }
 
     /// The groups that a node leads.
-    fn led_by(&self, id: u64) -> Option<BTreeMap<u16, Led>> {
+    fn led_by(&self, id: u64) -> Option<BTreeMap<u32, Led>> {
         let host = self.cluster.host(id)?;
-        let led = |replica: &Arc<Replica>| {
-            let status = replica.group().status();
+        let led = |group: &Arc<Group>| {
+            let status = group.status();
             let own = status.matched.iter().find(|(node, _)| *node == id)?.1;
             let (committed, flushed) = (status.cluster_committed.unwrap_or(0), own.unwrap_or(0));
             let led = Led { term: status.term, committed, flushed, told: 0 };
-            status.is_leader.then_some((replica.shard(), led))
+            status.is_leader.then_some((status.group.to_bits(), led))
         };
-        Some(host.node.replicas().iter().filter_map(led).collect())
+        Some(host.node.groups().iter().filter_map(led).collect())
     }
 }

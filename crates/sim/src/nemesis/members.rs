@@ -27,7 +27,7 @@ impl Nemesis {
         let new = self.cluster.grow();
         self.note(format_args!("node {new} joins"));
         self.start_soon(new);
-        for (shard, keepers) in self.operator.keepers() {
+        for (shard, keepers) in self.operator.group_keepers() {
             let keepers: Vec<u64> = keepers.into_iter().collect();
             let old = self.rng.pick(&keepers);
             if let Some(old) = old.filter(|_| shard == 0 || self.rng.happens(400)) {
@@ -41,9 +41,9 @@ impl Nemesis {
         if !self.operator.is_done() {
             return;
         }
-        let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
+        let shards: Vec<u16> = self.operator.group_keepers().into_keys().collect();
         let shard = self.rng.pick(&shards).unwrap_or(0);
-        let keepers = self.operator.keepers().remove(&shard).unwrap_or_default();
+        let keepers = self.operator.group_keepers().remove(&shard).unwrap_or_default();
         let others: Vec<u64> =
             self.cluster.ids().into_iter().filter(|id| !keepers.contains(id)).collect();
         let keepers: Vec<u64> = keepers.into_iter().collect();
@@ -62,7 +62,7 @@ impl Nemesis {
         }
         let id = self.victim();
         self.note(format_args!("node {id} is to leave"));
-        for (shard, keepers) in self.operator.keepers() {
+        for (shard, keepers) in self.operator.group_keepers() {
             let others: Vec<u64> =
                 ids.iter().copied().filter(|other| !keepers.contains(other)).collect();
             if let Some(to) = self.rng.pick(&others).filter(|_| keepers.contains(&id)) {

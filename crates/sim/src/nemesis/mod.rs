@@ -1,4 +1,5 @@
-//! What goes wrong: two things at a time, one of the network and one of the machines, each drawn from the seed.
+//! What goes wrong: two things at a time, one of the network and one of the machines, each drawn from the seed. Beside them, an
+//! operator splits and merges groups.
 //!
 //! Harm that no cluster could bear is not done. A disk that goes backwards while those who remember its promises lose their
 //! memory takes what it promised with it; so whoever harms a disk waits for *peace* first: nothing else goes wrong until the
@@ -8,14 +9,17 @@ mod clocks;
 mod disks;
 mod ends;
 mod gateways;
+mod groups;
 mod members;
 mod network;
 mod nodes;
+mod traps;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join;
+use consensus::failpoint::Operation;
+use futures::future::join3;
 use runtime::simulated;
 use tokio::sync::Mutex;
 
@@ -38,6 +42,7 @@ pub(crate) struct Nemesis {
     bites: Bites,
     /// Held while something goes wrong with the network.
     peace: Arc<Mutex<()>>,
+    trap: Arc<std::sync::Mutex<Option<traps::Trap>>>,
 }
 
 impl Nemesis {
@@ -49,17 +54,26 @@ impl Nemesis {
         bites: Bites,
     ) -> Self {
         let (rng, peace) = (Rng::of(seed, "nemesis"), Arc::default());
-        Self { rng, cluster, gateways, oracle, operator, bites, peace }
+        Self { rng, cluster, gateways, oracle, operator, bites, peace, trap: Arc::default() }
     }
 
     /// Does harm until a time has passed; then everything is well again.
     pub(crate) async fn rage(mut self, draw: &Draw, until: Duration) {
-        let (of_network, of_nodes): (Vec<Fault>, Vec<Fault>) =
+        let (of_network, mut of_nodes): (Vec<Fault>, Vec<Fault>) =
             draw.faults.iter().copied().partition(|fault| fault.is_of_the_network());
+        of_nodes.retain(|fault| !matches!(fault, Fault::Regroup | Fault::RegroupRace));
+        if draw.faults.contains(&Fault::RegroupCrash) {
+            // It has many steps to cover, so it gets three turns.
+            of_nodes.extend([Fault::RegroupCrash; 2]);
+        }
         let drifting = draw.faults.contains(&Fault::Drift).then(|| self.drift());
         let mut other = self.clone();
         other.rng = Rng::of(self.rng.draw(), "network");
-        join(self.harm_nodes(&of_nodes, until), other.harm_network(&of_network, until)).await;
+        let mut third = self.clone();
+        third.rng = Rng::of(third.rng.draw(), "regroup");
+        let (nodes, network) =
+            (self.harm_nodes(&of_nodes, until), other.harm_network(&of_network, until));
+        join3(nodes, network, Box::pin(third.regroup(draw, until))).await;
         self.heal(drifting.flatten()).await;
     }
 
@@ -80,10 +94,10 @@ impl Nemesis {
         while simulated::elapsed() < until {
             let quiet = self.rng.time(50, 500);
             simulated::sleep(quiet).await;
-            match self.rng.pick(faults) {
-                Some(fault) => self.harm_node(fault).await,
-                None => return,
-            }
+            let Some(fault) = self.rng.pick(faults) else { return };
+            self.operator.allow_aligning(!fault.costs_a_node());
+            self.harm_node(fault).await;
+            self.operator.allow_aligning(true);
         }
     }
 
@@ -109,8 +123,13 @@ impl Nemesis {
             Fault::GatewayKill => self.kill_gateway().await,
             Fault::GatewayPause => self.pause_gateway().await,
             Fault::GatewayDrain => self.drain_gateway().await,
-            // It began with the run; the others are the network's.
+            Fault::RegroupCrash => self.crash_in_regrouping().await,
+            Fault::RegroupMissed => self.miss_regrouping().await,
+            Fault::TornCheckpoint => self.crash_at(Operation::RegroupCheckpointing, fault).await,
+            // The first three last for the whole run; the others are the network's.
             Fault::Drift
+            | Fault::Regroup
+            | Fault::RegroupRace
             | Fault::CutOff
             | Fault::Split
             | Fault::OneWay
@@ -171,7 +190,7 @@ impl Nemesis {
         let new = self.cluster.grow();
         self.note(format_args!("node {new} is to replace node {id}"));
         self.start_soon(new);
-        for (shard, keepers) in self.operator.keepers() {
+        for (shard, keepers) in self.operator.group_keepers() {
             if keepers.contains(&id) {
                 self.operator.replace(shard, id, new, None);
             }

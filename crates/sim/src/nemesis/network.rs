@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ledger::Ledger;
 use runtime::simulated;
 
 use super::Nemesis;
@@ -96,14 +97,14 @@ impl Nemesis {
             .cluster
             .replicas(0)
             .iter()
-            .map(|(_, any)| any.group().status().applied)
+            .map(|(_, any)| any.with_ledger(Ledger::index))
             .max()
             .unwrap_or(0);
         let is_confirmed = replica.group().read_index().await.is_ok();
-        let shown = replica.group().status().applied;
+        let shown = replica.with_ledger(Ledger::index);
         if is_confirmed && shown < newest {
             self.oracle.accuses(format!(
-                "stale read: node {id} confirmed entry {shown} after entry {newest} was applied"
+                "stale read: node {id} confirmed step {shown} after step {newest} was applied"
             ));
         }
     }

@@ -1,0 +1,53 @@
+//! Lets the simulator watch its nodes from the inside. In every other build a report is no instruction at all.
+
+use ledger::{GroupId, Time};
+
+use super::Operation;
+
+/// What a node is doing at this moment.
+#[derive(Clone, Copy, Debug)]
+pub enum Observed {
+    /// It has reached a failpoint.
+    Reached(Operation),
+    /// It builds a replica of a group.
+    Opened(GroupId),
+    /// It applies a batch to a shard.
+    Stepped(ShardStep),
+}
+
+/// One step of a shard. It is equal on all replicas.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ShardStep {
+    /// The group that applies it.
+    pub group: GroupId,
+    /// The shard.
+    pub shard: u16,
+    /// The step's number.
+    pub index: u64,
+    /// The batch's time.
+    pub at: Time,
+    /// How many requests and messages the batch has.
+    pub requests: usize,
+}
+
+#[cfg(feature = "simulated")]
+type Observer = Option<Box<dyn Fn(Observed)>>;
+
+#[cfg(feature = "simulated")]
+thread_local! {
+    static OBSERVER: std::cell::RefCell<Observer> = std::cell::RefCell::default();
+}
+
+/// Sets or removes the observer of all nodes on this thread.
+#[cfg(feature = "simulated")]
+pub fn observe(observer: Observer) {
+    OBSERVER.set(observer);
+}
+
+impl Observed {
+    #[inline]
+    pub(crate) fn report(self) {
+        #[cfg(feature = "simulated")]
+        OBSERVER.with_borrow(|observer| observer.iter().for_each(|observer| observer(self)));
+    }
+}
