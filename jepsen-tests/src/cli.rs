@@ -14,7 +14,7 @@ use crate::hosts::shell::works;
 use crate::kills;
 use crate::nemesis::{Family, families};
 use crate::report::{self, Ending, Results};
-use crate::run::{Wanted, run};
+use crate::run::{SHARDS, Wanted, run};
 use crate::workload::{WORKLOADS, Workload};
 
 /// How much more is asked in a mix of all workloads than in one of two.
@@ -37,7 +37,7 @@ struct Cli {
 enum Command {
     /// Run chosen workloads under chosen faults
     Run(Run),
-    /// Run workloads w1 and w2 under four faults, 30 seconds each
+    /// Run workloads w1 and w2 under four fault families and scaling, 30 seconds each
     Short(Around),
     /// Run every workload under every fault family; takes hours
     Matrix {
@@ -77,7 +77,7 @@ struct Run {
     /// w16 passwords, w17 payrolls, w18 credit
     #[arg(long, value_delimiter = ',', default_value = "w1,w5")]
     workload: Vec<Workload>,
-    /// Faults to inject: families n1 to n18, or single faults such as kill-leader
+    /// Faults to inject: families n1 to n19, or single faults such as kill-leader
     #[arg(long, value_delimiter = ',', default_value = "n2")]
     fault: Vec<Family>,
     /// Duration of the run
@@ -101,6 +101,12 @@ struct Around {
     /// Number of nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     nodes: u64,
+    /// Number of groups that carry the 4 shards at the start [default: one for each shard; `short` varies it]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=i64::from(SHARDS)))]
+    groups: Option<u16>,
+    /// Worker threads of each node and gateway; ignored by releases without --threads
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=64))]
+    threads: u16,
     /// Directory for saved runs
     #[arg(long, value_name = "DIR", default_value = "runs/jepsen")]
     out: PathBuf,
@@ -201,12 +207,21 @@ fn one(run: &Run, around: &Around, net: Option<&Net>) -> anyhow::Result<u8> {
 }
 
 fn short(around: &Around, net: Option<&Net>) -> anyhow::Result<u8> {
-    let faults = if net.is_some() { ["n2", "n3", "n4", "n6"] } else { ["n2", "n3", "n4", "n5"] };
+    // A family, the scaling that takes turns with it, and the groups at the start.
+    let runs = [
+        ("n2", Some("scale-interrupt"), SHARDS),
+        ("n3", Some("scale-kill"), 1),
+        ("n4", None, 2),
+        (if net.is_some() { "n6" } else { "n5" }, Some("scale-cut"), 3),
+    ];
     let mut exits = Vec::new();
-    for (number, fault) in (0_u64..).zip(faults) {
+    for (number, (fault, scaling, groups)) in (0_u64..).zip(runs) {
         let mut wanted = wanted(around, net, fault)?;
         wanted.workloads = vec![Workload::Bank, Workload::Storm, Workload::Reads];
-        wanted.families = vec![fault.parse().map_err(anyhow::Error::msg)?];
+        for name in std::iter::once(fault).chain(scaling) {
+            wanted.families.push(name.parse::<Family>().map_err(anyhow::Error::msg)?);
+        }
+        wanted.groups = around.groups.or(Some(groups));
         wanted.seed = around.seed.saturating_add(number);
         exits.push(one_of(&wanted, around));
         if let Some(net) = net {
@@ -302,6 +317,8 @@ fn wanted(around: &Around, net: Option<&Net>, name: &str) -> anyhow::Result<Want
         rate: around.rate,
         callers: around.callers,
         nodes: around.nodes,
+        groups: around.groups,
+        threads: around.threads,
         out: std::fs::canonicalize(&out)?,
         binary: there(&around.binary)?,
         planted: around.planted.as_ref().map(there).transpose()?,

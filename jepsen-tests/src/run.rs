@@ -58,6 +58,10 @@ pub(crate) struct Wanted {
     pub(crate) callers: u64,
     /// Nodes.
     pub(crate) nodes: u64,
+    /// Groups at the beginning. `None` for one for each shard.
+    pub(crate) groups: Option<u16>,
+    /// Worker threads of each node and gateway, if the binary has the flag.
+    pub(crate) threads: u16,
     /// The run's folder.
     pub(crate) out: PathBuf,
     /// The binary under test.
@@ -72,7 +76,7 @@ pub(crate) struct Wanted {
 const GATEWAYS: u64 = 2;
 
 /// Shards of accounts.
-const SHARDS: u16 = 4;
+pub(crate) const SHARDS: u16 = 4;
 
 impl Wanted {
     /// The binary that runs.
@@ -104,6 +108,8 @@ impl Wanted {
             Needs::Nothing => None,
             Needs::Net => self.net.is_none().then(|| "there are no network namespaces".to_owned()),
             Needs::Disks => no_disks.clone(),
+            Needs::Groups => (!works(&[&text(binary), "cluster", "scale", "--help"]))
+                .then(|| "this release has no `cluster scale`".to_owned()),
             Needs::Planted => (!is_planted).then(|| "only a planted build has it".to_owned()),
         };
         let refused: Vec<String> = all
@@ -132,6 +138,8 @@ impl Wanted {
             binary: self.binary().to_owned(),
             dir: self.out.clone(),
             shards: SHARDS,
+            groups: self.groups,
+            threads: self.threads,
             nodes: self.nodes,
             gateways: GATEWAYS,
             net: self.net.clone(),
@@ -425,6 +433,8 @@ mod tests {
             rate: 1,
             callers: 1,
             nodes: 3,
+            groups: None,
+            threads: 1,
             out: PathBuf::from("out"),
             binary: PathBuf::from("ordinary"),
             planted: Some(PathBuf::from("planted")),

@@ -9,7 +9,8 @@ use crate::history::{Answer, End, History};
 /// How long it may take, in nanoseconds.
 const HEALED_MAX: u64 = 60_000_000_000;
 
-/// A phase whose name begins so tells of a process that ended by itself, or went on when it had to end.
+/// A phase whose name begins so tells of a process that ended by itself or went on when it had to end, or of a scaling that
+/// could not be finished.
 pub(crate) const DIED: &str = "died: ";
 
 pub(super) fn check(history: &History) -> Verdict {

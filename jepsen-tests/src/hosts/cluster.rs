@@ -50,6 +50,10 @@ pub(crate) struct Plan {
     pub(crate) dir: PathBuf,
     /// Shards of accounts.
     pub(crate) shards: u16,
+    /// Groups at the beginning. `None` for one for each shard.
+    pub(crate) groups: Option<u16>,
+    /// Worker threads of each node and gateway, if the binary has the flag.
+    pub(crate) threads: u16,
     /// Nodes at the beginning.
     pub(crate) nodes: u64,
     /// Gateways.
@@ -89,6 +93,8 @@ pub(crate) struct NodeStatus {
 pub(crate) struct ShardStatus {
     /// Which.
     pub(crate) shard: u16,
+    /// The first shard of its group. Earlier releases name none.
+    group: Option<u16>,
     /// Who leads.
     pub(crate) leader: Option<u64>,
     /// Who keeps it.
@@ -230,6 +236,7 @@ impl Cluster {
     fn write_topology(&self, nodes: impl IntoIterator<Item = u64>) -> anyhow::Result<()> {
         let addresses = &self.addresses;
         let mut text = format!("name = \"jepsen\"\nshards = {}\n", self.plan.shards);
+        text.extend(self.plan.groups.map(|groups| format!("groups = {groups}\n")));
         for id in nodes {
             let address = addresses.get(&Role::Node(id)).context("a node has an address")?;
             let _ = write!(text, "\n[[nodes]]\nid = {id}\ngrpc = \"{address}\"\n");
@@ -271,6 +278,7 @@ impl Cluster {
             Role::Node(id) => {
                 words.extend(["node".to_owned(), "--topology".to_owned(), topology]);
                 words.extend(["--id".to_owned(), id.to_string()]);
+                words.extend(self.threads_flag("node"));
                 words.extend(["--data".to_owned(), text(&self.data(id))]);
                 words.extend((id > self.plan.nodes).then(|| "--join".to_owned()));
                 if let Some(behind) = self.behind.get(&role) {
@@ -280,6 +288,7 @@ impl Cluster {
             Role::Gateway(number) => {
                 words.extend(["gateway".to_owned(), "--topology".to_owned(), topology]);
                 words.extend(["--number".to_owned(), number.to_string(), "--open".to_owned()]);
+                words.extend(self.threads_flag("gateway"));
             }
             Role::Bank => {
                 let address = self.address(role).unwrap_or_default();
@@ -290,6 +299,12 @@ impl Cluster {
         let log = self.plan.dir.join("logs").join(format!("{role}.log"));
         let clock = ("PAYCORE_CLOCK_FILE".to_owned(), text(&self.clock_file(role)));
         self.processes.borrow_mut().insert(role, Process::new(words, vec![clock], log));
+    }
+
+    /// Earlier releases have one thread, and no such flag.
+    fn threads_flag(&self, command: &str) -> Option<String> {
+        let help = run(&[&text(&self.plan.binary), command, "--help"]).ok()?;
+        help.contains("--threads").then(|| format!("--threads={}", self.plan.threads))
     }
 
     /// Starts the nodes and the gateways, and waits until every shard is led and every gateway answers.
@@ -395,6 +410,14 @@ impl Cluster {
         Ok(serde_json::from_str(&said)?)
     }
 
+    /// The number of groups, without the meta group.
+    pub(crate) async fn group_count(&self) -> anyhow::Result<u16> {
+        let status = self.status().await?;
+        let shards = status.shards.iter().filter(|at| at.shard < self.plan.shards);
+        let groups: BTreeSet<u16> = shards.map(|at| at.group.unwrap_or(at.shard)).collect();
+        Ok(u16::try_from(groups.len())?)
+    }
+
     /// Who leads a shard, once somebody does.
     ///
     /// # Errors
@@ -429,6 +452,16 @@ impl Cluster {
         let said = String::from_utf8_lossy(&output.stderr);
         anyhow::ensure!(output.status.success(), "cluster {}: {}", words.join(" "), said.trim());
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    /// `paycore cluster …` as a process that can be watched and killed. It is not started yet.
+    pub(crate) fn background_command(&self, words: &[&str]) -> Process {
+        let (topology, binary) = (text(&self.topology()), text(&self.plan.binary));
+        let mut line = vec![binary.as_str(), "cluster"];
+        line.extend_from_slice(words);
+        line.extend(["--topology", topology.as_str(), "--timeout", COMMAND_MAX]);
+        let log = self.plan.dir.join("logs").join("operator.log");
+        Process::new(line.into_iter().map(str::to_owned).collect(), Vec::new(), log)
     }
 
     /// Stops everything, the gateways first.

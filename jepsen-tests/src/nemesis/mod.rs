@@ -9,6 +9,7 @@ mod kill;
 pub(crate) mod members;
 mod pause;
 mod power;
+mod scale;
 mod skew;
 
 use std::str::FromStr;
@@ -69,6 +70,21 @@ pub(crate) enum Fault {
     LoseDisk,
     /// A disk that can be made to fail does.
     Disk(Ailment),
+    /// Groups are split or merged.
+    Scale(Option<Disturbance>),
+}
+
+/// What happens while `cluster scale` runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Disturbance {
+    /// The command is killed.
+    Interrupt,
+    /// Some node is killed.
+    KillNode,
+    /// All nodes and gateways are killed.
+    KillAll,
+    /// Some node is cut off, the first gateway with it.
+    CutNode,
 }
 
 /// Who does not hear whom, or not at once.
@@ -148,6 +164,11 @@ const FAULTS: &[(&str, Fault)] = &[
     ("full-disk", Fault::Disk(Ailment::Full)),
     ("full-disks", Fault::Disk(Ailment::FullAll)),
     ("no-space", Fault::Disk(Ailment::NoSpace)),
+    ("scale", Fault::Scale(None)),
+    ("scale-interrupt", Fault::Scale(Some(Disturbance::Interrupt))),
+    ("scale-kill", Fault::Scale(Some(Disturbance::KillNode))),
+    ("scale-kill-all", Fault::Scale(Some(Disturbance::KillAll))),
+    ("scale-cut", Fault::Scale(Some(Disturbance::CutNode))),
 ];
 
 /// Families of faults, as they are numbered in the plan of what is tested.
@@ -185,6 +206,7 @@ const FAMILIES: &[(&str, &[Fault])] = &[
             Fault::KillLeader,
             Fault::Net(Trouble::CutLeader),
             Fault::PauseLeader,
+            Fault::Scale(Some(Disturbance::KillNode)),
             Fault::Net(Trouble::Loss),
             Fault::KillGateway,
             Fault::Net(Trouble::Mute),
@@ -212,6 +234,16 @@ const FAMILIES: &[(&str, &[Fault])] = &[
             Fault::StaleDisk,
         ],
     ),
+    (
+        "n19",
+        &[
+            Fault::Scale(Some(Disturbance::KillNode)),
+            Fault::Scale(Some(Disturbance::Interrupt)),
+            Fault::Scale(Some(Disturbance::CutNode)),
+            Fault::Scale(Some(Disturbance::KillAll)),
+            Fault::Scale(None),
+        ],
+    ),
 ];
 
 impl Fault {
@@ -225,6 +257,7 @@ impl Fault {
         match self {
             Self::Net(Trouble::Loss | Trouble::Delay) => Needs::Net,
             Self::Disk(_) => Needs::Disks,
+            Self::Scale(_) => Needs::Groups,
             Self::ClockJump | Self::ClockStrobe => Needs::Planted,
             Self::Net(
                 Trouble::CutLeader
@@ -268,6 +301,8 @@ pub(crate) enum Needs {
     Disks,
     /// A planted build.
     Planted,
+    /// A release that can split and merge groups.
+    Groups,
 }
 
 /// Faults that go together: a family, or one fault.
@@ -364,6 +399,7 @@ impl<'a> Nemesis<'a> {
             Fault::StaleDisk => self.stale_disk(stays).await,
             Fault::LoseDisk => self.lose_disk().await,
             Fault::Disk(ailment) => self.ail(ailment, stays).await,
+            Fault::Scale(disturbance) => self.scale(disturbance, stays).await,
         };
         let Bite { targets, bit, evidence } = match bite {
             Ok(bite) => bite,
