@@ -73,16 +73,17 @@ planted:
 	mkdir -p target/planted
 	install -C target/debug/paycore target/debug/jepsen target/planted/
 
-# Real processes under four kinds of fault, judged from outside.
+# Real processes under four kinds of fault and scaling, judged from outside.
 jepsen-short: planted
 	rm -rf runs/jepsen-short
 	target/planted/jepsen short --binary target/planted/paycore --out runs/jepsen-short
 
-# Load over three nodes while the leader is killed, then all nodes at once, and again while they start.
+# Load over three nodes while groups split and merge, the leader is killed, then all nodes at once, and again while they start.
 chaos: planted
 	rm -rf runs/chaos
 	target/planted/paycore bench transfer-uniform --spawn 3 --shards 4 --cross 50% --duration 30s --batch 100 --rate 2000 \
-		--chaos leader-kill@3s,all-kill@10s,all-kill@12300ms,all-kill@20s,all-kill@22100ms --out runs/chaos
+		--groups 1 --node-threads 2 --gateway-threads 2 --chaos scale-3@1s,scale-2@17s \
+		--chaos leader-kill@5s,all-kill@10s,all-kill@12300ms,all-kill@20s,all-kill@22100ms --out runs/chaos
 	target/planted/paycore verify runs/chaos
 
 # The console and the Python and TypeScript SDKs, each against real processes.

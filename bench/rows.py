@@ -24,6 +24,7 @@ SPAWN = ["--spawn", "3"]
 FULL = ["--connections", "2", "--batch", "4096"]
 # One replica has nobody to wait for: it takes more to keep it busy.
 ALONE = ["--spawn", "1", "--connections", "4", "--batch", "8192"]
+SHARDED = ["--shards", "16", "--groups", "1"]
 ONE_CALL = ["transfer-single", *SPAWN]
 
 CLAIMS = ["envelope-rush", *SPAWN, "--connections", "50", "--batch", "64", "--views", "0"]
@@ -36,11 +37,11 @@ ONE_TIGERBEETLE = _tigerbeetle(clients=32, batch=1)
 PAID_CLAIMS = {"redis": _redis(connections=50, pipeline=64, claims="paid")}
 
 ROWS = [
-    {"name": "sharded-single", "group": "sharded", "title": "16 shards, single calls, random payees",
-     "ours": [*ONE_CALL, "--shards", "16", "--connections", "4", "--inflight", "64"],
+    {"name": "sharded-single", "group": "sharded", "title": "16 shards in one group, single calls, random payees",
+     "ours": [*ONE_CALL, *SHARDED, "--connections", "4", "--inflight", "64"],
      "peers": {**ONE, "tigerbeetle": ONE_TIGERBEETLE}},
-    {"name": "sharded-envelopes", "group": "sharded", "title": "16 shards, claims of red envelopes that all pay",
-     "ours": [*CLAIMS, "--claims", "1", "--shards", "16"], "peers": PAID_CLAIMS},
+    {"name": "sharded-envelopes", "group": "sharded", "title": "16 shards in one group, claims of red envelopes that all pay",
+     "ours": [*CLAIMS, "--claims", "1", *SHARDED], "peers": PAID_CLAIMS},
     {"name": "full-uniform", "group": "full", "title": "full batches, uniform", "ours": ["transfer-uniform", *SPAWN, *FULL],
      "peers": {"tigerbeetle": _tigerbeetle(), **MANY}},
     {"name": "full-hot", "group": "full", "title": "full batches, 80 % to one merchant", "ours": ["transfer-hot", *SPAWN, *FULL],

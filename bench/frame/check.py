@@ -172,6 +172,9 @@ class Tables(unittest.TestCase):
         with self.assertRaises(SystemExit):
             rows.chosen(["nothing"])
 
+    def test_an_earlier_release_runs_the_same_shards_without_groups(self):
+        self.assertEqual(ours.without_groups([*rows.SHARDED, "--batch", "1"]), ["--shards", "16", "--batch", "1"])
+
     def test_our_flags_are_known(self):
         flags, _ = ours.parse_flags(sample("help.txt"))
         for row in rows.ROWS:

@@ -30,15 +30,23 @@ def parse_flags(help_text):
     return known, set(re.findall(r"^ +- ([a-z]+)", doors[1], re.M)) if doors else set()
 
 
-def check_able(arguments, binary=BINARY):
-    """Rows come before the flags that they need."""
+def arguments_for(arguments, binary=BINARY):
+    """A row's arguments as this binary takes them. Raises Unable if it lacks a flag that the row needs."""
     done = subprocess.run([binary, "bench", "--help"], capture_output=True, text=True, check=True)
     known, doors = parse_flags(done.stdout)
+    if binary == RELEASED and "--groups" not in known:
+        arguments = without_groups(arguments)
     for name, value in zip(arguments, [*arguments[1:], ""]):
         if name.startswith("--") and name not in known:
             raise Unable(f"this paycore has no {name}")
         if name == "--door" and value not in doors:
             raise Unable(f"this paycore has no --door {value}")
+    return arguments
+
+
+def without_groups(arguments: list[str]) -> list[str]:
+    """The arguments for a release that has no --groups, where each shard is its own group."""
+    return [word for before, word in zip(["", *arguments], arguments) if "--groups" not in (before, word)]
 
 
 def parse_summary(summary):
@@ -67,7 +75,8 @@ def parse_summary(summary):
         "cpu_s": summary["cpu_s"],
         "rss_bytes_max": summary["rss_bytes_max"],
         "settings": {name: summary[name] for name in
-                     ("nodes", "shards", "batch", "connections", "inflight", "door", "keys", "accounts", "sync", "seed")},
+                     ("nodes", "shards", "batch", "connections", "inflight", "door", "keys", "accounts", "sync", "seed")}
+                    | {name: summary.get(name) for name in ("groups", "node_threads", "gateway_threads")},
         "checks": {"claimed": summary["posted"], "rows": checked, "lost": verdict["lost"], "doubled": verdict["doubled"],
                    "imbalance": verdict["imbalance"]},
     }

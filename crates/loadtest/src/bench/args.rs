@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::chaos::FaultSeries;
 use super::slo::Objective;
+use super::threads::THREADS_MAX;
 use app::config::Flag;
 use app::options::{Credentials, reach};
 use app::output::duration;
@@ -34,6 +35,15 @@ pub struct Args {
     /// Number of shards. With --cluster it is discovered
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(super) shards: u16,
+    /// Number of Raft groups that carry the shards at the start [default: one for each shard]
+    #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub(super) groups: Option<u16>,
+    /// Worker threads of each node [default: the cores divided among the nodes and the gateway, at least 1]
+    #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u16).range(1..=i64::from(THREADS_MAX)))]
+    pub(super) node_threads: Option<u16>,
+    /// Worker threads of the gateway [default: the cores divided among the nodes and the gateway, at least 1]
+    #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u16).range(1..=i64::from(THREADS_MAX)))]
+    pub(super) gateway_threads: Option<u16>,
     /// Checkpoint store of the nodes that the bench starts
     #[arg(long, value_enum, default_value_t = Store::Sled)]
     pub(super) store: Store,
@@ -97,7 +107,8 @@ pub struct Args {
     pub(super) keys: KeyOrder,
     /// Faults to inject, timed from the start, such as `leader-kill@10s,gateway-kill@20s`. Faults: leader-kill,
     /// node-kill, gateway-kill, all-kill, and bank-kill (repayment and wallet only). Killed processes restart after 2
-    /// seconds. `leader-kill@4sx50` strikes every 4 seconds, 50 times, and waits for the restarted node to catch up
+    /// seconds. `leader-kill@4sx50` strikes every 4 seconds, 50 times, and waits for the restarted node to catch up.
+    /// `scale-4@10s` runs `paycore cluster scale --groups 4`; if that fails, so does the run
     #[arg(long, value_name = "FAULT@TIME", value_delimiter = ',', conflicts_with = "cluster")]
     pub(super) chaos: Vec<FaultSeries>,
     /// Random seed for the requests [default: a new seed, which is printed]
@@ -272,6 +283,18 @@ mod tests {
             let is_less = faults(&["--cluster", "127.0.0.1:1"]) != faults(&[]);
             assert_eq!(workload.wants_own_cluster(), is_less, "{name}");
         }
+    }
+
+    #[test]
+    fn more_groups_than_shards_are_refused() {
+        let refusal = |flags: &str| {
+            let words = "bench transfer-single --shards 4".split(' ').chain(flags.split(' '));
+            let args = Line::try_parse_from(words).unwrap().args;
+            Plan::of(&args, &Client::default()).err().map(|why| why.to_string())
+        };
+        assert_eq!(refusal("--groups 4 --chaos scale-4@1s"), None);
+        assert!(refusal("--groups 5").unwrap().contains("--groups 5"));
+        assert!(refusal("--chaos scale-5@1s").unwrap().contains("--chaos scale-5"));
     }
 
     #[test]

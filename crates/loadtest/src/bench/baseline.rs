@@ -24,10 +24,13 @@ const MEASURES: [&str; 9] = [
 ];
 
 /// What has to be the same for a comparison to mean much.
-const SETTINGS: [&str; 11] = [
+const SETTINGS: [&str; 14] = [
     "workload",
     "nodes",
     "shards",
+    "groups",
+    "node_threads",
+    "gateway_threads",
     "accounts",
     "batch",
     "connections",

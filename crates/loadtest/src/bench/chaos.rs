@@ -1,6 +1,7 @@
 //! What goes wrong on purpose during a run, and when.
 
 use std::cell::RefCell;
+use std::fmt;
 use std::num::NonZeroU16;
 use std::str::FromStr;
 use std::time::Duration;
@@ -8,13 +9,14 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use tokio::sync::Notify;
 
 use super::cluster::{Cluster, Role};
 use super::load::{Clock, SharedLoad};
 use super::plan::Plan;
 use super::replicas;
+use super::scaling;
 use super::stages;
 use super::steering::Press;
 use super::watch::Seen;
@@ -24,9 +26,7 @@ use app::output::duration;
 const DEAD_FOR: Duration = Duration::from_secs(2);
 
 /// What goes wrong.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-#[allow(clippy::enum_variant_names, reason = "as the command line names them")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
     /// The node that leads shard 0 is killed.
     LeaderKill,
@@ -38,6 +38,47 @@ pub(super) enum Fault {
     AllKill,
     /// The bank is killed.
     BankKill,
+    /// Groups are split or merged until there are so many.
+    Scale(u16),
+}
+
+/// Its name on the command line.
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::LeaderKill => f.write_str("leader-kill"),
+            Self::NodeKill => f.write_str("node-kill"),
+            Self::GatewayKill => f.write_str("gateway-kill"),
+            Self::AllKill => f.write_str("all-kill"),
+            Self::BankKill => f.write_str("bank-kill"),
+            Self::Scale(groups) => write!(f, "scale-{groups}"),
+        }
+    }
+}
+
+impl Serialize for Fault {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(self)
+    }
+}
+
+impl FromStr for Fault {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if let Some(groups) = text.strip_prefix("scale-") {
+            let scale = groups.parse::<NonZeroU16>().map(|groups| Self::Scale(groups.get()));
+            return scale.map_err(|_| {
+                format!("`{groups}` is not a number of groups; write it as scale-4@10s")
+            });
+        }
+        let kills =
+            [Self::LeaderKill, Self::NodeKill, Self::GatewayKill, Self::AllKill, Self::BankKill];
+        kills.into_iter().find(|kill| kill.to_string() == text).ok_or_else(|| {
+            let kills = kills.map(|kill| kill.to_string()).join(", ");
+            format!("unknown fault `{text}`; use one of {kills}, scale-N")
+        })
+    }
 }
 
 /// A fault, and when it strikes.
@@ -66,7 +107,7 @@ impl FaultSeries {
         (1..=self.times.get()).map(|nth| ScheduledFault {
             fault: self.fault,
             at: self.every.saturating_mul(nth.into()),
-            awaits_recovery: nth > 1,
+            awaits_recovery: nth > 1 || matches!(self.fault, Fault::Scale(_)),
         })
     }
 }
@@ -76,17 +117,7 @@ impl FromStr for FaultSeries {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let (fault, at) = text.split_once('@').ok_or("write a fault as leader-kill@10s")?;
-        let fault = match fault.trim() {
-            "leader-kill" => Fault::LeaderKill,
-            "node-kill" => Fault::NodeKill,
-            "gateway-kill" => Fault::GatewayKill,
-            "all-kill" => Fault::AllKill,
-            "bank-kill" => Fault::BankKill,
-            other => {
-                let kinds = "leader-kill, node-kill, gateway-kill, all-kill, bank-kill";
-                return Err(format!("unknown fault `{other}`; use one of {kinds}"));
-            }
-        };
+        let fault: Fault = fault.trim().parse()?;
         let (every, times) = at.split_once('x').unwrap_or((at, "1"));
         let times = times.parse().map_err(|_| {
             format!("`{times}` is not a count from 1 to 65535; write it as leader-kill@4sx50")
@@ -109,6 +140,9 @@ pub(super) struct InjectedFault {
     pub(super) failover_us: Option<u64>,
     /// Whom it struck.
     pub(super) victims: Vec<Victim>,
+    /// Why a scaling failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) error: Option<String>,
 }
 
 /// A process that was killed.
@@ -150,6 +184,10 @@ pub(super) async fn strike(
                 Fault::LeaderKill
             }
         };
+        if let Fault::Scale(groups) = fault {
+            struck.push(scale(cluster, groups, load, seen).await);
+            continue;
+        }
         // What the victims have measured dies with them.
         stages::read(Some(cluster), seen).await;
         let roles = victims(fault, cluster, &mut rng).await;
@@ -165,8 +203,14 @@ pub(super) async fn strike(
             }
         }
         let at_ms = clock.now_ms();
-        let mut blow =
-            InjectedFault { fault, at_ms, healed_ms: 0, failover_us: None, victims: killed };
+        let mut blow = InjectedFault {
+            fault,
+            at_ms,
+            healed_ms: 0,
+            failover_us: None,
+            victims: killed,
+            error: None,
+        };
         tokio::time::sleep(DEAD_FOR).await;
         for role in &roles {
             let pid = cluster.start(*role)?;
@@ -181,6 +225,22 @@ pub(super) async fn strike(
         struck.push(blow);
     }
     Ok(struck)
+}
+
+async fn scale(
+    cluster: &Cluster,
+    groups: u16,
+    load: &SharedLoad,
+    seen: &RefCell<Seen>,
+) -> InjectedFault {
+    let clock = load.borrow().clock;
+    let (fault, at_ms) = (Fault::Scale(groups), clock.now_ms());
+    seen.borrow_mut().blows.push((at_ms, fault.to_string()));
+    load.borrow_mut().trouble(true);
+    let error = Box::pin(scaling::scale(cluster, groups)).await.err().map(|why| format!("{why:#}"));
+    load.borrow_mut().trouble(false);
+    let healed_ms = clock.now_ms();
+    InjectedFault { fault, at_ms, healed_ms, failover_us: None, victims: Vec::new(), error }
 }
 
 /// Waits for a blow's time; for ever, where none is left.
@@ -205,6 +265,7 @@ async fn victims(fault: Fault, cluster: &Cluster, rng: &mut impl Rng) -> Vec<Rol
         Fault::GatewayKill => vec![Role::Gateway],
         Fault::AllKill => nodes.into_iter().chain([Role::Gateway]).collect(),
         Fault::BankKill => vec![Role::Bank],
+        Fault::Scale(_) => Vec::new(),
     }
 }
 
@@ -221,6 +282,10 @@ mod tests {
         };
         assert_eq!(read("leader-kill@10s"), [(10, false)]);
         assert_eq!(read("leader-kill@4sx3"), [(4, false), (8, true), (12, true)]);
+        assert_eq!("scale-4@10s".parse::<FaultSeries>().unwrap().fault, Fault::Scale(4));
+        for wrong in ["scale@1s", "scale-@1s", "scale-0@1s", "scale-4"] {
+            assert!(wrong.parse::<FaultSeries>().is_err(), "{wrong}");
+        }
         for wrong in ["leader-kill@4sx", "leader-kill@4sx0", "leader-kill@x3"] {
             assert!(wrong.parse::<FaultSeries>().is_err(), "{wrong}");
         }

@@ -17,6 +17,7 @@ use super::args::Store;
 use super::flow;
 use super::process::{Env, Process, Usage};
 use super::status;
+use super::threads::Threads;
 
 /// How long a cluster may take to be ready: an election, and no data to read.
 const READY_MAX: Duration = Duration::from_secs(60);
@@ -71,6 +72,10 @@ pub(super) struct Layout {
     pub(super) nodes: u8,
     /// How many shards.
     pub(super) shards: u16,
+    /// How many groups carry them.
+    pub(super) groups: u16,
+    /// The worker threads of each process.
+    pub(super) threads: Threads,
     /// What nodes keep their checkpoints in.
     pub(super) store: Store,
     /// How many of a hundred things its bank does wrong in each way, if it has one.
@@ -84,8 +89,10 @@ pub(super) struct Layout {
 /// The processes of a cluster. Dropped, it kills them.
 #[derive(Debug)]
 pub(crate) struct Cluster {
+    program: PathBuf,
     dir: PathBuf,
     shards: u16,
+    threads: Threads,
     bank: Option<(String, u8)>,
     gateway: String,
     http: String,
@@ -100,6 +107,8 @@ pub(crate) struct Cluster {
 struct Topology<'a> {
     name: &'a str,
     shards: u16,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    groups: Option<u16>,
     nodes: Vec<Node>,
     gateways: Vec<Gateway>,
     store: StoreKind,
@@ -167,7 +176,7 @@ impl Cluster {
     pub(super) fn lay_out(
         program: &Path,
         dir: &Path,
-        Layout { nodes, shards, store, bank_errors, is_retail, clock_start }: Layout,
+        Layout { nodes, shards, groups, threads, store, bank_errors, is_retail, clock_start }: Layout,
     ) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir.join("logs"))?;
         // Two for each node, three for the gateway, one for the bank.
@@ -184,8 +193,10 @@ impl Cluster {
         let gateway = Gateway { grpc: address()?, http: address()? };
         let bank = bank_errors.map(|errors| Ok::<_, anyhow::Error>((address()?, errors)));
         let mut cluster = Self {
+            program: program.to_owned(),
             dir: dir.to_owned(),
             shards,
+            threads,
             bank: bank.transpose()?,
             gateway: gateway.grpc.clone(),
             http: gateway.http.clone(),
@@ -216,6 +227,7 @@ impl Cluster {
         let topology = Topology {
             name: "bench",
             shards,
+            groups: (groups < shards).then_some(groups),
             nodes: listed,
             gateways: vec![gateway],
             store: StoreKind { kind: store },
@@ -228,18 +240,18 @@ impl Cluster {
             test_clock: clock_start.map(|start| TestClock { start }),
         };
         std::fs::write(cluster.topology(), toml::to_string(&topology)?)?;
-        cluster.add_processes(program)?;
+        cluster.add_processes()?;
         Ok(cluster)
     }
 
-    fn add_processes(&mut self, program: &Path) -> anyhow::Result<()> {
+    fn add_processes(&mut self) -> anyhow::Result<()> {
         let bank = self.bank.iter().map(|_| Role::Bank);
         let roles: Vec<Role> =
             self.nodes().map(Role::Node).chain([Role::Gateway]).chain(bank).collect();
         for role in roles {
             let log = self.dir.join("logs").join(format!("{role}.log"));
             let process =
-                Process::new(program.to_owned(), self.command_line(role, &self.topology())?, log);
+                Process::new(self.program.clone(), self.command_line(role, &self.topology())?, log);
             self.processes.get_mut().insert(role, process);
         }
         Ok(())
@@ -283,6 +295,14 @@ impl Cluster {
             words.extend([flag.to_owned(), value]);
         }
         Ok(words)
+    }
+
+    /// `paycore cluster scale` for this cluster, not started yet.
+    pub(super) fn scale_command(&self, groups: u16) -> anyhow::Result<Process> {
+        let (groups, topology) = (groups.to_string(), text(&self.topology())?);
+        let words = ["cluster", "scale", "--groups", &groups, "--topology", &topology, "--yes"];
+        let log = self.dir.join("logs").join("scale.log");
+        Ok(Process::new(self.program.clone(), words.map(str::to_owned).to_vec(), log))
     }
 
     /// Starts everything.
@@ -516,6 +536,8 @@ mod tests {
         let layout = Layout {
             nodes: 3,
             shards: 16,
+            groups: 3,
+            threads: Threads { node: 4, gateway: 2 },
             store: Store::Memory,
             bank_errors: Some(5),
             is_retail: false,

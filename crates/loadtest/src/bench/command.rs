@@ -10,6 +10,7 @@ use super::files::Files;
 use super::plan::{Plan, Target, check_cross};
 use super::run::Stage;
 use super::statements::Reader;
+use super::status;
 use super::summary::Summary;
 use app::exit;
 use app::{Invocation, block_on};
@@ -31,6 +32,10 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure> {
     let (screen, baseline) = (around.screen.with_transcript(files.console()?), baseline.as_ref());
     let record = |failure: &exit::Failure| screen.record(format_args!("error: {failure}"));
     plan.shards = shard_count(args, &plan.target).inspect_err(record)?;
+    if let Target::Cluster { gate, .. } = &plan.target {
+        let ask = async { Ok(status::group_count(gate).await) };
+        plan.groups = block_on(LocalSet::new().run_until(ask))?;
+    }
     let stage = Stage { plan: &plan, files: &files, screen, program: &program, baseline };
     perform(args, &stage).inspect_err(record)
 }

@@ -18,6 +18,9 @@ struct Config<'a> {
     cluster: Option<&'a str>,
     alone: Option<bool>,
     shards: u16,
+    groups: Option<u16>,
+    node_threads: Option<u16>,
+    gateway_threads: Option<u16>,
     duration_s: Option<f64>,
     count: Option<u64>,
     rate: Option<u64>,
@@ -47,7 +50,7 @@ struct Chaos {
 /// Writes a plan down.
 pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
     let (spawn, store, bank_errors_percent, cluster, alone) = match &plan.target {
-        Target::Spawn { nodes, store, bank_errors } => {
+        Target::Spawn { nodes, store, bank_errors, .. } => {
             (Some(*nodes), Some(*store), *bank_errors, None, None)
         }
         Target::Cluster { gate, is_alone } => {
@@ -69,6 +72,9 @@ pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
         cluster,
         alone,
         shards: plan.shards,
+        groups: plan.groups,
+        node_threads: plan.threads().map(|threads| threads.node),
+        gateway_threads: plan.threads().map(|threads| threads.gateway),
         duration_s,
         count,
         rate: plan.rate,

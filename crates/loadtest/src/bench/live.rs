@@ -174,6 +174,8 @@ fn curve(seconds: &[Second], of: impl Fn(&Second) -> u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use ledger::GroupId;
+
     use wire::proto::v1;
 
     use super::*;
@@ -183,8 +185,8 @@ mod tests {
     fn a_leaders_death_is_told_as_it_was_seen() {
         let mut seen = Seen::default();
         assert_eq!([raft(&seen), faults(&seen)], ["not seen", "none so far"]);
-        seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1 });
-        seen.leaders.push(Leader { at_ms: 16_000, node: 2, term: 3 });
+        seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1, group: GroupId::single(0) });
+        seen.leaders.push(Leader { at_ms: 16_000, node: 2, term: 3, group: GroupId::single(0) });
         seen.blows.extend([(15_000, "kill n1".to_owned()), (17_000, "n1 back".to_owned())]);
         let at = |committed, applied| Some(Progress { committed, applied });
         seen.replicas.extend([(1, None), (2, at(90, 90)), (3, at(89, 88))]);
@@ -195,7 +197,7 @@ mod tests {
     #[test]
     fn syncs_are_told_by_their_bucket_in_a_line_that_may_wrap() {
         let mut seen = Seen::default();
-        seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1 });
+        seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1, group: GroupId::single(0) });
         seen.histograms.begin();
         let page = [
             "paycore_fsync_duration_seconds_bucket{le=\"0.0001\"} 98",

@@ -56,6 +56,7 @@ mod replicas;
 mod rhythm;
 mod run;
 mod rush;
+mod scaling;
 mod session;
 mod slo;
 mod stages;
@@ -67,6 +68,7 @@ mod tally;
 mod template;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod trace;
 mod trial;
 mod unary;

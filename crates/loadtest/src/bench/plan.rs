@@ -10,6 +10,7 @@ use super::history::CALLS_MAX;
 use super::mass::{MassKind, MassPlan};
 use super::rhythm::Rhythm;
 use super::rush::{self, Rush};
+use super::threads::Threads;
 use app::config::settings::Client;
 use app::exit;
 
@@ -38,6 +39,8 @@ pub(super) struct Plan {
     pub(super) target: Target,
     /// How many shards there are.
     pub(super) shards: u16,
+    /// How many groups carry them at the start. `None` if an existing cluster has not said.
+    pub(super) groups: Option<u16>,
     /// When requests end.
     pub(super) until: Until,
     /// How many accounts.
@@ -85,6 +88,8 @@ pub(super) enum Target {
     Spawn {
         /// How many nodes.
         nodes: u8,
+        /// Their worker threads, and the gateway's.
+        threads: Threads,
         /// What they keep their checkpoints in.
         store: Store,
         /// How many of a hundred things the run's bank does wrong in each way, if it has one.
@@ -143,6 +148,7 @@ impl Plan {
         let mass = mass(args, length)?;
         let chaos = chaos(args, until, mass)?;
         check_bank(args)?;
+        check_groups(args)?;
         if !args.discovers_shards() {
             check_cross(args, args.shards)?;
         }
@@ -151,6 +157,7 @@ impl Plan {
             workload: args.workload,
             target: target(args, settings)?,
             shards: args.shards,
+            groups: args.cluster.is_none().then_some(args.groups.unwrap_or(args.shards)),
             until,
             accounts: args.accounts.saturating_add(is_flood.into()),
             batch: usize::from(batch),
@@ -171,6 +178,14 @@ impl Plan {
             seed: args.seed.unwrap_or_else(|| rand::random::<u64>() >> SEED_SPARE_BITS),
             calls_max: CALLS_MAX,
         })
+    }
+
+    /// The worker threads of a cluster that the run starts.
+    pub(super) const fn threads(&self) -> Option<Threads> {
+        match &self.target {
+            Target::Spawn { threads, .. } => Some(*threads),
+            Target::Cluster { .. } => None,
+        }
     }
 
     /// How many requests there are at the most.
@@ -370,6 +385,21 @@ fn check_bank(args: &Args) -> Result<(), exit::Failure> {
     Ok(())
 }
 
+fn check_groups(args: &Args) -> Result<(), exit::Failure> {
+    let first = args.groups.map(|groups| ("--groups ", groups));
+    let later = args.chaos.iter().filter_map(|series| match series.fault {
+        Fault::Scale(groups) => Some(("--chaos scale-", groups)),
+        _ => None,
+    });
+    match first.into_iter().chain(later).find(|(_, groups)| *groups > args.shards) {
+        Some((flag, groups)) => Err(exit::Failure::usage(format!(
+            "{flag}{groups}: each group needs a shard, and --shards is {}; raise --shards",
+            args.shards
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// There must be accounts to pay: in every shard two, or in two shards one each.
 pub(super) fn check_cross(args: &Args, shards: u16) -> Result<(), exit::Failure> {
     let Some(cross) = args.cross else { return Ok(()) };
@@ -394,7 +424,8 @@ fn target(args: &Args, settings: &Client) -> Result<Target, exit::Failure> {
             _ => None,
         };
         let nodes = args.spawn.unwrap_or(3);
-        return Ok(Target::Spawn { nodes, store: args.store, bank_errors });
+        let threads = Threads::of(args, nodes);
+        return Ok(Target::Spawn { nodes, threads, store: args.store, bank_errors });
     }
     let gate =
         GatewayAddress::of(settings).map_err(|why| exit::Failure::config(format!("{why:#}")))?;

@@ -4,7 +4,7 @@
 //! child it is and ends with that parent ([`super::follow_parent`]).
 
 use std::fs::File;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -117,6 +117,11 @@ impl Process {
         let pid = child.id();
         self.child = Some(child);
         Ok(pid)
+    }
+
+    /// The file that has its output.
+    pub(super) fn log(&self) -> &Path {
+        &self.log
     }
 
     /// Its id while it runs.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use ledger::GroupId;
 use wire::proto::cluster::ReplicaStatus;
 
 use super::cluster::Cluster;
@@ -54,13 +55,13 @@ pub(super) async fn check(cluster: &Cluster, shards: u16) -> Check {
     }
 }
 
-/// Compares each replica with the first one of its shard at the same entry. Also gives at how many entries they stand, over all shards.
+/// Compares each replica with the first one of its shard at the same entry of the same group. Also gives at how many entries they stand, over all shards.
 fn compare(said: &[(u16, ReplicaStatus)]) -> (Check, usize) {
     let mut check = Check::of("replicas at the same entry have the same state");
-    let mut firsts: BTreeMap<(u16, u64), &ReplicaStatus> = BTreeMap::new();
+    let mut firsts: BTreeMap<(u16, GroupId, u64), &ReplicaStatus> = BTreeMap::new();
     for (shard, status) in said {
         let (node, index) = (status.node_id, status.applied_index);
-        let first = *firsts.entry((*shard, index)).or_insert(status);
+        let first = *firsts.entry((*shard, status::group(*shard, status), index)).or_insert(status);
         check.looked_at(u64::from(first.node_id != node));
         if first.digest != status.digest {
             check.broken(|| format!("shard {shard} at {index}: n{} and n{node}", first.node_id));

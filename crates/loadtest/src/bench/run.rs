@@ -54,7 +54,7 @@ use super::tally::Tally;
 use super::trial::Before;
 use super::unary::{self, GrpcCaller};
 use super::watch::{self, Seen};
-use crate::verify::Check;
+use crate::verify::{Check, Verdict};
 use app::exit::Failure;
 use app::output::Screen;
 
@@ -132,9 +132,7 @@ impl Stage<'_> {
         }
         summary.conservation = books::audit(&scene.reader, gap, &mut verdict).await;
         if let Some(cluster) = &cluster {
-            let alike = Box::pin(replicas::check(cluster, self.plan.shards)).await;
-            verdict.add(alike, |verdict| &mut verdict.broken_books);
-            verdict.add(crashes(cluster), |verdict| &mut verdict.crashed);
+            Box::pin(check_cluster(cluster, &struck, &mut verdict)).await;
             cluster.stop_all().await?;
         }
         let summary = summary.with(struck, verdict.closed()).beside(self.baseline)?;
@@ -168,9 +166,11 @@ impl Stage<'_> {
         let shards = self.plan.shards;
         let layout = match &self.plan.target {
             Target::Cluster { gate, .. } => return Ok((None, gate.clone())),
-            Target::Spawn { nodes, store, bank_errors } => Layout {
+            Target::Spawn { nodes, threads, store, bank_errors } => Layout {
                 nodes: *nodes,
                 shards,
+                groups: self.plan.groups.unwrap_or(shards),
+                threads: *threads,
                 store: *store,
                 bank_errors: *bank_errors,
                 is_retail: self.plan.is_wallet(),
@@ -437,6 +437,23 @@ struct Scene<'g> {
     before: Option<Before>,
     /// How much of what customers were owed had no cover, likewise.
     gap: Option<i64>,
+}
+
+/// Checks the replicas, the processes and the scalings of the run's own cluster.
+async fn check_cluster(cluster: &Cluster, faults: &[chaos::InjectedFault], verdict: &mut Verdict) {
+    let alike = replicas::check(cluster, cluster.shards()).await;
+    verdict.add(alike, |verdict| &mut verdict.broken_books);
+    verdict.add(crashes(cluster), |verdict| &mut verdict.crashed);
+    let mut scaled = Check::of("every scaling reached its number of groups");
+    for fault in faults.iter().filter(|it| matches!(it.fault, chaos::Fault::Scale(_))) {
+        scaled.looked_at(1);
+        if let Some(error) = &fault.error {
+            scaled.broken(|| format!("{}: {error}", fault.fault));
+        }
+    }
+    if scaled.facts > 0 {
+        verdict.add(scaled, |verdict| &mut verdict.undecided);
+    }
 }
 
 fn crashes(cluster: &Cluster) -> Check {

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
+use ledger::GroupId;
 use prost::Message;
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{ReadReply, ReadRequest, ReplicaStatus, StatusQuestion};
-use wire::proto::v1::GetAccountRequest;
+use wire::proto::v1::{ClusterStatus, GetAccountRequest, GetClusterRequest};
 
 use super::cluster::Cluster;
 use super::gate::GatewayAddress;
@@ -16,6 +17,9 @@ use super::grpc::{CallError, Channel, MethodHead, encoded};
 
 /// How long one question may take.
 const ASK_MAX: Duration = Duration::from_secs(1);
+
+/// How long a gateway may take to report on all nodes.
+const CLUSTER_MAX: Duration = Duration::from_secs(5);
 
 /// How often leaders are asked for what all of them must say, and how long to wait between.
 const LINES_TRIES: usize = 10;
@@ -50,6 +54,28 @@ pub(super) async fn ask(
         anyhow::Ok(statuses)
     };
     tokio::time::timeout(ASK_MAX, asking).await.context("no answer in time")?
+}
+
+/// The group that carries a shard on the node that answered.
+pub(super) fn group(shard: u16, status: &ReplicaStatus) -> GroupId {
+    status.group_id.map_or(GroupId::single(shard), GroupId::from_bits)
+}
+
+/// The number of groups behind a gateway, without the meta group. `None` unless it reports on every shard.
+pub(super) async fn group_count(gate: &GatewayAddress) -> Option<u16> {
+    let method = MethodHead::new(gate, "/paycore.v1.Cluster/GetCluster").ok()?;
+    let asking = async {
+        let channel = Channel::connect(gate).await.ok()?;
+        channel.unary(&method, encoded(&GetClusterRequest {})).await.ok()
+    };
+    let answer = tokio::time::timeout(CLUSTER_MAX, Box::pin(asking)).await.ok()??;
+    let mut shards = ClusterStatus::decode(answer).ok()?.shards;
+    shards.retain(|shard| !shard.is_meta);
+    if shards.iter().any(|shard| shard.replicas.is_empty()) {
+        return None;
+    }
+    shards.dedup_by_key(|shard| shard.group.unwrap_or(shard.shard));
+    u16::try_from(shards.len()).ok()
 }
 
 /// By shard: who leads, and how many lines of customers' statements he has written, all of which can be read.

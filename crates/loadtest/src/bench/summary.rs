@@ -39,6 +39,10 @@ pub(super) struct Summary {
     planned_s: Option<f64>,
     nodes: Option<u8>,
     shards: u16,
+    /// The number of groups at the start.
+    groups: Option<u16>,
+    node_threads: Option<u16>,
+    gateway_threads: Option<u16>,
     batch: usize,
     connections: usize,
     inflight: usize,
@@ -171,6 +175,10 @@ pub(super) struct Cost {
 }
 
 impl Cost {
+    fn by_process(&self, of: fn(&Usage) -> u64) -> BTreeMap<String, u64> {
+        self.usage.iter().map(|(name, usage)| (name.clone(), of(usage))).collect()
+    }
+
     /// What was used since an earlier look. The most memory is the most there ever was.
     pub(super) fn since(mut self, before: &Self) -> Self {
         for (name, usage) in &mut self.usage {
@@ -194,15 +202,9 @@ impl Summary {
         };
         let length = Duration::from_nanos(tally.ended_at);
         let length_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
-        let usage = |of: fn(&Usage) -> u64| {
-            cost.usage
-                .iter()
-                .map(|(name, usage)| (name.clone(), of(usage)))
-                .collect::<BTreeMap<_, _>>()
-        };
-        let mut rss_bytes_max = usage(|usage| usage.rss_max);
+        let mut rss_bytes_max = cost.by_process(|usage| usage.rss_max);
         rss_bytes_max.remove(LOADER);
-        let cpu_s = usage(|usage| usage.cpu_ms).into_iter();
+        let cpu_s = cost.by_process(|usage| usage.cpu_ms).into_iter();
         Self {
             schema: SCHEMA,
             workload: flag(&plan.workload),
@@ -214,6 +216,9 @@ impl Summary {
             },
             nodes: spawned,
             shards: plan.shards,
+            groups: plan.groups,
+            node_threads: plan.threads().map(|threads| threads.node),
+            gateway_threads: plan.threads().map(|threads| threads.gateway),
             batch: plan.batch,
             connections: plan.connections,
             inflight: plan.inflight,
@@ -371,24 +376,40 @@ impl Flood {
 }
 
 impl Summary {
+    /// What is known of the cluster's layout.
+    fn cluster_line(&self) -> String {
+        let counts = [
+            ("nodes", self.nodes.map(u16::from)),
+            ("shards", Some(self.shards)),
+            ("groups", self.groups),
+            ("node threads", self.node_threads),
+            ("gateway threads", self.gateway_threads),
+        ];
+        let known =
+            counts.into_iter().filter_map(|(name, count)| Some(format!("{name} {}", count?)));
+        format!("cluster    {}", known.collect::<Vec<_>>().join(", "))
+    }
+
     /// A line for each fault, and one for the failovers.
     fn fault_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for fault in &self.faults {
+            let InjectedFault { fault: name, at_ms, .. } = fault;
+            if matches!(name, Fault::Scale(_)) {
+                let took = fault.healed_ms.saturating_sub(*at_ms);
+                let how = if fault.error.is_some() { "failed" } else { "done" };
+                lines.push(format!("fault      {at_ms} ms {name}: {how} after {took} ms"));
+                continue;
+            }
             let victims = fault
                 .victims
                 .iter()
                 .map(|victim| format!("{} (pid {})", victim.process, victim.pid));
-            let name = serde_json::to_string(&fault.fault).unwrap_or_default();
             let victims = victims.collect::<Vec<_>>().join(", ");
             let failover = fault
                 .failover_us
                 .map_or(String::new(), |us| format!(", next success after {} ms", ms(us)));
-            lines.push(format!(
-                "fault      {} ms {}: {victims}{failover}",
-                fault.at_ms,
-                name.trim_matches('"')
-            ));
+            lines.push(format!("fault      {at_ms} ms {name}: {victims}{failover}"));
         }
         if let Some(failover) = self.failover_us {
             lines.push(format!("failover   {:>12}  {}", self.failovers.len(), failover.text()));
@@ -401,6 +422,7 @@ impl Show for Summary {
     fn text(&self, paint: Paint) -> String {
         let mut lines = vec![
             paint.bold(&format!("{} · {} loop · seed {}", self.workload, self.r#loop, self.seed)),
+            self.cluster_line(),
             format!("posted     {:>12}  {:>9}/s", self.posted, self.posted_per_s),
             format!("attempts   {:>12}  {:>9}/s", self.attempts, self.attempts_per_s),
             format!("latency    {}", self.latency_us.text()),

@@ -22,6 +22,7 @@ fn plan(address: &str) -> Plan {
         workload: Workload::TransferUniform,
         target: Target::Cluster { gate: GatewayAddress::plain(address), is_alone: true },
         shards: 1,
+        groups: None,
         until: Until::Count(5_000),
         accounts: 50,
         batch: 500,

@@ -4,7 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde::Serialize;
+use ledger::GroupId;
+use serde::{Serialize, Serializer};
+use wire::proto::cluster::ReplicaStatus;
 use wire::proto::v1;
 
 use super::cluster::Cluster;
@@ -39,11 +41,13 @@ pub(super) struct Seen {
     pub(super) audits: Option<Check>,
     /// What nodes and gateway have measured themselves.
     pub(super) histograms: Histograms,
-    /// Each replica's newest checkpoint, by node and its place among the node's answers.
-    newest: BTreeMap<(u64, usize), u64>,
+    /// Each replica's newest checkpoint, by node and group.
+    newest: BTreeMap<(u64, GroupId), u64>,
+    /// Each replica's applied index, when it was first seen and last.
+    indexes: BTreeMap<(u64, GroupId), (u64, u64)>,
 }
 
-/// A reign.
+/// A leader of shard 0.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Leader {
     /// When it was first seen, in milliseconds after the beginning.
@@ -52,6 +56,13 @@ pub(super) struct Leader {
     pub(super) node: u64,
     /// Its term.
     pub(super) term: u64,
+    /// The group that it leads. Terms begin again in each new group.
+    #[serde(rename = "shards", serialize_with = "shards_of")]
+    pub(super) group: GroupId,
+}
+
+fn shards_of<S: Serializer>(group: &GroupId, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_str(group)
 }
 
 /// How far a node was.
@@ -60,7 +71,7 @@ pub(super) struct Applied {
     /// When, in milliseconds after the beginning.
     at_ms: u64,
     node: u64,
-    /// Entries that it had applied, of all its shards together.
+    /// Entries that it had applied while it was watched, in all its groups.
     entries: u64,
 }
 
@@ -134,22 +145,7 @@ pub(super) async fn nodes(
         every.tick().await;
         for (node, address) in cluster.addresses() {
             let statuses = status::ask(address, &shards).await.unwrap_or_default();
-            let mut seen = seen.borrow_mut();
-            seen.replicas.entry(*node).and_modify(|progress| *progress = None);
-            if !statuses.is_empty() {
-                let entries = statuses.iter().map(|(_, status)| status.applied_index).sum();
-                seen.applied.push(Applied { at_ms: clock.now_ms(), node: *node, entries });
-            }
-            for (shard, status) in &statuses {
-                if *shard == 0 {
-                    let (committed, applied) = (status.committed_index, status.applied_index);
-                    seen.replicas.insert(*node, Some(Progress { committed, applied }));
-                }
-                if *shard == 0 && status.leads {
-                    seen.leads(clock.now_ms(), *node, status.term);
-                }
-                seen.checkpoint((*node, usize::from(*shard)), status.checkpoint_index);
-            }
+            seen.borrow_mut().node_answered(clock.now_ms(), *node, &statuses);
         }
         if is_live {
             stages::read(Some(cluster), seen).await;
@@ -168,18 +164,65 @@ impl Seen {
         }
     }
 
-    fn leads(&mut self, at_ms: u64, node: u64, term: u64) {
-        // Two may believe that they lead; the later term is right.
-        if self.leaders.last().is_none_or(|last| last.term < term) {
-            self.leaders.push(Leader { at_ms, node, term });
+    /// Notes a node's status of each shard. The shards of a group share its entries and checkpoints, which count once.
+    fn node_answered(&mut self, at_ms: u64, node: u64, statuses: &[(u16, ReplicaStatus)]) {
+        self.replicas.entry(node).and_modify(|progress| *progress = None);
+        for (shard, status) in statuses {
+            let group = status::group(*shard, status);
+            let (committed, applied) = (status.committed_index, status.applied_index);
+            if *shard == 0 {
+                self.replicas.insert(node, Some(Progress { committed, applied }));
+            }
+            if *shard == 0 && status.leads {
+                self.leads(Leader { at_ms, node, term: status.term, group });
+            }
+            self.indexes.entry((node, group)).or_insert((applied, applied)).1 = applied;
+            self.checkpoint((node, group), status.checkpoint_index);
+        }
+        if !statuses.is_empty() {
+            let own = self.indexes.iter().filter(|((of, _), _)| *of == node);
+            let entries = own.map(|(_, (first, last))| last.saturating_sub(*first)).sum();
+            self.applied.push(Applied { at_ms, node, entries });
         }
     }
 
-    fn checkpoint(&mut self, replica: (u64, usize), index: u64) {
+    fn leads(&mut self, leader: Leader) {
+        // Two may believe that they lead. The later group is right, and within a group the later term.
+        let rank = |leader: &Leader| (leader.group.epoch(), leader.term);
+        if self.leaders.last().is_none_or(|last| rank(last) < rank(&leader)) {
+            self.leaders.push(leader);
+        }
+    }
+
+    fn checkpoint(&mut self, replica: (u64, GroupId), index: u64) {
         let before = self.newest.insert(replica, index);
         // What was there when we first looked was not made now; a node that restarted may have gone back to an older.
         if before.is_some_and(|before| index > before) {
             self.checkpoints = self.checkpoints.saturating_add(1);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_counts_once_and_its_successor_starts_anew() {
+        let mut seen = Seen::default();
+        for (epoch, term, index) in [(1, 5, 10), (1, 5, 30), (2, 1, 9_000), (2, 1, 9_007)] {
+            let status = ReplicaStatus {
+                group_id: GroupId::new(0..=1, epoch).map(GroupId::to_bits),
+                leads: true,
+                term,
+                applied_index: index,
+                checkpoint_index: index,
+                ..ReplicaStatus::default()
+            };
+            seen.node_answered(0, 1, &[(0, status.clone()), (1, status)]);
+        }
+        assert_eq!(seen.applied.iter().map(|it| it.entries).collect::<Vec<_>>(), [0, 20, 20, 27]);
+        assert_eq!(seen.leaders.iter().map(|it| it.term).collect::<Vec<_>>(), [5, 1]);
+        assert_eq!(seen.checkpoints, 2);
     }
 }

@@ -235,6 +235,24 @@ fn repeated_leader_kills_are_each_timed_to_the_next_success() {
 }
 
 #[test]
+fn groups_are_split_under_load() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let line = "bench transfer-single --duration 6s --rate 50 --accounts 40 --connections 8 --shards 4 \
+                --groups 1 --node-threads 2 --gateway-threads 3 --chaos scale-2@1s -o json --out";
+    let words: Vec<&str> = line.split(' ').chain(out.to_str()).collect();
+    let output = run(home.path(), &words);
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let layout = ["groups", "node_threads", "gateway_threads"].map(|name| summary[name].as_u64());
+    assert_eq!(layout, [Some(1), Some(2), Some(3)]);
+    assert_eq!(summary["faults"][0]["fault"], "scale-2");
+    assert_eq!(facts(&summary, "every scaling reached"), 1);
+    assert!(summary["pause_max_us"].as_u64().unwrap() > 0);
+}
+
+#[test]
 fn a_missed_objective_is_not_a_broken_promise() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");

@@ -1,0 +1,43 @@
+//! The worker threads of the processes that a run starts.
+
+use std::num::NonZeroUsize;
+
+use super::args::Args;
+
+/// The most threads of one process: one for each group of the largest cluster.
+pub(super) const THREADS_MAX: u16 = 64;
+
+/// How many worker threads each process gets.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Threads {
+    pub(super) node: u16,
+    pub(super) gateway: u16,
+}
+
+impl Threads {
+    /// As the flags say, or else an equal share of this machine's cores.
+    pub(super) fn of(args: &Args, nodes: u8) -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+        let each = share(cores, nodes);
+        Self {
+            node: args.node_threads.unwrap_or(each),
+            gateway: args.gateway_threads.unwrap_or(each),
+        }
+    }
+}
+
+fn share(cores: usize, nodes: u8) -> u16 {
+    let processes = usize::from(nodes).saturating_add(1);
+    let each = cores.checked_div(processes).and_then(|each| u16::try_from(each).ok());
+    each.unwrap_or(THREADS_MAX).clamp(1, THREADS_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_and_the_gateway_share_the_cores() {
+        assert_eq!([share(2, 3), share(8, 1), share(18, 3), share(512, 1)], [1, 4, 4, 64]);
+    }
+}
