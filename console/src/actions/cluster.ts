@@ -1,19 +1,20 @@
 import { post } from '../api/http';
-import type { Audit, ClusterNode, Shard } from '../api/resources';
+import type { Audit, ClusterNode } from '../api/resources';
+import type { Group } from '../state/groups';
 import { t } from '../state/preferences.svelte';
 import { action, commandLine } from './action.svelte';
 
-export const shardName = (shard: Shard) => (shard.is_meta ? t('Meta group', '元数据组') : t(`Shard ${shard.shard}`, `分片 ${shard.shard}`));
+export const groupName = (group: Group) => (group.is_meta ? t('Meta group', '元数据组') : t(`Group ${group.shard}`, `分组 ${group.shard}`));
 
 export const nodeName = (id: number) => t(`Node ${id}`, `节点 ${id}`);
 
-export const moveLeader = (shard: Shard, candidates: number[]) =>
+export const moveLeader = (group: Group, candidates: number[]) =>
   action({
     title: t('Move leadership', '迁移主节点'),
-    hint: t(`${shardName(shard)} pauses for a moment. Its requests are retried.`, `${shardName(shard)} 会短暂停顿，请求将自动重试。`),
+    hint: t(`${groupName(group)} pauses for a moment. Its requests are retried.`, `${groupName(group)} 会短暂停顿，请求将自动重试。`),
     fields: { node: { label: t('New leader', '新的主节点'), choices: candidates.map((id) => [String(id), nodeName(id)]) } },
-    command: ({ node }) => commandLine('cluster transfer-leader', [shard.shard, node], { yes: true }),
-    run: ({ node }) => post('cluster:transfer-leader', { shard: shard.shard, node_id: Number(node) }),
+    command: ({ node }) => commandLine('cluster transfer-leader', [group.shard, node], { yes: true }),
+    run: ({ node }) => post('cluster:transfer-leader', { shard: group.shard, node_id: Number(node) }),
   });
 
 export function setDrained({ node_id, is_drained }: ClusterNode) {

@@ -33,11 +33,22 @@ export const stopRush = () =>
     run: () => post('faults:stop-rush', {}),
   });
 
+export const startScaling = (shards: number) =>
+  action({
+    title: t('Scale', '扩缩容'),
+    hint: t('Groups split or merge while payments go on, as with paycore cluster scale.', '在支付不中断的情况下拆分或合并分组，与 paycore cluster scale 相同。'),
+    fields: {
+      groups: { label: t('Number of groups', '分组数'), choices: Array.from({ length: shards }, (_, index) => [`${shards - index}`, `${shards - index}`]) },
+    },
+    command: ({ groups }) => curl('faults:start-scaling', { groups: Number(groups) }),
+    run: ({ groups }) => post('faults:start-scaling', { groups: Number(groups) }),
+  });
+
 export function setCondition(node_id: number, condition: Condition) {
   const texts: Record<Condition, [string, string]> = {
     stopped: [
       t(`Stop node ${node_id}`, `停止节点 ${node_id}`),
-      t('It shuts down without handing over. Its shards elect new leaders.', '节点不做交接直接关闭，其分片将重新选主。'),
+      t('It shuts down without handing over. Its groups elect new leaders.', '节点不做交接直接关闭，其分组将重新选主。'),
     ],
     cut_off: [
       t(`Cut off node ${node_id}`, `断开节点 ${node_id}`),

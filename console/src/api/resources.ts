@@ -17,7 +17,7 @@ export interface ClusterNode {
   free_bytes: number; clock_alarm: string;
 }
 export interface Shard {
-  shard: number; is_meta: boolean; leader?: number; term: number; committed_index: number;
+  shard: number; group?: number; is_meta: boolean; leader?: number; term: number; committed_index: number;
   replicas: { node_id: number; is_voter: boolean; lag?: number }[];
 }
 export interface Traffic {
@@ -31,7 +31,8 @@ export interface Rush {
   is_running: boolean; tenant: number; posted: number; rejected: number; pending: number; checks: number; error: string;
   invariants: { name: string; holds: boolean; detail: string }[];
 }
-export interface Faults { nodes: { node_id: number; condition: Condition }[]; rush?: Rush }
+export interface Scaling { groups: number; is_running: boolean; error: string }
+export interface Faults { nodes: { node_id: number; condition: Condition }[]; rush?: Rush; scaling?: Scaling }
 
 export interface Freeze { authority: string; scope: string }
 export interface Account extends Annotated {

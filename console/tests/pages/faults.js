@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { visit } from '../support/browser.js';
 import { api, shell } from '../support/demo.js';
 
-test('Faults: a rush loses nothing while one leader is stopped and another is cut off', () =>
+test('Faults: a rush loses nothing while groups split and merge, one leader is stopped and another is cut off', () =>
   visit('faults', {}, async (user) => {
     const { page } = user;
     const acknowledged = page.locator('dt:text("Acknowledged") + dd');
@@ -17,15 +17,29 @@ test('Faults: a rush loses nothing while one leader is stopped and another is cu
     await user.act('Start the rush', { rate: '200', seconds: '600' });
     await seesProgress();
 
+    await assert.rejects(api('faults:start-scaling', { groups: 5 }), /1 to 4/);
+    for (const [groups, row] of [[4, user.row('Group 3')], [1, user.row('Group 0', '0-3')]]) {
+      await user.act('Scale', { groups: String(groups) });
+      await row.waitFor();
+      do await seesProgress();
+      while ((await api('faults')).scaling.is_running);
+      assert.deepEqual((await api('faults')).scaling, { groups, is_running: false, error: '' });
+    }
+
     for (const fault of ['Stop', 'Cut off']) {
       const { leader } = (await api('cluster')).shards[0];
       const node = user.panel(`Node ${leader}`);
-      const cell = user.row('Shard 0').locator('td').nth(leader - 1);
+      const cell = user.row('Group 0').locator('td').nth(leader);
       await user.act(user.button(fault, node));
       await user.sees('Down', cell);
-      await user.row('Shard 0', 'Leader', 'Down').filter({ hasNotText: 'No leader' }).waitFor();
+      await user.row('Group 0', 'Leader', 'Down').filter({ hasNotText: 'No leader' }).waitFor();
       await seesProgress();
-      if (fault === 'Stop') await user.audit('faults');
+      if (fault === 'Stop') {
+        await user.audit('faults');
+        await user.fill('Scale', { groups: '2' });
+        await user.submit();
+        await user.sees(new RegExp(`Scaling failed: .*node ${leader}`));
+      }
       await user.act(user.button('Restore', node));
       await cell.filter({ hasText: /Leader|Follower\s*· lag \d\b/ }).waitFor();
     }

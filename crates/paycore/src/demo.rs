@@ -7,6 +7,7 @@ mod bench;
 mod faults;
 mod node;
 mod rush;
+mod scaling;
 mod services;
 mod tariff;
 mod wallet;
@@ -20,7 +21,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use access::MacKey;
-use ledger::{AccountId, Time};
+use ledger::{AccountId, GroupId, Time};
 use tokio::sync::watch;
 use tonic::transport::{Channel, Endpoint};
 use wire::proto::cluster::read_reply::Answer;
@@ -48,6 +49,12 @@ const NODES: u16 = 3;
 
 /// The shards of a new demo: enough for most payments to cross shards.
 const SHARDS: u16 = 4;
+
+/// The groups of a new demo, which can then be split as well as merged.
+const GROUPS: u16 = 2;
+
+/// The topology's file in the data directory.
+const TOPOLOGY: &str = "cluster.toml";
 
 /// How far the gateway's HTTP port lies above its gRPC port.
 const HTTP_ABOVE: u16 = 100;
@@ -87,6 +94,9 @@ pub(crate) struct Args {
     /// Use any free ports
     #[arg(long)]
     random_ports: bool,
+    /// Number of Raft groups that carry the demo's 4 shards. An existing data directory keeps its groups [default: 2]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=i64::from(SHARDS)))]
+    groups: Option<u16>,
     /// Run a bench workload, then exit. The transfer workloads and envelope-rush use the demo cluster; the others start
     /// their own processes on free ports
     #[arg(long, value_name = "WORKLOAD", value_enum)]
@@ -132,24 +142,23 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     std::fs::create_dir_all(&data).map_err(|why| Failure::io(data.display(), &why))?;
     let (ports, sockets) = open_ports(args)?;
     let wechat_socket = args.wechatpay.then(|| bind(args, wechat::PORT_ABOVE)).transpose()?;
-    let topology = topology(&data, &ports, args.test_clock)?;
+    let topology = topology(&data, &ports, args)?;
 
     let (stop, stopping) = watch::channel(false);
-    let faults = Arc::new(Faults::new(topology.nodes.iter().map(|node| node.id)));
+    let faults =
+        Arc::new(Faults::new(topology.nodes.iter().map(|node| node.id), data.join(TOPOLOGY)));
     let threads =
         start(&topology, &data, &sockets, args.allowed_hosts.clone(), &faults, &stopping)?;
     let shown = app::block_on(async {
         let statuses = ready(&topology, &threads, 0).await?;
-        for group in topology.shards().groups().skip(1) {
-            ready(&topology, &threads, group).await?;
-        }
+        let groups = ready_groups(&topology, &threads).await?;
         tariff::publish(gateway_address(&topology)).await?;
         open_accounts(&topology).await?;
         let has_wallet = Box::pin(wallet::open(gateway_address(&topology))).await?;
         if has_wallet {
             Box::pin(services::open(gateway_address(&topology))).await?;
         }
-        show(args, around, &topology, &statuses, has_wallet)?;
+        show(args, around, &topology, &statuses, &groups, has_wallet)?;
         let mut listener = None;
         if let Some(socket) = wechat_socket {
             let start = wechat::Listener::start(&data, gateway_address(&topology), socket);
@@ -202,9 +211,12 @@ fn bind(args: &Args, above: u16) -> Result<TcpListener, Failure> {
 }
 
 /// Writes the demo's topology where its data is, and reads it like any other.
-fn topology(data: &Path, ports: &[u16], test_clock: Option<Time>) -> Result<Topology, Failure> {
+fn topology(data: &Path, ports: &[u16], args: &Args) -> Result<Topology, Failure> {
     use std::fmt::Write as _;
-    let mut text = format!("# The demo's own.\nname = \"demo\"\nshards = {}\n", shard_count(data));
+    let (shards, test_clock) = (shard_count(data), args.test_clock);
+    let groups = args.groups.unwrap_or(GROUPS).min(shards);
+    let mut text =
+        format!("# The demo's own.\nname = \"demo\"\nshards = {shards}\ngroups = {groups}\n");
     let [listeners @ .., http, bank] = ports else {
         return Err(Failure::internal("the demo has too few ports"));
     };
@@ -239,7 +251,7 @@ fn topology(data: &Path, ports: &[u16], test_clock: Option<Time>) -> Result<Topo
         file.and_then(|file| file.write_all_at(secret.as_bytes(), 0))
             .map_err(|why| Failure::io(path.display(), &why))?;
     }
-    let path = data.join("cluster.toml");
+    let path = data.join(TOPOLOGY);
     std::fs::write(&path, text).map_err(|why| Failure::io(path.display(), &why))?;
     Topology::load(&path).map_err(|wrong| Failure::of_problems(&wrong))
 }
@@ -339,6 +351,19 @@ async fn asked(mut stopping: watch::Receiver<bool>) -> Result<(), Failure> {
 
 fn gateway_address(topology: &Topology) -> &str {
     topology.gateways.first().map_or("", |gateway| &gateway.grpc)
+}
+
+/// Waits until every group has a leader, and returns all but the meta group.
+async fn ready_groups(topology: &Topology, threads: &[Part]) -> Result<Vec<GroupId>, Failure> {
+    let mut groups = Vec::new();
+    for shard in 0..topology.shards().count() {
+        let statuses = ready(topology, threads, shard).await?;
+        let id = statuses.iter().find(|status| status.leads).and_then(|status| status.group_id);
+        groups.push(id.map_or(GroupId::single(shard), GroupId::from_bits));
+    }
+    ready(topology, threads, topology.shards().meta()).await?;
+    groups.dedup();
+    Ok(groups)
 }
 
 /// Waits until one node leads a group and the others know it.
@@ -462,6 +487,7 @@ fn show(
     around: &Invocation,
     topology: &Topology,
     statuses: &[ReplicaStatus],
+    groups: &[GroupId],
     has_wallet: bool,
 ) -> Result<(), Failure> {
     let (screen, paint) = (&around.screen, around.screen.paint());
@@ -488,6 +514,8 @@ fn show(
         "\nShards: {} (the roles above are those of shard 0)",
         topology.shards().count()
     ))?;
+    let runs: Vec<String> = groups.iter().map(GroupId::to_string).collect();
+    screen.line(&format!("Groups: {} (shards {})", runs.len(), runs.join(", ")))?;
     if let Some(http) = http {
         screen.line(&format!("\nAPI docs http://{http}/docs"))?;
     }

@@ -1,5 +1,6 @@
 <script lang="ts">
   import { nodeName, runAudit, setDrained } from '../../actions/cluster';
+  import { groupsOf } from '../../state/groups';
   import { t } from '../../state/preferences.svelte';
   import { Query } from '../../state/query.svelte';
   import { watchCluster } from '../../state/traffic';
@@ -10,7 +11,7 @@
   import Heading from '../../ui/Heading.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Stats from '../../ui/Stats.svelte';
-  import Shards from './Shards.svelte';
+  import Groups from './Groups.svelte';
   import TrafficCharts from './TrafficCharts.svelte';
 
   const AUDIT_EVERY_MS = 60_000;
@@ -37,19 +38,20 @@
 <Loaded query={cluster}>
   {#snippet children({ nodes, shards, samples })}
     {const latest = $derived(samples.at(-1))}
+    {const groups = $derived(groupsOf(shards))}
     <Stats
       stats={[
         [t('Writes a second', '每秒写入'), latest ? count(latest.rate) : '–'],
         [t('Median latency', '延迟中位数'), milliseconds(latest?.median)],
         [t('99th percentile', 'P99 延迟'), milliseconds(latest?.p99)],
         [t('Nodes up', '在线节点'), `${nodes.filter((node) => node.is_up).length} / ${nodes.length}`],
-        [t('Groups with a leader', '有主的分组'), `${shards.filter((shard) => shard.leader).length} / ${shards.length}`],
+        [t('Groups with a leader', '有主的分组'), `${groups.filter((group) => group.leader).length} / ${groups.length}`],
       ]}
     />
     <TrafficCharts {samples} />
     <div class="tiles">
       {#each nodes as node (node.node_id)}
-        {const leads = $derived(shards.filter((shard) => shard.leader === node.node_id).length)}
+        {const leads = $derived(groups.filter((group) => group.leader === node.node_id).length)}
         <section class="box stack tight" aria-label={nodeName(node.node_id)}>
           <div class="row apart">
             <div class="row"><h2>{nodeName(node.node_id)}</h2><Badge value={node.is_drained ? 'drained' : node.is_up ? 'up' : 'down'} /></div>
@@ -58,7 +60,7 @@
           <p class="note">
             {node.address}
             {#if node.is_up}
-              · v{node.release}<br />{t(`Leads ${leads} of ${shards.length}`, `主导 ${leads} / ${shards.length} 个分组`)}
+              · v{node.release}<br />{t(`Leads ${leads} of ${groups.length}`, `主导 ${leads} / ${groups.length} 个分组`)}
               · {count(node.free_bytes / 2 ** 30)} GiB {t('free', '可用')}
             {/if}
           </p>
@@ -66,6 +68,6 @@
         </section>
       {/each}
     </div>
-    <Shards {nodes} {shards} />
+    <Groups {nodes} {shards} />
   {/snippet}
 </Loaded>

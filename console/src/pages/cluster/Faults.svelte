@@ -1,6 +1,6 @@
 <script lang="ts">
   import { nodeName } from '../../actions/cluster';
-  import { setCondition, startRush, stopRush } from '../../actions/faults';
+  import { setCondition, startRush, startScaling, stopRush } from '../../actions/faults';
   import type { Faults } from '../../api/resources';
   import { t } from '../../state/preferences.svelte';
   import { query } from '../../state/query.svelte';
@@ -11,18 +11,22 @@
   import Heading from '../../ui/Heading.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Stats from '../../ui/Stats.svelte';
+  import Groups from './Groups.svelte';
   import Invariants from './Invariants.svelte';
-  import Shards from './Shards.svelte';
   import TrafficCharts from './TrafficCharts.svelte';
 
   let { title }: { title: string } = $props();
   const cluster = watchCluster();
   const faults = query<Faults>(() => 'faults', 500);
+  const scaling = $derived(faults.data?.scaling);
 </script>
 
 <Heading {title}>
+  {#if scaling?.is_running}<Badge tone="warn" text={t('Scaling…', '扩缩容中…')} />{/if}
+  {#if cluster.data}<Act action={startScaling(cluster.data.shards.length - 1)} disabled={scaling?.is_running} />{/if}
   {#if faults.data}<Act action={faults.data.rush?.is_running ? stopRush() : startRush()} look="primary" />{/if}
 </Heading>
+{#if scaling?.error}<p class="box" role="alert">{t('Scaling failed', '扩缩容失败')}: {scaling.error}</p>{/if}
 
 <Loaded query={faults}>
   {#snippet children({ nodes, rush })}
@@ -51,6 +55,6 @@
       {/each}
     </div>
     <Invariants {rush} />
-    {#if cluster.data}<Shards nodes={cluster.data.nodes} shards={cluster.data.shards} />{/if}
+    {#if cluster.data}<Groups nodes={cluster.data.nodes} shards={cluster.data.shards} />{/if}
   {/snippet}
 </Loaded>

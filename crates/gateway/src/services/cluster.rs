@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use ledger::GroupId;
 use runtime::{Instant, timeout_at};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
@@ -15,7 +16,8 @@ use wire::audit_log::{REASON, REASON_BYTES_MAX, reason_header};
 use wire::convert::{Refusal, invalid};
 use wire::proto::cluster::cluster_client::ClusterClient;
 use wire::proto::cluster::{
-    ChangeReply, GetNodeRequest, NodeStatus, Role, SetDrainedRequest, TransferLeaderRequest,
+    ChangeReply, GetNodeRequest, NodeStatus, ReplicaState, Role, SetDrainedRequest,
+    TransferLeaderRequest,
 };
 use wire::proto::v1;
 use wire::proto::v1::cluster_server::Cluster;
@@ -193,10 +195,12 @@ fn shard(number: u32, meta: u32, statuses: &Statuses) -> v1::ClusterShard {
         let replicas = status.replicas.iter().filter(move |replica| replica.shard == number);
         replicas.map(move |replica| (*node, replica))
     });
-    // A deposed leader may still report itself as leading, in an earlier term.
-    let best = reports.max_by_key(|(_, replica)| (replica.term, replica.role() == Role::Leader));
+    // A deposed leader may still report itself as leading, in an earlier term or in a group that has ended.
+    let best = reports.max_by_key(|(_, replica)| {
+        (group(replica).epoch(), replica.term, replica.role() == Role::Leader)
+    });
     let Some((reporter, report)) = best else { return unknown };
-    let leader = (report.role() == Role::Leader).then_some(reporter);
+    let leader = (report.role() == Role::Leader && !report.is_sealed).then_some(reporter);
     let replicas = report.members.iter().map(|member| {
         // A new leader knows nothing about a member until that member answers.
         let behind = (member.matched_index > 0)
@@ -208,10 +212,35 @@ fn shard(number: u32, meta: u32, statuses: &Statuses) -> v1::ClusterShard {
         }
     });
     v1::ClusterShard {
+        group: Some(group(report).first().into()),
         leader,
         term: report.term,
         committed_index: report.committed_index,
         replicas: replicas.collect(),
         ..unknown
+    }
+}
+
+/// An earlier release names no group. The id of a shard's own group is the shard's number.
+fn group(replica: &ReplicaState) -> GroupId {
+    GroupId::from_bits(replica.group_id.unwrap_or(replica.shard))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shard_is_reported_by_its_newest_group() {
+        let leading = |group: Option<GroupId>, term: u64| {
+            let (group_id, role) = (group.map(GroupId::to_bits), i32::from(Role::Leader));
+            let replica = ReplicaState { shard: 3, group_id, role, term, ..Default::default() };
+            NodeStatus { replicas: vec![replica], ..Default::default() }
+        };
+        let mut statuses = Statuses::from([(1, leading(None, 9))]);
+        assert_eq!((shard(3, 4, &statuses).group, shard(0, 4, &statuses).group), (Some(3), None));
+        statuses.insert(2, leading(GroupId::new(2..=3, 1), 1));
+        let merged = shard(3, 4, &statuses);
+        assert_eq!((merged.group, merged.leader, merged.term), (Some(2), Some(2), 1));
     }
 }

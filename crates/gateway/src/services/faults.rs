@@ -31,6 +31,9 @@ pub trait FaultInjector: fmt::Debug + Send + Sync {
 
     /// Ends the rush, if one is running.
     fn stop_rush(&self);
+
+    /// Starts a change to this number of groups, unless one is running.
+    fn start_scaling(&self, groups: u32);
 }
 
 /// The state behind the faults service.
@@ -100,6 +103,20 @@ impl Faults for FaultsApi {
     ) -> Result<Response<v1::FaultStatus>, Status> {
         let injector = self.injector(&call)?;
         injector.stop_rush();
+        Ok(Response::new(injector.status()))
+    }
+
+    async fn start_scaling(
+        &self,
+        call: Request<v1::StartScalingRequest>,
+    ) -> Result<Response<v1::FaultStatus>, Status> {
+        let (injector, groups) = (self.injector(&call)?, call.get_ref().groups);
+        let shards = u32::from(self.api.router.shards().count());
+        if !(1..=shards).contains(&groups) {
+            let why = invalid::number(groups, format!("1 to {shards}, the number of shards"));
+            return Err(refused(Refusal::field("groups", why)));
+        }
+        injector.start_scaling(groups);
         Ok(Response::new(injector.status()))
     }
 }

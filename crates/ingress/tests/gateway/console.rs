@@ -6,7 +6,7 @@ use crate::support::http::Http;
 use crate::support::{Cluster, tenants, transfer};
 
 /// The operator's routes, with a body where they are a POST.
-fn operator_routes() -> [(&'static str, Option<Value>); 12] {
+fn operator_routes() -> [(&'static str, Option<Value>); 13] {
     [
         ("/v1/cluster", None),
         ("/v1/cluster:transfer-leader", Some(json!({ "shard": 0, "node_id": 1 }))),
@@ -20,6 +20,7 @@ fn operator_routes() -> [(&'static str, Option<Value>); 12] {
         ("/v1/faults:set-node", Some(json!({ "node_id": 1, "condition": "stopped" }))),
         ("/v1/faults:start-rush", Some(json!({ "requests_per_second": 100, "duration_ms": 1000 }))),
         ("/v1/faults:stop-rush", Some(json!({}))),
+        ("/v1/faults:start-scaling", Some(json!({ "groups": 1 }))),
     ]
 }
 

@@ -17,6 +17,12 @@ pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {
             Failure::usage(why).with_hint("omit --data; `-- --out DIR` sets the run directory")
         );
     }
+    if args.groups.is_some() {
+        let why = format!("--groups does not apply: {} starts its own cluster", workload.name());
+        return Err(
+            Failure::usage(why).with_hint("pass it to the bench: `-- --shards 4 --groups N`")
+        );
+    }
     app::block_on(run(args, workload, None))
 }
 

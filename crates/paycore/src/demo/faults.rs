@@ -1,6 +1,7 @@
-//! The switches behind the demo's fault routes: each node's condition, and the rush.
+//! The switches behind the demo's fault routes: each node's condition, the rush, and scaling.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use gateway::FaultInjector;
@@ -9,6 +10,7 @@ use tokio::sync::watch;
 use wire::proto::v1::{FaultStatus, NodeCondition, NodeFault};
 
 use super::rush::Rush;
+use super::scaling::Scaling;
 
 /// The state that the gateway changes, and that the nodes' threads and the rush follow.
 #[derive(Debug)]
@@ -16,6 +18,7 @@ pub(super) struct Faults {
     nodes: BTreeMap<u64, Switches>,
     resets: watch::Sender<()>,
     pub(super) rush: Rush,
+    scaling: Scaling,
 }
 
 #[derive(Debug, Default)]
@@ -26,9 +29,14 @@ struct Switches {
 
 impl Faults {
     /// No fault is in effect at first.
-    pub(super) fn new(nodes: impl Iterator<Item = u64>) -> Self {
+    pub(super) fn new(nodes: impl Iterator<Item = u64>, topology: PathBuf) -> Self {
         let nodes = nodes.map(|node| (node, Switches::default())).collect();
-        Self { nodes, resets: watch::Sender::new(()), rush: Rush::default() }
+        Self {
+            nodes,
+            resets: watch::Sender::new(()),
+            rush: Rush::default(),
+            scaling: Scaling::new(topology),
+        }
     }
 
     /// Whether a node is to be stopped, and its connection to the others.
@@ -49,7 +57,11 @@ impl FaultInjector for Faults {
             };
             NodeFault { node_id: *node, condition: condition.into() }
         });
-        FaultStatus { nodes: nodes.collect(), rush: self.rush.progress() }
+        FaultStatus {
+            nodes: nodes.collect(),
+            rush: self.rush.progress(),
+            scaling: self.scaling.progress(),
+        }
     }
 
     fn set_condition(&self, node: u64, condition: NodeCondition) {
@@ -65,5 +77,9 @@ impl FaultInjector for Faults {
 
     fn stop_rush(&self) {
         self.rush.stop();
+    }
+
+    fn start_scaling(&self, groups: u32) {
+        self.scaling.start(groups);
     }
 }

@@ -294,10 +294,14 @@ fn a_new_demo_has_four_shards_and_kept_data_keeps_its_count() {
     for node in cluster.ids() {
         fs::remove_file(cluster.data(node).join("SHARDS-1")).unwrap();
     }
-    for (data, shards) in [(".", "Shards: 1 "), ("new", "Shards: 4 "), ("new", "Shards: 4 ")] {
+    for (data, shards, groups) in [
+        (".", "Shards: 1 ", "Groups: 1 (shards 0)"),
+        ("new --groups 3", "Shards: 4 ", "Groups: 3 (shards 0-1, 2, 3)"),
+        ("new", "Shards: 4 ", "Groups: 3 (shards 0-1, 2, 3)"),
+    ] {
         cluster.restart_demo(&format!("--data {data}"));
         let screen = cluster.log_of("demo");
-        assert!(screen.contains(shards), "{data}: {screen}");
+        assert!(screen.contains(shards) && screen.contains(groups), "{data}: {screen}");
     }
 }
 
