@@ -130,6 +130,7 @@ impl ClusterRpc for Operations {
         let mut status = node_status(overview);
         // Who has left for good is nobody's peer, whatever this node was told when it began.
         status.peers.retain(|peer| !self.registrar.is_retired(peer.node_id));
+        status.retired_nodes = self.registrar.retired();
         status.is_started = self.node.has_started();
         status.shards = self.shards.count().into();
         status.fixed_settings = self.settings.stored().into_iter().collect();

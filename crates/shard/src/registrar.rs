@@ -90,6 +90,15 @@ impl Registrar {
         self.known(node).is_some_and(|record| record.is_retired)
     }
 
+    /// All nodes that have left for good, as far as was heard here.
+    pub(crate) fn retired(&self) -> Vec<u64> {
+        let Some(newest) = self.newest() else { return Vec::new() };
+        newest.with_ledger(|ledger| {
+            let nodes = ledger.directory().nodes();
+            nodes.filter(|(_, record)| record.is_retired).map(|(node, _)| node).collect()
+        })
+    }
+
     /// What a shard here has heard of a node.
     fn known(&self, node: u64) -> Option<NodeRecord> {
         self.newest()?.with_ledger(|ledger| {
