@@ -73,7 +73,7 @@ pub struct Limits {
     pub requests_in_flight: usize,
     /// Bytes of their records.
     pub bytes_in_flight: usize,
-    /// Frames on their way to one shard. A few are enough to keep the leader busy; more make smaller frames.
+    /// Frames on their way to one group. A few are enough to keep the leader busy; more make smaller frames.
     pub frames_in_flight: usize,
     /// Calls and sessions at once on one connection.
     pub streams_per_connection: u32,

@@ -1,13 +1,13 @@
-//! The public API's services, and the routing of their requests over one stream to each shard's leader. The listeners are in the
+//! The public API's services, and the routing of their requests over one stream to each group's leader. The listeners are in the
 //! `ingress` crate, and the network towards the nodes is a [`Dial`], so the simulator runs this code too.
 //!
 //! Unary calls, batches, sessions and HTTP requests all lead to one router. A request is checked, encoded once, in
-//! the layout that the log keeps, straight into what waits for its shard's leader, and forgotten: what comes back is 24
+//! the layout that the log keeps, straight into what waits for its group's leader, and forgotten: what comes back is 24
 //! bytes at the same place of the same frame.
 //!
 //! ```text
-//! unary ──┐                 ┌─▶ link of shard 0 ══ stream of frames ══▶ its leader
-//! batch ──┼─▶ router ───────┼─▶ link of shard 1 ══ …
+//! unary ──┐                 ┌─▶ link of group 0 ══ stream of frames ══▶ its leader
+//! batch ──┼─▶ router ───────┼─▶ link of group 8 ══ …
 //! session ┤    ▲            └─▶ …
 //! HTTP ───┘    │
 //!              └── replies, each to its place in its call

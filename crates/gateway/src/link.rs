@@ -1,101 +1,104 @@
-//! One shard's link: what waits to go to its leader, and the task that takes it there.
+//! Links: for each group, a queue of requests and a task that takes them to the group's leader over one stream.
 //!
-//! Doors push, one task drives. Everything on the way is in exactly one of three places: the [`Queue`] (not sent, or to
-//! be sent again), the driver's frames in flight, or settled at its call.
+//! A request is in exactly one place: a queue (not sent, or to be sent again), a driver's frames in flight, or settled at its call.
+//!
+//! Every shard has a driver, but only that of a group's first shard is awake. A gateway starts with each shard as its own group, and
+//! learns the real groups from the nodes' answers. A wrong belief costs only time, because a node proposes no record of another group.
 
 mod driver;
 mod frame;
 mod queue;
+mod routes;
 mod search;
+#[cfg(test)]
+mod tests;
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
-use ledger::{BatchError, Request};
-use tokio::sync::{Notify, watch};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use ledger::{BatchError, Directory, Request, Shards};
+use tokio::sync::watch;
 use wire::proto::cluster::Leader;
 
 use crate::call::Call;
 use crate::dial::Dial;
 use crate::meter::Meter;
 use driver::Driver;
-use queue::Queue;
+use routes::Routes;
 use search::Search;
 
-pub(crate) use search::pause;
+pub(crate) use search::{pause, voters};
 
-/// A shard's link.
+/// A shard's handle on the link of its current group.
 #[derive(Debug)]
 pub(crate) struct Link {
     shard: u16,
-    queue: Mutex<Queue>,
-    wake: Notify,
-    leader: watch::Sender<Option<u64>>,
-    /// Wakes reads in their order of arrival. A `watch` wakes in random order, which no seed could repeat.
-    leader_found: Notify,
+    routes: Arc<Routes>,
 }
 
-/// Somebody heard a node say that it does not lead.
+/// A node told a read that it does not lead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Suspicion {
     /// The node that said so.
     pub(crate) node: u64,
-    /// Whom it named instead.
+    /// The leader that it named instead.
     pub(crate) instead: Option<Leader>,
 }
 
-/// A group's link, and the task that drives it until it is dropped: over this network, with so many frames in flight.
+/// Starts an independent set of links. Returns the shards' handles in order, and the meta group's.
 pub(crate) fn begin(
-    group: u16,
+    shards: Shards,
     dial: &Arc<dyn Dial>,
+    directory: &watch::Receiver<Arc<Directory>>,
     frames_in_flight: usize,
     meter: &Arc<Meter>,
-) -> (Arc<Link>, impl Future<Output = ()> + Send + use<>) {
-    let link = Arc::new(Link::new(group));
-    let search = Search::new(Arc::clone(dial), group, frames_in_flight);
-    let driver = Driver::new(Arc::clone(&link), Arc::new(search), frames_in_flight);
-    (link, driver.with_meter(Arc::clone(meter)).run())
+    spawn: &mut dyn FnMut(BoxFuture<'static, ()>),
+) -> (Vec<Arc<Link>>, Arc<Link>) {
+    let (links, meta) = handles(shards);
+    for shard in shards.groups() {
+        let (routes, dial) = (Arc::clone(&meta.routes), Arc::clone(dial));
+        let search = Search { shard, routes, dial, directory: directory.clone(), frames_in_flight };
+        spawn(Driver::new(search, Arc::clone(meter)).run().boxed());
+    }
+    (links, meta)
+}
+
+/// The handles of a set of links that has no drivers yet.
+pub(crate) fn handles(shards: Shards) -> (Vec<Arc<Link>>, Arc<Link>) {
+    let routes = Arc::new(Routes::new(shards));
+    let link = |shard| Arc::new(Link { shard, routes: Arc::clone(&routes) });
+    ((0..shards.count()).map(link).collect(), link(shards.meta()))
 }
 
 impl Link {
-    pub(crate) fn new(shard: u16) -> Self {
-        Self {
-            shard,
-            queue: Mutex::new(Queue::default()),
-            wake: Notify::new(),
-            leader: watch::Sender::new(None),
-            leader_found: Notify::new(),
-        }
-    }
-
     pub(crate) const fn shard(&self) -> u16 {
         self.shard
     }
 
-    /// Puts a request on its way; what becomes of it is written at its place of the call.
+    /// Queues a request. Its reply is written at its place of the call.
     ///
     /// # Errors
-    /// When it is too long to be a record; nothing was put on its way.
+    /// When it is too long to be a record; nothing was queued.
     pub(crate) fn push(
         &self,
         request: &Request,
         call: &Arc<Call>,
         place: usize,
     ) -> Result<(), BatchError> {
-        self.lock().push(request, call, place)?;
-        self.wake.notify_one();
-        Ok(())
+        self.routes.submit(self.shard, |queue| queue.push(self.shard, request, call, place))
     }
 
-    /// The node that leads the shard, as far as the link knows.
+    /// The shard's leader, for readiness and metrics. A short hand-over leaves no gap in it.
     pub(crate) fn leader(&self) -> watch::Receiver<Option<u64>> {
-        self.leader.subscribe()
+        self.routes.signals(self.shard).published.subscribe()
     }
 
     /// The shard's leader, as soon as there is one.
     pub(crate) async fn wait_for_leader(&self) -> u64 {
         loop {
-            let found = self.leader_found.notified();
-            if let Some(node) = *self.leader.borrow() {
+            let found = self.routes.signals(self.shard).leader_found.notified();
+            if let Some(node) = self.routes.leader(self.shard) {
                 return node;
             }
             found.await;
@@ -104,11 +107,6 @@ impl Link {
 
     /// Tells the driver that its leader may not lead any more, so that it looks before the next request does.
     pub(crate) fn suspect(&self, suspicion: Suspicion) {
-        self.lock().suspicion = Some(suspicion);
-        self.wake.notify_one();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().expect("nothing panics while it holds the queue")
+        self.routes.submit(self.shard, |queue| queue.suspicion = Some(suspicion));
     }
 }

@@ -21,7 +21,6 @@ mod transfers;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::directory::{Name, Record};
 use ledger::{
     Account, AccountId, Annotation, Cut, Directory, Event, EventId, EventPlace, Hold, HoldId,
     Order, OrderId, Rejection, ScopedKey, Slot, TenantId, Time,
@@ -47,7 +46,7 @@ use wire::{Failure, Reply, status};
 use self::envelope_views::EnvelopeViews;
 use crate::api::refused;
 use crate::dial::Dial;
-use crate::link::{Link, Suspicion, pause};
+use crate::link::{Link, Suspicion, pause, voters};
 use crate::router::Router;
 
 /// How often a question is asked at the most: as often as a request is sent.
@@ -575,10 +574,7 @@ impl Reads {
 
     /// The nodes that have a replica of a shard: as its leader reported, or as configured.
     fn replicas(&self, shard: u16) -> Vec<u64> {
-        let reported = self.known.borrow().get(&Name::Shard(shard)).and_then(|record| {
-            let Record::Placement(placement) = record else { return None };
-            Some(placement.voters.clone())
-        });
+        let reported = voters(&self.known.borrow(), shard);
         let configured = || self.replicas.get(usize::from(shard)).cloned().unwrap_or_default();
         reported.unwrap_or_else(configured)
     }
@@ -603,8 +599,8 @@ impl Reads {
                     self.nodes.learn(&named);
                     Some(named.node_id)
                 }
-                // Replicas move: one that is not where it was is looked for everywhere.
-                None if ask.stale_ok && attempt > 0 => any(&self.nodes.ids()),
+                // Replicas move: every third attempt asks any node, which names one that has the shard.
+                None if ask.stale_ok && attempt % 3 == 2 => any(&self.nodes.ids()),
                 None if ask.stale_ok => any(&self.replicas(link.shard())),
                 None => timeout_at(ask.deadline, link.wait_for_leader()).await.ok(),
             };
@@ -615,7 +611,8 @@ impl Reads {
                 Err(Miss::Failed(failure)) => last = failure,
                 Err(Miss::NotLeader(instead)) => {
                     last = Failure::NoLeader;
-                    hint.clone_from(&instead);
+                    // The leader of a group that has ended names itself. The link finds the successor's.
+                    hint = instead.clone().filter(|named| named.node_id != node);
                     link.suspect(Suspicion { node, instead });
                 }
             }

@@ -48,7 +48,7 @@ impl From<Refusal> for Halt {
     }
 }
 
-/// Checks requests against the gateway's bounds and hands them to their shards' links.
+/// Checks requests against the gateway's bounds and hands them to their groups' links.
 #[derive(Debug)]
 pub struct Router {
     shards: Shards,
@@ -215,7 +215,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn what_cannot_be_taken_is_refused_at_once() {
         let shards = Shards::new(1).expect("one");
-        let link = || (vec![Arc::new(Link::new(0))], Arc::new(Link::new(1)));
+        let link = || crate::link::handles(shards);
         let router = Router::new(shards, link(), Budget::new(0, 1_000));
         check(&router, Duration::from_secs(1), "OVERLOADED").await;
         let router = Router::new(shards, link(), Budget::new(10, 100));

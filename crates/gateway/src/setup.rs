@@ -91,18 +91,14 @@ impl Setup {
     ) -> Arc<Api> {
         let Self { config: GatewayConfig { topology, limits }, options, budget, standing } = self;
         let (shards, meter) = (topology.shards(), options.meter);
-        let mut start_link = |group: u16| {
-            let (link, driver) = link::begin(group, dial, limits.frames_in_flight, &meter);
-            spawn(driver.boxed());
-            link
-        };
-        let links: Vec<_> = (0..shards.count()).map(&mut start_link).collect();
-        let router = Router::new(shards, (links.clone(), start_link(shards.meta())), budget);
+        let (known, directory) = watch::channel(Arc::default());
+        let (links, meta) =
+            link::begin(shards, dial, &directory, limits.frames_in_flight, &meter, spawn);
+        let router = Router::new(shards, (links.clone(), meta), budget);
         let router = Arc::new(router.watched(Arc::clone(&meter), options.sampling));
 
         let replicas = topology.replicas().iter();
         let replicas = replicas.map(|nodes| nodes.keys().copied().collect()).collect();
-        let (known, directory) = watch::channel(Arc::default());
         let reads = Reads::new(Arc::clone(&router), Arc::clone(dial), replicas, directory.clone());
         let reads = Arc::new(reads);
         let follower = Arc::new(Follower::new(Arc::clone(&reads), Arc::clone(dial), known));

@@ -3,21 +3,23 @@
 //! A frame goes out at once when none is in flight, and beside a few others when it is worth it. What waits for another
 //! shard, or for its turn at an account, takes no place: the frame's other requests are answered without it. When the
 //! stream ends, whatever was in flight is *perhaps proposed*: it goes first on the next stream, with the same keys, and the
-//! ledger's answer is the same as if the stream had held.
+//! ledger's answer is the same as if the stream had held. A stream serves one group, and is left when that group splits or merges.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use ledger::Plant;
+use ledger::{GroupId, Plant};
 use runtime::{Instant, sleep_until};
 use wire::Failure;
 use wire::proto::cluster::{FrameAnswer, Leader};
 
+use super::Suspicion;
 use super::frame::Frame;
+use super::queue::Queue;
+use super::routes::Routes;
 use super::search::{Search, pause};
-use super::{Link, Suspicion};
 use crate::dial::Wire;
 use crate::meter::Meter;
 
@@ -36,14 +38,23 @@ const OVERDUE: Duration = Duration::from_secs(1);
 /// quick network. On a slow one they go without its answer.
 const GATHER_MAX: Duration = Duration::from_millis(5);
 
-/// Frames of which the rest lingers that take no place in flight. Past this the shard's peers are in trouble, and nothing is
-/// won by piling up more.
+/// For each shard of the group: frames with deferred replies that take no place in flight. Past this, other groups are in trouble,
+/// and more frames would not help.
 const LINGERING_MAX: usize = 1_024;
 
-/// Drives one link.
+/// How long a leader that has stepped down is still published. Otherwise a split of the only group would make every gateway unready.
+const HAND_OVER_MAX: Duration = Duration::from_secs(1);
+
+/// A stream that has lasted so long had a real leader, even if it carried no request.
+const STEADY_AFTER: Duration = Duration::from_secs(1);
+
+/// Drives the link of the group that begins with its shard, and sleeps while there is none.
 #[derive(Debug)]
-pub(crate) struct Driver {
-    link: Arc<Link>,
+pub(super) struct Driver {
+    shard: u16,
+    /// The group of the current or last stream.
+    group: GroupId,
+    routes: Arc<Routes>,
     search: Arc<Search>,
     in_flight: VecDeque<(u64, Frame)>,
     in_flight_max: usize,
@@ -61,75 +72,108 @@ pub(crate) struct Driver {
 enum Leave {
     /// It broke, or its node made no sense.
     Broken,
-    /// Its node does not lead.
+    /// Its node does not lead, or its group has ended.
     NotLeader,
 }
 
 impl Driver {
-    pub(crate) fn new(link: Arc<Link>, search: Arc<Search>, in_flight_max: usize) -> Self {
+    pub(super) fn new(search: Search, meter: Arc<Meter>) -> Self {
         Self {
-            link,
-            search,
+            shard: search.shard,
+            group: GroupId::single(search.shard),
+            routes: Arc::clone(&search.routes),
             in_flight: VecDeque::new(),
-            in_flight_max,
+            in_flight_max: search.frames_in_flight,
+            search: Arc::new(search),
             next_id: 0,
             hint: None,
             failed: 0,
             leave_at: None,
-            meter: Arc::default(),
+            meter,
         }
-    }
-
-    /// The same, counting what it does.
-    pub(crate) fn with_meter(self, meter: Arc<Meter>) -> Self {
-        Self { meter, ..self }
     }
 
     /// Runs until it is dropped.
-    pub(crate) async fn run(mut self) {
-        let shard = self.link.shard;
+    pub(super) async fn run(mut self) {
+        let shard = self.shard;
         loop {
-            let stream = self.find().await;
-            let node = stream.node;
-            tracing::info!(shard, node, "the shard's leader is found");
-            self.link.leader.send_replace(Some(node));
-            self.link.leader_found.notify_waiters();
+            let Some((stream, group)) = self.find().await else {
+                (self.failed, self.hint) = (0, None);
+                self.until(None).await;
+                continue;
+            };
+            let (node, began) = (stream.node, Instant::now());
+            tracing::info!(shard, shards = %group, node, "the group's leader is found");
+            self.group = group;
+            self.routes.publish(group, Some(node));
             match self.ride(stream).await {
-                Leave::Broken => tracing::warn!(shard, node, "the stream to the leader broke"),
+                Leave::Broken => {
+                    tracing::warn!(shard, node, "the stream to the leader broke");
+                    self.routes.publish(group, None);
+                }
                 Leave::NotLeader => tracing::info!(shard, node, "the node does not lead any more"),
             }
-            self.link.leader.send_replace(None);
+            if Instant::now().saturating_duration_since(began) >= STEADY_AFTER {
+                self.failed = 0;
+            }
             self.recall();
+            self.routes.disconnect(group);
         }
     }
 
-    /// Looks for the leader until there is one. Meanwhile deadlines go on passing.
-    async fn find(&mut self) -> Wire {
+    /// Looks for the leader until it is connected. `None` once no group begins with this shard.
+    async fn find(&mut self) -> Option<(Wire, GroupId)> {
+        let began = Instant::now();
         loop {
-            // The first attempt after an answer is free; two nodes that name each other are not asked in a circle.
-            let pause = pause(self.failed);
-            self.failed = self.failed.saturating_add(1);
+            let known = self.own_group()?;
+            if Instant::now().saturating_duration_since(began) >= HAND_OVER_MAX {
+                self.routes.publish(known, None);
+            }
             let search = Arc::clone(&self.search);
-            let looking = search.leader(self.hint.take(), pause);
+            let looking = search.leader(self.hint.take(), self.failed);
+            self.failed = self.failed.saturating_add(1);
             tokio::pin!(looking);
             let found = loop {
                 tokio::select! {
                     biased;
                     found = &mut looking => break found,
-                    () = self.until(self.link.lock().deadline()) => {
-                        self.expire(Failure::NoLeader);
-                    }
+                    () = self.wait_without_leader() => {}
                 }
+                self.own_group()?;
             };
-            if let Some(stream) = found {
-                return stream;
+            if let Some((stream, group)) = found {
+                while self.own_group()? == group {
+                    if self.routes.connect(group, stream.node) {
+                        return Some((stream, group));
+                    }
+                    self.wait_without_leader().await;
+                }
+            }
+            // A new group is about to elect its leader.
+            if self.own_group()?.supersedes(known) {
+                self.failed = 1;
             }
         }
     }
 
+    fn own_group(&self) -> Option<GroupId> {
+        Some(self.routes.group(self.shard)).filter(|group| group.first() == self.shard)
+    }
+
+    fn queue<T>(&self, take: impl FnOnce(&mut Queue) -> T) -> T {
+        self.routes.with_queue(self.shard, take)
+    }
+
+    /// Waits for a wake-up or a deadline, and fails the requests whose deadline has come.
+    async fn wait_without_leader(&mut self) {
+        let deadline = self.queue(|queue| queue.deadline());
+        self.until(deadline).await;
+        self.expire(Failure::NoLeader);
+    }
+
     /// Carries frames and answers until the stream is left.
     async fn ride(&mut self, mut stream: Wire) -> Leave {
-        self.link.lock().suspicion = None;
+        self.queue(|queue| queue.suspicion = None);
         loop {
             if let Some(leave) = self.turn(&stream) {
                 return leave;
@@ -154,6 +198,9 @@ impl Driver {
         let now = Instant::now();
         self.expire(Failure::DeadlinePassed);
         self.heed_suspicion(stream.node);
+        if self.routes.group(self.shard) != self.group {
+            self.leave(None, now);
+        }
         let overdue = |(_, frame): &(u64, Frame)| {
             frame.latest.checked_add(OVERDUE).is_some_and(|at| at <= now)
         };
@@ -166,7 +213,7 @@ impl Driver {
             None => {}
         }
         while self.may_send(now) {
-            let Some(frame) = self.link.lock().next(now) else { break };
+            let Some(frame) = self.queue(|queue| queue.next(now)) else { break };
             if let Some(leave) = self.send(stream, frame, now) {
                 return Some(leave);
             }
@@ -174,10 +221,11 @@ impl Driver {
         None
     }
 
-    /// How many frames the shard works on, and when the last of them was sent.
+    /// How many frames the group works on, and when the last of them was sent.
     fn worked_on(&self) -> (usize, Option<Instant>) {
         let frames = self.in_flight.iter().map(|(_, frame)| frame);
-        let lingering = frames.clone().filter(|frame| frame.lingers).count().min(LINGERING_MAX);
+        let lingering_max = LINGERING_MAX.saturating_mul(self.group.shards().len());
+        let lingering = frames.clone().filter(|frame| frame.lingers).count().min(lingering_max);
         let last = frames.rev().find(|frame| !frame.lingers).and_then(|frame| frame.sent);
         (self.in_flight.len().saturating_sub(lingering), last)
     }
@@ -189,7 +237,7 @@ impl Driver {
             (count, _) if count >= self.in_flight_max => false,
             (_, last) => {
                 let is_late = last.and_then(|last| last.checked_add(GATHER_MAX)) <= Some(now);
-                is_late || self.link.lock().is_worthwhile()
+                is_late || self.queue(|queue| queue.is_worthwhile())
             }
         }
     }
@@ -202,11 +250,11 @@ impl Driver {
         let left = left.saturating_sub(margin).as_millis();
         let message = wire::proto::cluster::Frame {
             id: self.next_id,
-            shard: self.link.shard.into(),
+            shard: self.shard.into(),
             timeout_ms: u32::try_from(left).unwrap_or(u32::MAX),
             count: u32::try_from(frame.len()).expect("a frame has a bound"),
             records: frame.records.clone(),
-            traceparents: frame.traces().filter_map(|traced| traced.parent()).collect(),
+            traceparents: frame.traces().filter_map(|(traced, _)| traced.parent()).collect(),
             in_parts: true,
         };
         self.meter.sent(if frame.sends > 0 { frame.len() } else { 0 });
@@ -226,7 +274,7 @@ impl Driver {
         let now = Instant::now();
         if let Some(sent) = frame.sent.filter(|_| !frame.lingers) {
             self.meter.heard(now.saturating_duration_since(sent));
-            frame.traces().for_each(|traced| traced.heard(sent, frame.sends, self.link.shard));
+            frame.traces().for_each(|(traced, shard)| traced.heard(sent, frame.sends, shard));
         }
         let heard = frame.hear(&replies, now);
         let rest = if answer.goes_on {
@@ -245,7 +293,7 @@ impl Driver {
             // What is not taken elsewhere waits: the node is full, or going.
             let wait = if heard.not_leader { Duration::ZERO } else { pause(rest.sends.into()) };
             rest.not_before = now.checked_add(wait);
-            self.link.lock().push_again(rest);
+            self.routes.requeue(rest, Queue::push_again);
         }
         Some(())
     }
@@ -259,7 +307,7 @@ impl Driver {
     }
 
     fn heed_suspicion(&mut self, node: u64) {
-        let suspicion = self.link.lock().suspicion.take();
+        let suspicion = self.queue(|queue| queue.suspicion.take());
         if let Some(Suspicion { node: suspect, instead }) = suspicion
             && suspect == node
         {
@@ -270,11 +318,12 @@ impl Driver {
     /// Takes back what was in flight on a stream that is left.
     fn recall(&mut self) {
         self.leave_at = None;
-        let lost = self.in_flight.drain(..).filter_map(|(_, mut frame)| {
+        while let Some((_, mut frame)) = self.in_flight.pop_back() {
             frame.lose();
-            frame.rest()
-        });
-        self.link.lock().recall(lost.collect::<Vec<_>>().into_iter());
+            if let Some(rest) = frame.rest() {
+                self.routes.requeue(rest, Queue::recall);
+            }
+        }
     }
 
     /// Tells those whose deadline has come what is known; `otherwise`, of what was never sent.
@@ -283,7 +332,7 @@ impl Driver {
         for (_, frame) in &mut self.in_flight {
             frame.expire(now, if_in_flight());
         }
-        self.link.lock().expire(now, otherwise);
+        self.queue(|queue| queue.expire(now, otherwise));
     }
 
     /// When something is next to be done without anybody asking, on a stream.
@@ -291,15 +340,16 @@ impl Driver {
         let frames = self.in_flight.iter().map(|(_, frame)| frame);
         let deadlines = frames.clone().filter_map(|frame| frame.earliest);
         let overdue = frames.filter_map(|frame| frame.latest.checked_add(OVERDUE));
-        let queue = self.link.lock();
+        let (pause_end, has_draft, queued) =
+            self.queue(|queue| (queue.pause_end(), queue.has_draft(), queue.deadline()));
         // Without room the end of a pause changes nothing; an answer makes room.
         let (worked_on, last) = self.worked_on();
         let has_room = worked_on < self.in_flight_max && self.leave_at.is_none();
-        let pause_end = has_room.then(|| queue.pause_end()).flatten();
-        let gathered = last.filter(|_| has_room && queue.has_draft());
+        let pause_end = pause_end.filter(|_| has_room);
+        let gathered = last.filter(|_| has_room && has_draft);
         let gathered = gathered.and_then(|last| last.checked_add(GATHER_MAX));
         let own = self.leave_at.into_iter().chain(pause_end).chain(gathered);
-        deadlines.chain(overdue).chain(own).chain(queue.deadline()).min()
+        deadlines.chain(overdue).chain(own).chain(queued).min()
     }
 
     /// Until then, or until something new is pushed.
@@ -312,7 +362,7 @@ impl Driver {
         };
         tokio::select! {
             biased;
-            () = self.link.wake.notified() => {}
+            () = self.routes.signals(self.shard).wake.notified() => {}
             () = then => {}
         }
     }

@@ -5,6 +5,7 @@
     reason = "a new variant must be decided wherever money is"
 )]
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -33,6 +34,7 @@ const DRAFT_ENTRIES_MAX: usize = 1_024;
 pub(super) struct Entry {
     call: Arc<Call>,
     place: usize,
+    shard: u16,
     /// Where its record ends.
     end: usize,
     /// Whether it may be in a log: it went out once, and nobody said what became of it. From then on no failure but
@@ -136,6 +138,7 @@ impl Draft {
 
     pub(super) fn push(
         &mut self,
+        shard: u16,
         request: &Request,
         call: &Arc<Call>,
         place: usize,
@@ -146,6 +149,7 @@ impl Draft {
         self.entries.push(Entry {
             call: Arc::clone(call),
             place,
+            shard,
             end: self.records.len(),
             perhaps_proposed: false,
             failure: None,
@@ -205,11 +209,11 @@ impl Frame {
         self.entries.len()
     }
 
-    /// The traces of its calls: almost always none.
-    pub(super) fn traces(&self) -> impl Iterator<Item = &Arc<Traced>> {
+    /// The traces of its calls, each with its first request's shard: almost always none.
+    pub(super) fn traces(&self) -> impl Iterator<Item = (&Arc<Traced>, u16)> {
         let entries = if self.traced { self.entries.as_slice() } else { &[] };
         let calls = entries.chunk_by(same_call).filter_map(|run| run.first());
-        calls.filter_map(|entry| entry.call.trace.as_ref()).take(TRACES_MAX)
+        calls.filter_map(|entry| Some((entry.call.trace.as_ref()?, entry.shard))).take(TRACES_MAX)
     }
 
     /// The replies that an answer brings, each at its record's place; `None` when it makes no sense.
@@ -339,6 +343,25 @@ impl Frame {
         self.not_before = self.not_before.max(other.not_before);
         self.traced |= other.traced;
         Ok(())
+    }
+
+    /// One frame for each group that its shards are in. Records keep their order, and whether they may have been proposed.
+    pub(super) fn split(self, mut group_of: impl FnMut(u16) -> u16) -> Vec<(u16, Self)> {
+        let Self { records, entries, sends, not_before, .. } = self;
+        let mut drafts: BTreeMap<u16, Draft> = BTreeMap::new();
+        let mut start = 0;
+        for entry in entries {
+            let draft = drafts.entry(group_of(entry.shard)).or_default();
+            draft.records.extend_from_slice(records.get(start..entry.end).unwrap_or_default());
+            start = entry.end;
+            draft.times = Some(Times::with(draft.times, entry.call.deadline));
+            draft.traced |= entry.call.trace.is_some();
+            draft.entries.push(Entry { end: draft.records.len(), ..entry });
+        }
+        let parts = drafts.into_iter().filter_map(|(group, mut draft)| {
+            Some((group, Self { sends, not_before, ..draft.seal()? }))
+        });
+        parts.collect()
     }
 
     /// What is not settled, as a frame that is yet to be sent; nothing is encoded again.

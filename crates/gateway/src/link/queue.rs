@@ -28,6 +28,7 @@ pub(super) struct Queue {
 impl Queue {
     pub(super) fn push(
         &mut self,
+        shard: u16,
         request: &Request,
         call: &Arc<Call>,
         place: usize,
@@ -35,7 +36,7 @@ impl Queue {
         if self.draft.is_full() {
             self.sealed.extend(self.draft.seal());
         }
-        self.draft.push(request, call, place)
+        self.draft.push(shard, request, call, place)
     }
 
     /// Takes back what must go out again, before anything newer. What pauses together goes together: a node that is
@@ -49,11 +50,26 @@ impl Queue {
         self.again.extend(alone);
     }
 
-    /// Takes back what was in flight when its stream broke, in its old order, before everything else.
-    pub(super) fn recall(&mut self, frames: impl DoubleEndedIterator<Item = Frame>) {
-        for frame in frames.rev() {
-            self.again.push_front(frame);
-        }
+    /// Takes back a frame that was in flight when its stream ended, before everything else.
+    pub(super) fn recall(&mut self, frame: Frame) {
+        self.again.push_front(frame);
+    }
+
+    /// Everything that waits, in order.
+    pub(super) fn into_frames(mut self) -> impl Iterator<Item = Frame> {
+        let draft = self.draft.seal();
+        self.again.into_iter().chain(self.sealed).chain(draft)
+    }
+
+    /// Appends a frame from the queue of a group that has ended. Small frames are joined, because each costs a log entry.
+    pub(super) fn take_over(&mut self, mut frame: Frame) {
+        frame.not_before = None;
+        let frames = if frame.sends > 0 { &mut self.again } else { &mut self.sealed };
+        let alone = match frames.back_mut() {
+            Some(last) => last.absorb(frame).err(),
+            None => Some(frame),
+        };
+        frames.extend(alone);
     }
 
     /// Whether what waits fills a frame that is worth the while of every replica.

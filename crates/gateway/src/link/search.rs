@@ -1,16 +1,25 @@
-//! Looking for a shard's leader.
+//! Finds a group's leader, and learns of splits and merges on the way.
+//!
+//! A round asks the node that was last named, then the voters in the directory, and if need be a few other nodes. It also asks every
+//! node that an answer names. So its cost does not grow with the cluster.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use ledger::directory::{Name, Record};
+use ledger::{Directory, GroupId};
 use runtime::{random_between, sleep, timeout};
+use tokio::sync::watch;
+use tonic::Status;
 use wire::proto::cluster::read_reply::Answer;
 use wire::proto::cluster::read_request::Question;
-use wire::proto::cluster::{Leader, ReadRequest, StatusQuestion};
+use wire::proto::cluster::{CutQuestion, Leader, ReadReply, ReadRequest, StatusQuestion};
 use wire::status;
 
+use super::routes::Routes;
 use crate::dial::{Dial, Wire};
 
 /// How long a node may take to say how it does.
@@ -24,6 +33,15 @@ const OPEN_MAX: Duration = Duration::from_secs(1);
 const PAUSE_MS_FIRST: u64 = 10;
 const PAUSE_MS_MAX: u64 = 200;
 
+/// Rounds that follow each other within 40 ms. They last about 0.4 s, which covers a split, a merge or a hand-over.
+const QUICK_ROUNDS: u32 = 15;
+
+/// After so many rounds, about three seconds, the group may have split unnoticed and lost the nodes of its first part.
+const PROBE_AFTER_ROUNDS: u32 = 32;
+
+/// Nodes that a round asks without a reason to expect the shard there. Later rounds ask the next ones.
+const GUESSES_MAX: usize = 9;
+
 /// The pause before the next attempt after so many that did not help; none after none. Half of it is chance, so that
 /// gateways do not knock in step.
 pub(crate) fn pause(failed: u32) -> Duration {
@@ -33,79 +51,158 @@ pub(crate) fn pause(failed: u32) -> Duration {
     random_between(Duration::from_millis(most / 2)..=Duration::from_millis(most))
 }
 
-/// How a link finds its leader.
+/// The voters of a shard's group, if the directory has them.
+pub(crate) fn voters(directory: &Directory, shard: u16) -> Option<Vec<u64>> {
+    let Record::Placement(placement) = directory.get(&Name::Shard(shard))? else { return None };
+    Some(placement.voters.clone())
+}
+
+/// One driver's search.
 #[derive(Debug)]
-pub(crate) struct Search {
-    dial: Arc<dyn Dial>,
-    shard: u32,
-    frames_in_flight: usize,
+pub(super) struct Search {
+    pub(super) shard: u16,
+    pub(super) routes: Arc<Routes>,
+    pub(super) dial: Arc<dyn Dial>,
+    pub(super) directory: watch::Receiver<Arc<Directory>>,
+    pub(super) frames_in_flight: usize,
+}
+
+/// The state of one round of questions about a shard.
+struct Round {
+    shard: u16,
+    asked: BTreeSet<u64>,
+    has_met_replica: bool,
+}
+
+/// A node's answer.
+enum Said {
+    Leads(u64, GroupId),
+    /// It has a replica, and may know the leader.
+    Follows(Option<Leader>),
+    /// It has none, and may know a node that has.
+    NotHere(Option<Leader>),
 }
 
 impl Search {
-    pub(crate) fn new(dial: Arc<dyn Dial>, shard: u16, frames_in_flight: usize) -> Self {
-        Self { dial, shard: shard.into(), frames_in_flight }
-    }
-
-    /// After a pause, follows a hint, or asks every replica at once who leads. `None` when nobody does, for now.
-    pub(super) async fn leader(&self, hint: Option<Leader>, pause: Duration) -> Option<Wire> {
+    /// One round, after so many that failed. `None` if it finds no leader of a group that begins with this driver's shard.
+    pub(super) async fn leader(
+        &self,
+        hint: Option<Leader>,
+        failed: u32,
+    ) -> Option<(Wire, GroupId)> {
+        let pause = pause(failed.min(3).saturating_add(failed.saturating_sub(QUICK_ROUNDS)));
         if !pause.is_zero() {
             sleep(pause).await;
         }
+        let mut found = self.ask_around(self.shard, hint, failed).await;
+        if found.is_none()
+            && let Some(other) = self.shard_to_probe(failed)
+        {
+            found = self.ask_around(other, None, failed).await;
+        }
+        let (node, group) = found.filter(|(_, group)| group.first() == self.shard)?;
+        let stream =
+            timeout(OPEN_MAX, self.dial.open(node, self.frames_in_flight)).await.ok()??;
+        Some((stream, group))
+    }
+
+    /// Each of the group's other shards in turn, once the search has taken long.
+    fn shard_to_probe(&self, failed: u32) -> Option<u16> {
+        let turn = usize::try_from(failed.checked_sub(PROBE_AFTER_ROUNDS)?).ok()?;
+        let shards = self.routes.group(self.shard).shards();
+        let turn = turn.checked_rem(shards.len().saturating_sub(1))?;
+        shards.rev().nth(turn)
+    }
+
+    async fn ask_around(
+        &self,
+        shard: u16,
+        hint: Option<Leader>,
+        failed: u32,
+    ) -> Option<(u64, GroupId)> {
+        let mut round = Round { shard, asked: BTreeSet::new(), has_met_replica: false };
         if let Some(named) = hint {
             self.dial.learn(&named);
-            return self.open(named.node_id).await;
-        }
-        let leader = self.ask_all().await?;
-        self.open(leader).await
-    }
-
-    /// The first node that says it leads; or whom a node names that is none of those we knew. Replicas move between nodes,
-    /// so everybody who was ever named is asked: who keeps nothing of the shard says so at once.
-    async fn ask_all(&self) -> Option<u64> {
-        let known = self.dial.ids();
-        let mut asked: FuturesUnordered<_> = known.iter().map(|node| self.ask(*node)).collect();
-        let mut stranger = None;
-        while let Some(said) = asked.next().await {
-            match said {
-                Some(Said::Leads(node)) => return Some(node),
-                Some(Said::Names(leader)) if !known.contains(&leader.node_id) => {
-                    stranger = Some(leader);
-                }
-                Some(Said::Names(_)) | None => {}
+            if let Some(found) = self.ask_all(&mut round, vec![named.node_id]).await {
+                return Some(found);
             }
         }
-        let stranger = stranger?;
-        self.dial.learn(&stranger);
-        Some(stranger.node_id)
-    }
-
-    async fn ask(&self, node: u64) -> Option<Said> {
-        let question = ReadRequest {
-            shard: self.shard,
-            stale_ok: true,
-            timeout_ms: u32::try_from(STATUS_MAX.as_millis()).expect("half a second"),
-            question: Some(Question::Status(StatusQuestion {})),
-        };
-        let reply = match timeout(STATUS_MAX, self.dial.ask(node, question)).await.ok()? {
-            Ok(reply) => reply,
-            // It keeps nothing of the shard, and may know who does.
-            Err(status) => return status::Said::read(&status).leader().map(Said::Names),
-        };
-        match reply.answer? {
-            Answer::Status(status) if status.leads => Some(Said::Leads(node)),
-            Answer::Status(status) => status.leader.map(Said::Names),
-            _ => None,
+        let voters = voters(&self.directory.borrow(), shard);
+        if let Some(voters) = voters {
+            let found = self.ask_all(&mut round, voters).await;
+            if found.is_some() || (round.has_met_replica && failed <= QUICK_ROUNDS) {
+                return found;
+            }
         }
+        self.ask_all(&mut round, self.guesses(failed)).await
     }
 
-    async fn open(&self, node: u64) -> Option<Wire> {
-        timeout(OPEN_MAX, self.dial.open(node, self.frames_in_flight)).await.ok()?
+    fn guesses(&self, failed: u32) -> Vec<u64> {
+        let nodes = self.dial.ids();
+        let turn = usize::try_from(failed).unwrap_or(0).wrapping_add(usize::from(self.shard));
+        let start = turn.wrapping_mul(GUESSES_MAX).checked_rem(nodes.len()).unwrap_or(0);
+        nodes.iter().cycle().skip(start).take(GUESSES_MAX.min(nodes.len())).copied().collect()
     }
-}
 
-enum Said {
-    Leads(u64),
-    Names(Leader),
+    /// Asks these nodes at once, and those that they name. Returns the first that leads.
+    async fn ask_all(&self, round: &mut Round, nodes: Vec<u64>) -> Option<(u64, GroupId)> {
+        let mut asking = FuturesUnordered::new();
+        for node in nodes {
+            if round.asked.insert(node) {
+                asking.push(self.ask(node, round.shard));
+            }
+        }
+        while let Some(said) = asking.next().await {
+            round.has_met_replica |= matches!(said, Some(Said::Follows(_)));
+            let named = match said {
+                Some(Said::Leads(node, group)) => return Some((node, group)),
+                Some(Said::Follows(named) | Said::NotHere(named)) => named,
+                None => None,
+            };
+            if let Some(named) = named
+                && round.asked.insert(named.node_id)
+            {
+                self.dial.learn(&named);
+                asking.push(self.ask(named.node_id, round.shard));
+            }
+        }
+        None
+    }
+
+    async fn ask(&self, node: u64, shard: u16) -> Option<Said> {
+        let reply = match self.read(node, shard, Question::Status(StatusQuestion {})).await? {
+            Ok(reply) => reply,
+            Err(status) => return Some(Said::NotHere(status::Said::read(&status).leader())),
+        };
+        let Some(Answer::Status(status)) = reply.answer else { return None };
+        let group = self.routes.learn(shard, status.group_id)?;
+        if !status.leads {
+            return Some(Said::Follows(status.leader));
+        }
+        if self.routes.group(shard) != group {
+            // It leads an older group. Either it is stale, or the cluster was restored and counts its epochs again. Only in the
+            // second case does a majority confirm a read.
+            self.read(node, shard, Question::Cut(CutQuestion { cut: 0 })).await?.ok()?;
+            self.routes.adopt(group);
+        }
+        Some(Said::Leads(node, group))
+    }
+
+    /// `None` if the node does not answer in time.
+    async fn read(
+        &self,
+        node: u64,
+        shard: u16,
+        question: Question,
+    ) -> Option<Result<ReadReply, Status>> {
+        let request = ReadRequest {
+            shard: shard.into(),
+            stale_ok: matches!(question, Question::Status(_)),
+            timeout_ms: u32::try_from(STATUS_MAX.as_millis()).expect("half a second"),
+            question: Some(question),
+        };
+        timeout(STATUS_MAX, self.dial.ask(node, request)).await.ok()
+    }
 }
 
 #[cfg(test)]

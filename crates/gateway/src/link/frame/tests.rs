@@ -28,7 +28,7 @@ fn frame(requests: usize, deadline: Instant) -> (Frame, oneshot::Receiver<Finish
     let (call, finished) = call(requests, deadline);
     let mut draft = Draft::default();
     for place in 0..requests {
-        draft.push(&request(u128::try_from(place).unwrap()), &call, place).unwrap();
+        draft.push(0, &request(u128::try_from(place).unwrap()), &call, place).unwrap();
     }
     let mut frame = draft.seal().unwrap();
     frame.sends = 1;
@@ -113,9 +113,9 @@ async fn each_call_has_its_own_deadline() {
     let (soon, soon_finished) = call(2, in_ms(10));
     let (late, late_finished) = call(1, in_ms(50));
     let mut draft = Draft::default();
-    draft.push(&request(1), &soon, 0).unwrap();
-    draft.push(&request(2), &late, 0).unwrap();
-    draft.push(&request(3), &soon, 1).unwrap();
+    draft.push(0, &request(1), &soon, 0).unwrap();
+    draft.push(0, &request(2), &late, 0).unwrap();
+    draft.push(0, &request(3), &soon, 1).unwrap();
     let (first, last) = (soon.deadline, late.deadline);
     let mut frame = draft.seal().unwrap();
     assert_eq!((frame.earliest, frame.latest), (Some(first), last));
@@ -151,7 +151,7 @@ async fn a_draft_is_full_at_its_bounds() {
     let mut draft = Draft::default();
     for place in 0..FRAME_REQUESTS_MAX {
         assert!(!draft.is_full(), "{place}");
-        draft.push(&request(1), &call, place).unwrap();
+        draft.push(0, &request(1), &call, place).unwrap();
     }
     assert!(draft.is_full());
 }

@@ -1,0 +1,292 @@
+//! Links against scripted nodes, in paused time.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use futures::{FutureExt, StreamExt};
+use ledger::batch::{get_record, records};
+use ledger::{
+    AccountId, Answer, Command, GroupId, Key, Posted, Request, Shards, TenantId, Time, TransferId,
+};
+use runtime::{Instant, sleep};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
+use wire::proto::cluster::{
+    Frame, FrameAnswer, Leader, ReadReply, ReadRequest, ReplicaStatus, read_reply,
+};
+use wire::proto::v1::outcome;
+use wire::{Failure, Reply, status};
+
+use super::Link;
+use crate::budget::{Budget, Permit};
+use crate::call::{Finished, Opening, Way};
+use crate::dial::{Dial, Wire};
+
+const SHARDS: u16 = 8;
+const ALL_POSTED: [&str; 8] = ["posted"; 8];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    Leads,
+    Follows,
+    /// Takes frames and never answers.
+    Hangs,
+    /// Believes that it leads, but has no majority.
+    Stale,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    known: BTreeSet<u64>,
+    replicas: Vec<(u64, GroupId, Role)>,
+    questions: Vec<u64>,
+    /// The shard and key of each applied record, frame by frame.
+    applied: Vec<Vec<(u16, u128)>>,
+}
+
+impl State {
+    fn replica(&self, node: u64, shard: u32) -> Result<(GroupId, Role), Status> {
+        let shard = u16::try_from(shard).unwrap();
+        let mut replicas = self.replicas.iter().filter(|replica| replica.1.has(shard));
+        let other = replicas
+            .clone()
+            .next()
+            .map(|replica| Leader { node_id: replica.0, address: String::new() });
+        let own = replicas.find(|replica| replica.0 == node).map(|replica| (replica.1, replica.2));
+        own.ok_or_else(|| status::failure(Failure::NoLeader, other.as_ref()))
+    }
+
+    fn read(&mut self, node: u64, request: &ReadRequest) -> Result<ReadReply, Status> {
+        self.questions.push(node);
+        let (group, role) = self.replica(node, request.shard)?;
+        if !request.stale_ok && role != Role::Leads {
+            return Err(status::failure(Failure::NoLeader, None));
+        }
+        let status = ReplicaStatus {
+            leads: role != Role::Follows,
+            group_id: reported(group),
+            ..Default::default()
+        };
+        Ok(ReadReply { answer: Some(read_reply::Answer::Status(status)), ..Default::default() })
+    }
+
+    fn answer(&mut self, node: u64, frame: &Frame) -> Result<Option<FrameAnswer>, Status> {
+        let (group, role) = self.replica(node, frame.shard)?;
+        if matches!(role, Role::Hangs | Role::Stale) {
+            return Ok(None);
+        }
+        let (mut applied, mut replies) = (Vec::new(), Vec::new());
+        for record in records(&frame.records) {
+            let request = get_record(record.unwrap(), 0).unwrap();
+            let shard = u16::try_from(request.tenant.0).unwrap();
+            replies.push(if role == Role::Leads && group.has(shard) {
+                applied.push((shard, request.key.to_u128()));
+                let transfer = TransferId { shard: 0, index: 1, position: 0 };
+                Reply::Answer(Answer {
+                    outcome: Ok(Posted { transfer, at: Time(1) }),
+                    replayed: false,
+                })
+            } else {
+                Reply::Failure(Failure::NoLeader)
+            });
+        }
+        self.applied.push(applied);
+        let answers = wire::reply::encode(replies.iter()).into();
+        Ok(Some(FrameAnswer {
+            id: frame.id,
+            answers,
+            ..Default::default()
+        }))
+    }
+}
+
+/// Groups of epoch 0 answer as released nodes do.
+fn reported(group: GroupId) -> Option<u32> {
+    (group.epoch() > 0).then_some(group.to_bits())
+}
+
+#[derive(Clone, Debug, Default)]
+struct Nodes(Arc<Mutex<State>>);
+
+impl Nodes {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap()
+    }
+
+    /// Replaces every replica. Node 1 leads the meta group.
+    fn set(&self, replicas: &[(u64, GroupId, Role)]) {
+        let meta = (1, GroupId::single(SHARDS), Role::Leads);
+        self.state().replicas = replicas.iter().copied().chain([meta]).collect();
+    }
+}
+
+impl Dial for Nodes {
+    fn ids(&self) -> Vec<u64> {
+        self.state().known.iter().copied().collect()
+    }
+
+    fn learn(&self, named: &Leader) {
+        self.state().known.insert(named.node_id);
+    }
+
+    fn forget(&self, node: u64) {
+        self.state().known.remove(&node);
+    }
+
+    fn ask(
+        &self,
+        node: u64,
+        request: ReadRequest,
+    ) -> BoxFuture<'static, Result<ReadReply, Status>> {
+        assert!(self.state().known.contains(&node));
+        let nodes = self.clone();
+        sleep(ms(1)).map(move |()| nodes.state().read(node, &request)).boxed()
+    }
+
+    fn open(&self, node: u64, frames: usize) -> BoxFuture<'static, Option<Wire>> {
+        let (frames, sent) = mpsc::channel::<Frame>(frames);
+        let nodes = self.clone();
+        let answers = ReceiverStream::new(sent).filter_map(move |frame| {
+            std::future::ready(nodes.state().answer(node, &frame).transpose())
+        });
+        std::future::ready(Some(Wire { node, frames, answers: answers.boxed() })).boxed()
+    }
+}
+
+fn ms(ms: u64) -> Duration {
+    Duration::from_millis(ms)
+}
+
+fn group(shards: RangeInclusive<u16>, epoch: u16) -> GroupId {
+    GroupId::new(shards, epoch).unwrap()
+}
+
+async fn start(known: u64, replicas: &[(u64, GroupId, Role)]) -> (Nodes, Vec<Arc<Link>>) {
+    let nodes = Nodes::default();
+    nodes.state().known = (1..=known).collect();
+    nodes.set(replicas);
+    let dial: Arc<dyn Dial> = Arc::new(nodes.clone());
+    let (_, directory) = watch::channel(Arc::default());
+    let shards = Shards::new(SHARDS).unwrap();
+    let (links, _) = super::begin(shards, &dial, &directory, 4, &Arc::default(), &mut |task| {
+        drop(tokio::spawn(task))
+    });
+    sleep(ms(2_000)).await;
+    (nodes, links)
+}
+
+/// One call with a request to each shard. The tenant tells the scripted nodes the shard.
+fn send(links: &[Arc<Link>], key: u128, within_ms: u64) -> oneshot::Receiver<Finished> {
+    let (to, finished) = oneshot::channel();
+    let deadline = Instant::now().checked_add(ms(within_ms)).unwrap();
+    let permit = Permit::empty(Budget::new(100, 100));
+    let opening = Opening::new(deadline, links.len(), (permit, Arc::default()), Way::Once(to));
+    for (place, link) in links.iter().enumerate() {
+        let command = Command::Close { account: AccountId::from_u128(1) };
+        let request =
+            Request { key: Key::from_u128(key), tenant: TenantId(link.shard().into()), command };
+        link.push(&request, opening.call(), place).unwrap();
+    }
+    opening.close();
+    finished
+}
+
+async fn codes(finished: oneshot::Receiver<Finished>) -> Vec<String> {
+    let outcomes = finished.await.unwrap().outcomes().into_iter();
+    let codes = outcomes.map(|outcome| match outcome.result.unwrap() {
+        outcome::Result::Posted(_) => "posted".to_owned(),
+        outcome::Result::Rejected(rejected) => rejected.code,
+        outcome::Result::Failed(failed) => failed.code,
+    });
+    codes.collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_group_gets_one_frame_through_merges_splits_and_restores() {
+    let released: Vec<_> =
+        (0..SHARDS).map(|shard| (1, GroupId::single(shard), Role::Leads)).collect();
+    let (nodes, links) = start(3, &released).await;
+    for layout in [
+        released.clone(),
+        vec![(1, group(0..=7, 1), Role::Leads)],
+        vec![(1, group(0..=3, 2), Role::Leads), (2, group(4..=7, 2), Role::Leads)],
+        vec![(3, group(0..=1, 5), Role::Leads), (1, group(2..=7, 4), Role::Leads)],
+        vec![(2, group(0..=7, 1), Role::Leads)],
+        released,
+    ] {
+        nodes.set(&layout);
+        assert_eq!(codes(send(&links, 1, 50)).await, ALL_POSTED, "{layout:?}");
+        sleep(ms(50)).await;
+        assert_eq!(std::mem::take(&mut nodes.state().applied).concat().len(), 8);
+        assert_eq!(codes(send(&links, 2, 1)).await, ALL_POSTED);
+        assert_eq!(std::mem::take(&mut nodes.state().applied).len(), layout.len(), "{layout:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn requests_go_on_within_50_ms_of_the_election_and_the_gateway_stays_ready() {
+    let (nodes, links) = start(3, &[(1, group(0..=7, 1), Role::Leads)]).await;
+    let halves = |role| [(1, group(0..=3, 2), role), (2, group(4..=7, 2), role)];
+    nodes.set(&halves(Role::Follows));
+    let call = send(&links, 1, 250);
+    sleep(ms(200)).await;
+    assert!(links.iter().all(|link| link.leader().borrow().is_some()));
+    nodes.set(&halves(Role::Leads));
+    assert_eq!(codes(call).await, ALL_POSTED);
+    assert_eq!(links.last().unwrap().wait_for_leader().await, 2);
+
+    nodes.set(&halves(Role::Follows));
+    assert_eq!(codes(send(&links, 2, 2_000)).await, ["NO_LEADER"; 8]);
+    assert!(links.iter().all(|link| link.leader().borrow().is_none()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn requests_in_flight_at_a_split_keep_their_place_and_stay_unknown() {
+    let (nodes, links) = start(3, &[(1, group(0..=7, 1), Role::Hangs)]).await;
+    let in_flight = send(&links, 1, 500);
+    sleep(ms(10)).await;
+    nodes.set(&[(1, group(0..=3, 2), Role::Follows), (2, group(4..=7, 2), Role::Leads)]);
+    let refused = send(&links, 2, 500);
+    sleep(ms(10)).await;
+    let queued = send(&links, 3, 500);
+    for (call, failure) in
+        [(in_flight, "OUTCOME_UNKNOWN"), (refused, "NO_LEADER"), (queued, "NO_LEADER")]
+    {
+        assert_eq!(codes(call).await, [[failure; 4], ["posted"; 4]].concat());
+    }
+    let mut applied = nodes.state().applied.concat();
+    applied.retain(|(shard, _)| *shard == 6);
+    assert_eq!(applied, [(6, 1), (6, 2), (6, 3)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stale_leader_or_an_invalid_group_takes_no_shards() {
+    let upper = (2, group(4..=7, 2), Role::Leads);
+    let (nodes, links) = start(3, &[(2, group(0..=3, 2), Role::Leads), upper]).await;
+    nodes.set(&[(1, group(0..=7, 1), Role::Stale), (3, group(0..=99, 9), Role::Leads), upper]);
+    codes(send(&links, 1, 500)).await;
+    assert_eq!(codes(send(&links, 2, 500)).await, [["NO_LEADER"; 4], ["posted"; 4]].concat());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dead_group_does_not_hide_one_that_split_off_unnoticed() {
+    let (nodes, links) = start(3, &[(1, group(0..=7, 1), Role::Leads)]).await;
+    nodes.set(&[(2, group(4..=7, 2), Role::Leads)]);
+    assert_eq!(
+        codes(send(&links, 1, 5_000)).await,
+        [["OUTCOME_UNKNOWN"; 4], ["posted"; 4]].concat()
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_few_questions_find_a_group_on_a_new_node_of_a_large_cluster() {
+    let (nodes, links) = start(127, &[(100, group(0..=7, 1), Role::Leads)]).await;
+    assert!(std::mem::take(&mut nodes.state().questions).len() <= 90);
+    nodes.set(&[(128, group(0..=7, 1), Role::Leads)]);
+    assert_eq!(codes(send(&links, 1, 20)).await, ALL_POSTED);
+    assert!(nodes.state().questions.len() <= 10);
+}
