@@ -11,7 +11,7 @@ use bytes::Bytes;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use group_commit::{GroupCommit, Limits, Weight};
 use ledger::batch::put_record;
-use ledger::{Batch, Decided, Image, Ledger, Request, Shards};
+use ledger::{Batch, Decided, GroupId, Image, Ledger, Request, Shards};
 use micro::{NOW, TRANSFERS_PER_BATCH, bank, filter_of, records, transfers};
 use shard::{Effect, FrameIn, LeaderState, SessionId};
 use storage::log::{LogWriter, Options, RealDisk, Wal, WriterOptions};
@@ -109,7 +109,8 @@ fn leader_state(criterion: &mut Criterion) {
         arrived: Instant::now(),
         in_parts: true,
     };
-    let mut leader_state: LeaderState = LeaderState::open(1, Shards::new(1).expect("one shard"), 0);
+    let mut leader_state: LeaderState =
+        LeaderState::open(1, Shards::new(1).expect("one shard"), GroupId::single(0));
     group.bench_function("a frame there and back", |bencher| {
         bencher.iter(|| {
             assert!(leader_state.take(&frame, NOW, &books).is_empty(), "nothing is refused");

@@ -24,8 +24,9 @@ const MOVED_TARGETS: &[(&str, &str)] = &[
     ("paycore::keys", "server::keys"),
     ("paycore::risk", "server::risk"),
     ("paycore::server", "server"),
-    ("shard::office", "shard::shard_runtime"),
-    ("shard::office::errands", "shard::shard_runtime::external_calls"),
+    ("shard::office", "shard::group_runtime"),
+    ("shard::office::errands", "shard::group_runtime::external_calls"),
+    ("shard::shard_runtime", "shard::group_runtime"),
 ];
 
 /// Adds directives for events that have moved, so that a filter written for an older release selects the same events.

@@ -3,9 +3,9 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use consensus::{ClockAlarm, Replica, ReplicaStatus, Vitals};
+use consensus::{ClockAlarm, Group, Replica, ReplicaStatus, Vitals};
 use ledger::Time;
-use shard::{ShardHandle, Shards};
+use shard::{Depth, ShardHandle, Shards};
 
 use super::Supervisor;
 use super::admin::{
@@ -91,17 +91,12 @@ impl Lifecycle {
                 for ShardHandle { replica, depth, .. } in handles.borrow().values() {
                     let status = replica.group().status();
                     let in_touch = replica.group().is_in_touch(own, &status);
-                    waits = waits.or_else(|| lacks(&status, in_touch));
+                    if !awaits_first_leader(replica.group(), &status) {
+                        waits = waits.or_else(|| lacks(&status, in_touch));
+                    }
                     read_replica(replica, (&status, in_touch), &mut readings);
                     read_ledger(replica, &mut readings);
-                    let shard = status.group.first();
-                    let of = |name, value| Reading::new(name, float(value)).with("shard", &shard);
-                    readings.push(of(series::MAILBOX, depth.messages()));
-                    readings.push(of(series::ACCOUNT_ACTORS, depth.actors()));
-                    readings.push(of(series::ACCOUNT_MAILBOXES, depth.account_mailboxes()));
-                    readings.push(of(series::WAITING, depth.requests()));
-                    readings.push(of(series::WEBHOOK_RETRIES, depth.webhook_retries()));
-                    readings.push(of(series::WEBHOOK_BACKLOGS, depth.backlogged_endpoints()));
+                    read_queues(replica, depth, &mut readings);
                 }
             }
             None => {
@@ -115,9 +110,18 @@ impl Lifecycle {
     }
 }
 
+/// Whether a group has just come from a split or a merge, and has the majority for its first election. All its nodes pass through
+/// that at the same moment, so it must not make them unready.
+fn awaits_first_leader(group: &Group, status: &ReplicaStatus) -> bool {
+    status.is_settling
+        && (status.leader.is_none() || status.cluster_committed.is_none())
+        && group.hears_majority(status)
+}
+
 /// What a replica lacks to be of use.
 fn lacks(status: &ReplicaStatus, in_touch: bool) -> Option<String> {
-    let ReplicaStatus { group: shard, leader, cluster_committed, applied, .. } = status;
+    let ReplicaStatus { group, leader, cluster_committed, applied, .. } = status;
+    let shard = group.first();
     if leader.is_none() {
         return Some(format!("no leader of shard {shard} is known"));
     }
@@ -162,10 +166,11 @@ fn read_replica(
     (status, in_touch): (&ReplicaStatus, bool),
     readings: &mut Vec<Reading>,
 ) {
-    let of = |name, value| Reading::new(name, value).with("shard", &status.group.first());
+    let of = |name, value| Reading::new(name, value).with("shard", &replica.shard());
     let leads = replica.group().leadership().borrow().leads;
     let behind = status.applied.saturating_sub(status.checkpoint.unwrap_or(0));
     readings.extend([
+        of(series::GROUP, 1.0).with("group", &status.group.first()),
         of(series::TERM, float(status.term)),
         of(series::LEADER, flag(leads)),
         of(series::LEADER_KNOWN, flag(in_touch)),
@@ -183,6 +188,23 @@ fn read_replica(
             matched.filter(|_| status.is_leader).map(|at| last.saturating_sub(at.unwrap_or(0)));
         readings.push(of(series::LAG, float(lag.unwrap_or(0))).with("peer", &peer));
     }
+}
+
+fn read_queues(replica: &Replica, depth: &Depth, readings: &mut Vec<Reading>) {
+    let shard = replica.shard();
+    let of = |name, value| Reading::new(name, float(value)).with("shard", &shard);
+    // The group's queues count at one shard, so that sums over shards stay right.
+    let is_first = shard == replica.group().id().first();
+    let of_group = |name, value| of(name, if is_first { value } else { 0 });
+    let webhooks = depth.webhook_backlog(shard);
+    readings.extend([
+        of_group(series::MAILBOX, depth.messages()),
+        of_group(series::ACCOUNT_ACTORS, depth.actors()),
+        of_group(series::ACCOUNT_MAILBOXES, depth.account_mailboxes()),
+        of_group(series::WAITING, depth.requests()),
+        of(series::WEBHOOK_RETRIES, webhooks.retries),
+        of(series::WEBHOOK_BACKLOGS, webhooks.endpoints),
+    ]);
 }
 
 fn read_ledger(replica: &Replica, readings: &mut Vec<Reading>) {

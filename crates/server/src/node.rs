@@ -13,13 +13,13 @@ use access::Shown;
 use access::tls::{Acceptor, ClientAuth, Identity, Role};
 use consensus::failpoint::Operation;
 use consensus::{
-    Certified, CheckpointOptions, Node, NodeConfig, OpenError, PeerTls, Replica, ReplicaStatus,
-    Replicas, ScrubOptions, SpaceOptions, StopReason, Timing,
+    Certified, CheckpointOptions, Group, Node, NodeConfig, OpenError, PeerTls, Replica,
+    ReplicaStatus, Replicas, ScrubOptions, SpaceOptions, StopReason, Timing,
 };
 use futures::TryStreamExt as _;
 use ledger::Shards;
 use shard::{
-    Drain, NodeContext, Process, Registrar, Shard, ShardHandle, cluster_server, shard_server,
+    Drain, GroupActor, NodeContext, Process, Registrar, ShardHandle, cluster_server, shard_server,
 };
 use tokio::sync::watch;
 use tonic::service::Interceptor;
@@ -390,7 +390,7 @@ async fn live(
     }
 }
 
-/// Opens the doors of each replica that comes, and closes those of each that goes.
+/// Starts an actor for each group that comes, and keeps a handle for each of its shards. An actor ends with its group.
 struct ReplicaWatcher {
     shards: Shards,
     around: NodeContext,
@@ -417,16 +417,22 @@ impl ReplicaWatcher {
                 kept.get(&handle.replica.shard()).is_some_and(is_same)
             });
             for replica in kept.values() {
-                handles.entry(replica.shard().into()).or_insert_with(|| self.handle(replica));
+                // Shards come in order, so a group's first shard has its handle before the others.
+                let first = handles.get(&u32::from(replica.group().id().first())).cloned();
+                handles.entry(replica.shard().into()).or_insert_with(|| match first {
+                    Some(first) => ShardHandle { replica: Arc::clone(replica), ..first },
+                    None => self.start_actor(replica),
+                });
             }
         });
     }
 
-    fn handle(&self, replica: &Arc<Replica>) -> ShardHandle {
-        let place = (self.shards, replica.shard());
+    /// Starts the actor of a replica's group.
+    fn start_actor(&self, replica: &Arc<Replica>) -> ShardHandle {
         let meter = shard::Meter::new(self.metrics.recorder());
         let depth = meter.depth().clone();
-        let actor = Shard::start(Arc::clone(replica), place, &self.around, meter);
+        let actor =
+            GroupActor::start(Arc::clone(replica.group()), self.shards, &self.around, meter);
         ShardHandle { actor, replica: Arc::clone(replica), depth }
     }
 }
@@ -449,8 +455,8 @@ async fn hand_over(node: &Node, handles: &watch::Receiver<BTreeMap<u32, ShardHan
         handle.actor.do_send(Drain);
     }
     let handing_over = async {
-        for handle in handles.values() {
-            bequeath(&handle.replica).await;
+        for group in node.groups() {
+            bequeath(&group).await;
         }
     };
     if tokio::time::timeout(HAND_OVER_MAX, handing_over).await.is_err() {
@@ -458,24 +464,24 @@ async fn hand_over(node: &Node, handles: &watch::Receiver<BTreeMap<u32, ShardHan
     }
 }
 
-/// Asks the others to lead a shard, the one that has most of it first, until one does.
-async fn bequeath(replica: &Replica) {
-    let mut leadership = replica.group().leadership();
+/// Asks the others to lead a group, the one that has most of it first, until one does.
+async fn bequeath(group: &Group) {
+    let mut leadership = group.leadership();
     if !leadership.borrow().leads {
         return;
     }
-    let ReplicaStatus { voters, mut matched, .. } = replica.group().status();
+    let ReplicaStatus { voters, mut matched, .. } = group.status();
     matched.retain(|(node, matched)| matched.is_some() && voters.contains(node));
     matched.sort_by_key(|(_, matched)| std::cmp::Reverse(*matched));
     let own = leadership.borrow().leader;
     for (heir, _) in matched.into_iter().filter(|(node, _)| Some(*node) != own) {
-        replica.group().transfer_leadership(heir).await;
+        group.transfer_leadership(heir).await;
         let over = leadership.wait_for(|leadership| !leadership.leads);
         if tokio::time::timeout(HEIR_MAX, over).await.is_ok() {
             return;
         }
     }
-    tracing::warn!(shard = replica.shard(), "nobody took over the lead");
+    tracing::warn!(group = %group.id(), "nobody took over the lead");
 }
 
 #[cfg(test)]

@@ -1,7 +1,4 @@
-//! The shard runtime's shell: an actix actor that hears of frames, landings, leadership and time, and does what the shard runtime says.
-//!
-//! All actors of a node's shards run on one thread, beside the node's gRPC server: a frame crosses no thread between the
-//! socket and the log.
+//! The group runtime's shell: an actix actor that hears of frames, landings, leadership and time, and does what the group runtime says.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +8,7 @@ use actix::{
     StreamHandler,
 };
 use bytes::Bytes;
-use consensus::{Leadership, Replica, ShardLane};
+use consensus::{Group, Leadership, ShardLane};
 use futures::StreamExt;
 use futures::channel::mpsc::{UnboundedSender, unbounded};
 use ledger::Shards;
@@ -19,29 +16,30 @@ use tokio::sync::mpsc;
 use wire::proto::cluster::{DayHash, Frame, FrameAnswer};
 
 use crate::account::ActixAccount;
+use crate::frame_guard::FrameGuard;
+use crate::group_runtime::{Done, ExternalCalls, GroupRuntime, Outbound, Work};
 use crate::leader_state::SessionId;
 use crate::meter::Meter;
 use crate::rounds::Rounds;
-use crate::shard_runtime::{Done, ExternalCalls, Outbound, ShardRuntime, Work};
 use crate::transport::ShardTransport;
 
 /// How often deadlines and timers are looked at. A late look delays a notice, never a decision.
 const TICK: Duration = Duration::from_millis(20);
 
-/// Messages that may wait for the shard: frames of all its gateways' streams, each of which has a bound of its own.
+/// Messages that may wait for the group: frames of all its gateways' streams, each of which has a bound of its own.
 const MAILBOX_MAX: usize = 16_384;
 
 /// Where the other nodes' APIs are, as the cluster changes.
 pub type Addresses = consensus::AddressBook;
 
-/// What the shards of a node share.
+/// What the groups of a node share.
 #[derive(Clone)]
 pub struct NodeContext {
     /// Where the other nodes' APIs are.
     pub addresses: Addresses,
     /// Where cross-shard batches to other shards go.
     pub lane: ShardLane,
-    /// When the shards seal their batches.
+    /// When the groups seal their batches.
     pub rounds: Rounds,
     /// The node's shards.
     pub shards: crate::service::Shards,
@@ -49,23 +47,23 @@ pub struct NodeContext {
     pub external_calls: Option<Arc<dyn ExternalCalls>>,
 }
 
-/// One shard on this node.
-pub struct Shard {
-    shard_runtime: ShardRuntime<ActixAccount>,
-    replica: Arc<Replica>,
-    /// The shard runtime bounds the works that are under way.
+/// One group on this node.
+pub struct GroupActor {
+    runtime: GroupRuntime<ActixAccount>,
+    group: Arc<Group>,
+    /// The group runtime bounds the works that are under way.
     works: UnboundedSender<Work>,
 }
 
-impl Shard {
-    /// Starts a shard's actor on the current arbiter.
+impl GroupActor {
+    /// Starts a group's actor on the current arbiter.
     ///
     /// # Panics
     /// Outside an actix system.
     #[must_use]
     pub fn start(
-        replica: Arc<Replica>,
-        place: (Shards, u16),
+        group: Arc<Group>,
+        shards: Shards,
         around: &NodeContext,
         meter: Meter,
     ) -> Addr<Self> {
@@ -75,12 +73,12 @@ impl Shard {
             rounds: around.rounds.clone(),
             external_calls: around.external_calls.clone(),
         };
-        let shard_runtime = ShardRuntime::new(Arc::clone(&replica), place, outbound, meter);
+        let runtime = GroupRuntime::new(Arc::clone(&group), shards, outbound, meter);
         let (works, begun) = unbounded();
         Self::create(|context| {
             // As futures of the context, all works would be polled whenever one of them is woken.
             context.add_stream(begun.buffer_unordered(usize::MAX));
-            Self { shard_runtime, replica, works }
+            Self { runtime, group, works }
         })
     }
 
@@ -91,19 +89,19 @@ impl Shard {
     }
 }
 
-impl StreamHandler<Done> for Shard {
+impl StreamHandler<Done> for GroupActor {
     fn handle(&mut self, done: Done, _: &mut Self::Context) {
-        let works = self.shard_runtime.done(done);
+        let works = self.runtime.done(done);
         self.begin(works);
     }
 }
 
-impl Actor for Shard {
+impl Actor for GroupActor {
     type Context = Context<Self>;
 
     fn started(&mut self, context: &mut Self::Context) {
         context.set_mailbox_capacity(MAILBOX_MAX);
-        let mut leadership = self.replica.group().leadership();
+        let mut leadership = self.group.leadership();
         let address = context.address();
         actix::spawn(async move {
             loop {
@@ -112,15 +110,15 @@ impl Actor for Shard {
                     break;
                 }
                 if leadership.changed().await.is_err() {
-                    // The replica has ended: with its node, or because the node keeps it no more.
+                    // The group has ended here: with its node, by a move, or by a split or a merge.
                     address.do_send(Ended);
                     break;
                 }
             }
         });
-        context.run_interval(TICK, |shard, _| {
-            let works = shard.shard_runtime.tick();
-            shard.begin(works);
+        context.run_interval(TICK, |actor, _| {
+            let works = actor.runtime.tick();
+            actor.begin(works);
         });
     }
 }
@@ -130,11 +128,11 @@ impl Actor for Shard {
 #[rtype(result = "()")]
 struct Led(Leadership);
 
-impl Handler<Led> for Shard {
+impl Handler<Led> for GroupActor {
     type Result = ();
 
     fn handle(&mut self, Led(leadership): Led, _: &mut Self::Context) {
-        let works = self.shard_runtime.led_by(leadership);
+        let works = self.runtime.led_by(leadership);
         self.begin(works);
     }
 }
@@ -144,11 +142,11 @@ impl Handler<Led> for Shard {
 #[rtype(result = "()")]
 struct Ended;
 
-impl Handler<Ended> for Shard {
+impl Handler<Ended> for GroupActor {
     type Result = ();
 
     fn handle(&mut self, _: Ended, context: &mut Self::Context) {
-        let works = self.shard_runtime.end();
+        let works = self.runtime.end();
         self.begin(works);
         context.stop();
     }
@@ -162,11 +160,11 @@ pub(crate) struct Begin {
     pub(crate) out: mpsc::Sender<FrameAnswer>,
 }
 
-impl Handler<Begin> for Shard {
+impl Handler<Begin> for GroupActor {
     type Result = ();
 
     fn handle(&mut self, Begin { session, out }: Begin, _: &mut Self::Context) {
-        self.shard_runtime.begin_session(session, out);
+        self.runtime.begin_session(session, out);
     }
 }
 
@@ -175,11 +173,11 @@ impl Handler<Begin> for Shard {
 #[rtype(result = "()")]
 pub(crate) struct End(pub(crate) SessionId);
 
-impl Handler<End> for Shard {
+impl Handler<End> for GroupActor {
     type Result = ();
 
     fn handle(&mut self, End(session): End, _: &mut Self::Context) {
-        self.shard_runtime.end_session(session);
+        self.runtime.end_session(session);
     }
 }
 
@@ -189,13 +187,15 @@ impl Handler<End> for Shard {
 pub(crate) struct Execute {
     pub(crate) session: SessionId,
     pub(crate) frame: Frame,
+    pub(crate) guard: FrameGuard,
 }
 
-impl Handler<Execute> for Shard {
+impl Handler<Execute> for GroupActor {
     type Result = ();
 
-    fn handle(&mut self, Execute { session, frame }: Execute, _: &mut Self::Context) {
-        let works = self.shard_runtime.execute(session, frame);
+    fn handle(&mut self, Execute { session, frame, guard }: Execute, _: &mut Self::Context) {
+        guard.disarm();
+        let works = self.runtime.execute(session, frame);
         self.begin(works);
     }
 }
@@ -205,7 +205,7 @@ impl Handler<Execute> for Shard {
 #[rtype(result = "Bytes")]
 pub(crate) struct Deliver(pub(crate) Bytes);
 
-impl Handler<Deliver> for Shard {
+impl Handler<Deliver> for GroupActor {
     type Result = ResponseFuture<Bytes>;
 
     fn handle(
@@ -213,7 +213,7 @@ impl Handler<Deliver> for Shard {
         Deliver(cross_shard_batch): Deliver,
         _: &mut Self::Context,
     ) -> Self::Result {
-        let (works, answer) = self.shard_runtime.deliver(&cross_shard_batch);
+        let (works, answer) = self.runtime.deliver(&cross_shard_batch);
         self.begin(works);
         answer
     }
@@ -224,23 +224,27 @@ impl Handler<Deliver> for Shard {
 #[rtype(result = "()")]
 pub struct Drain;
 
-impl Handler<Drain> for Shard {
+impl Handler<Drain> for GroupActor {
     type Result = ();
 
     fn handle(&mut self, _: Drain, _: &mut Self::Context) {
-        self.shard_runtime.drain();
+        self.runtime.drain();
     }
 }
 
-/// Asks for the day hashes that the replica has computed.
+/// Asks for the day hashes that this node has computed for one of the group's shards.
 #[derive(Message)]
 #[rtype(result = "Vec<DayHash>")]
-pub(crate) struct ListDayHashes;
+pub(crate) struct ListDayHashes(pub(crate) u16);
 
-impl Handler<ListDayHashes> for Shard {
+impl Handler<ListDayHashes> for GroupActor {
     type Result = Vec<DayHash>;
 
-    fn handle(&mut self, _: ListDayHashes, _: &mut Self::Context) -> Self::Result {
-        self.shard_runtime.day_hashes()
+    fn handle(
+        &mut self,
+        ListDayHashes(shard): ListDayHashes,
+        _: &mut Self::Context,
+    ) -> Self::Result {
+        self.runtime.day_hashes(shard)
     }
 }

@@ -1,9 +1,13 @@
-//! Cross-shard batches between shards: a run of one channel's messages, as the records that the peer's log will hold.
+//! Cross-shard batches: the messages from one group to another, as the records that the receiver's log will hold.
 //!
 //! ```text
-//! cross-shard batch   version 1 │ from 2 │ count 4 │ records, each with its length in front
-//! answer   version 1 │ what 1 │ number 8        the last message applied, or the leader's node, or 0
+//! batch    version 1 │ from 2 │ count 4 │ records, each with its length in front
+//! answer   version 1 │ what 1 │ number 8       the first cursor, or the leader's node, or 0
+//!                    │ group 4 │ cursors 8 each       only in a receipt
 //! ```
+//!
+//! `from` is the sending shard, or [`MANY`] for several channels. Nodes of releases before feature level 3 never see that, because
+//! their groups have one shard. They neither write nor read the answer's second line.
 //!
 //! Nodes write to the meta group too, of themselves and of the shards that they lead: such a cross-shard batch has [`REPORTS`] for its
 //! shard, and reports for its records. Audit records and seals reach any group in the same way.
@@ -14,12 +18,13 @@
 use std::collections::BTreeMap;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use consensus::Replica;
 use consensus::failpoint::{Traffic, loses_payment};
 use ledger::batch::{BATCH_REQUESTS_MAX, get_record, put_record, records};
 use ledger::directory::{Name, Record};
-use ledger::{AccountId, Command, Key, Ledger, Message, Numbered, Request, Shards, Slot, TenantId};
+use ledger::{AccountId, Command, GroupId, Key, Ledger, Message, Request, Shards, Slot, TenantId};
 
-use crate::proposer::ENTRY_BYTES_MAX;
+use crate::proposer::{ENTRY_BYTES_MAX, addressed_to};
 
 /// The layout above. A node that reads another one answers that it cannot.
 const VERSION: u8 = 1;
@@ -29,50 +34,103 @@ const HEAD_BYTES: usize = 7;
 /// What stands for the shard in a cross-shard batch of reports: no shard has it.
 const REPORTS: u16 = u16::MAX;
 
+/// What stands for the shard in a batch with several channels.
+const MANY: u16 = u16::MAX - 1;
+
 /// Room for the next record: a message is never longer.
 const RECORD_ROOM: usize = 4_096;
+
+/// The messages from one shard to another. Channels are ordered by receiver, so those to a group are neighbours.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Channel {
+    pub(crate) to: u16,
+    pub(crate) from: u16,
+}
 
 /// A cross-shard batch as it came in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CrossShardBatch {
-    /// The shard that wrote it.
-    pub from: u16,
+    /// The channels of its messages, sorted.
+    pub(crate) channels: Vec<Channel>,
     /// How many records it has.
     pub(crate) count: usize,
     /// The records.
     pub(crate) records: Bytes,
 }
 
+/// A leader's word on how far it has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Receipt {
+    pub(crate) group: GroupId,
+    /// The last applied message of each of the batch's channels. Empty if one of them leads outside the group: then nothing was proposed.
+    pub(crate) cursors: Vec<u64>,
+}
+
 /// What becomes of a cross-shard batch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum CrossShardAnswer {
-    /// It was read: the shard has applied the writer's messages up to this one.
-    Read(u64),
+    /// The leader has read it.
+    Read(Receipt),
     /// Another node leads the shard; this one, if anybody knows.
     NotLeader(Option<u64>),
     /// Not now, or nobody can tell: write it again.
     Again,
 }
 
-/// Writes what a peer has not applied after a message, as much as one entry carries. `None` when there is nothing.
-pub(crate) fn write(ledger: &Ledger, peer: u16, after: u64) -> Option<Bytes> {
-    let books = ledger.books();
-    let to = AccountId::in_slot(0, books.shards.first_slot(peer));
-    let mut records = Vec::new();
-    let mut count = 0_u32;
-    for Numbered { number, message } in ledger.outbox(peer, after).take(BATCH_REQUESTS_MAX) {
-        let lost = matches!(message, Message::Pay(_)) && loses_payment();
-        let message = Some((number, if lost { Message::Marker(0) } else { message }));
-        let acked = ledger.acked_beside(peer, number);
-        let command = Command::Deliver { books: to, from: books.shard, acked, message };
-        let request = Request { key: Key::from_u128(0), tenant: TenantId(0), command };
-        put_record(&request, &mut records).expect("a message is shorter than a record may be");
-        count = count.saturating_add(1);
-        if records.len().saturating_add(RECORD_ROOM) > ENTRY_BYTES_MAX {
-            break;
-        }
+/// Gathers as many messages as one entry carries.
+#[derive(Default)]
+pub(crate) struct Writer {
+    records: Vec<u8>,
+    count: usize,
+    channels: Vec<Channel>,
+}
+
+impl Writer {
+    /// How many more messages may fit.
+    pub(crate) fn room(&self) -> usize {
+        let is_full = self.records.len().saturating_add(RECORD_ROOM) > ENTRY_BYTES_MAX;
+        if is_full { 0 } else { BATCH_REQUESTS_MAX.saturating_sub(self.count) }
     }
-    (count > 0).then(|| seal(books.shard, count, &records))
+
+    /// Adds up to `max` of a ledger's messages to a peer, and returns how many. Moves `after` to the last of them.
+    pub(crate) fn add(&mut self, ledger: &Ledger, to: u16, after: &mut u64, max: usize) -> usize {
+        let before = self.count;
+        for mut request in ledger.deliveries(to, *after).take(max) {
+            if self.room() == 0 {
+                break;
+            }
+            if let Command::Deliver { message: Some((number, message)), .. } = &mut request.command
+            {
+                *after = *number;
+                if matches!(message, Message::Pay(_)) && loses_payment() {
+                    *message = Message::Marker(0);
+                }
+            }
+            put_record(&request, &mut self.records).expect("a message fits into a record");
+            self.count = self.count.saturating_add(1);
+        }
+        if self.count > before {
+            self.channels.push(Channel { to, from: ledger.books().shard });
+        }
+        self.count.saturating_sub(before)
+    }
+
+    /// The batch and its channels, sorted. `None` if it is empty.
+    pub(crate) fn finish(mut self) -> Option<(Vec<Channel>, Bytes)> {
+        self.channels.sort_unstable();
+        self.channels.dedup();
+        let batch = seal(sender(&self.channels)?, u32::try_from(self.count).ok()?, &self.records);
+        Some((self.channels, batch))
+    }
+}
+
+/// The `from` of a batch with these channels.
+const fn sender(channels: &[Channel]) -> Option<u16> {
+    match channels {
+        [] => None,
+        [only] => Some(only.from),
+        _ => Some(MANY),
+    }
 }
 
 /// Writes to the meta group what a node reports: a bounded number of short records, as one cross-shard batch.
@@ -89,10 +147,11 @@ pub(crate) fn report(reports: &BTreeMap<Name, Record>) -> Bytes {
     seal(REPORTS, count, &records)
 }
 
-/// Writes one [`Command::Audit`], for a group that is at feature level 2.
-pub(crate) fn audit(request: &Request) -> Bytes {
+/// Writes one [`Command::Audit`], for a shard that is at feature level 2.
+pub(crate) fn audit(replica: &Replica, request: Request) -> Bytes {
     let mut record = Vec::new();
-    put_record(request, &mut record).expect("an audit entry is shorter than a record may be");
+    put_record(&addressed_to(replica, request), &mut record)
+        .expect("an audit entry is shorter than a record may be");
     seal(REPORTS, 1, &record)
 }
 
@@ -111,10 +170,10 @@ pub(crate) fn traffic(cross_shard_batch: &[u8]) -> Traffic {
 }
 
 impl CrossShardBatch {
-    /// Reads a cross-shard batch to a group. `None` when it is none: every record must be a message from the shard that the cross-shard batch
-    /// says, to this one, and nothing else; or an audit entry; or, in the meta group, a node's report.
+    /// Reads a batch that has come to a group. `None` unless it holds only messages from the sender that it names, or only audit
+    /// entries and, in the meta group, nodes' reports.
     #[must_use]
-    pub fn read(bytes: &Bytes, (shards, shard): (Shards, u16)) -> Option<Self> {
+    pub fn read(bytes: &Bytes, shards: Shards, group: GroupId) -> Option<Self> {
         let (version, rest) = bytes.split_first()?;
         let (from, rest) = rest.split_first_chunk::<2>()?;
         let (count, _) = rest.split_first_chunk::<4>()?;
@@ -123,18 +182,22 @@ impl CrossShardBatch {
         let body = bytes.slice(HEAD_BYTES..);
         let is_sound = *version == VERSION
             && (1..=BATCH_REQUESTS_MAX).contains(&count)
-            && body.len() <= ENTRY_BYTES_MAX
-            && from != shard;
+            && body.len() <= ENTRY_BYTES_MAX;
         if !is_sound {
             return None;
         }
-        let mut read = 0_usize;
+        let (mut read, mut channels) = (0_usize, Vec::new());
+        let is_meta = group.has(shards.meta());
         for record in records(&body) {
             let Request { tenant, command, .. } = get_record(record.ok()?, read).ok()?;
-            let is_meta = shard == shards.meta();
-            let is_sound = if let Command::Deliver { books, from: writer, message, .. } = command {
-                let is_ours = is_meta || shards.shard(Slot::of(books.to_u128())) == shard;
-                writer == from && is_ours && message.is_some()
+            let is_sound = if let Command::Deliver { books, from, message, .. } = command {
+                let to =
+                    if is_meta { shards.meta() } else { shards.shard(Slot::of(books.to_u128())) };
+                let channel = Channel { to, from };
+                if channels.last() != Some(&channel) {
+                    channels.push(channel);
+                }
+                from != to && from <= shards.meta() && message.is_some()
             } else {
                 let is_report = matches!(command, Command::Report { .. });
                 from == REPORTS
@@ -145,38 +208,63 @@ impl CrossShardBatch {
             }
             read = read.saturating_add(1);
         }
-        (read == count).then_some(Self { from, count, records: body })
+        channels.sort_unstable();
+        channels.dedup();
+        let is_whole = read == count && sender(&channels).unwrap_or(REPORTS) == from;
+        is_whole.then_some(Self { channels, count, records: body })
+    }
+
+    /// Whether all its messages are for a group's shards. They are not if the sender has missed a split.
+    pub(crate) fn is_within(&self, group: GroupId) -> bool {
+        self.channels.iter().all(|channel| group.has(channel.to))
     }
 }
 
 impl CrossShardAnswer {
     /// As it travels.
-    pub(crate) fn write(self) -> Bytes {
+    pub(crate) fn write(&self) -> Bytes {
         let (what, number) = match self {
-            Self::Read(applied) => (1, applied),
+            Self::Read(receipt) => (1, receipt.cursors.first().copied().unwrap_or(0)),
             Self::NotLeader(leader) => (2, leader.unwrap_or(0)),
             Self::Again => (3, 0),
         };
-        let mut bytes = BytesMut::with_capacity(10);
+        let mut bytes = BytesMut::with_capacity(32);
         bytes.put_u8(VERSION);
         bytes.put_u8(what);
         bytes.put_u64_le(number);
+        if let Self::Read(Receipt { group, cursors }) = self {
+            bytes.put_u32_le(group.to_bits());
+            cursors.iter().for_each(|cursor| bytes.put_u64_le(*cursor));
+        }
         bytes.freeze()
     }
 
-    /// Reads one; what cannot be read means nothing.
-    pub(crate) fn read(bytes: &[u8]) -> Self {
-        let number = || bytes.get(2..).and_then(|rest| rest.first_chunk::<8>().copied());
-        match (bytes.first_chunk::<2>(), number().map(u64::from_le_bytes)) {
-            (Some([VERSION, 1]), Some(applied)) => Self::Read(applied),
-            (Some([VERSION, 2]), Some(leader)) => Self::NotLeader((leader != 0).then_some(leader)),
-            _ => Self::Again,
+    /// Reads the answer to a batch that was sent to a shard.
+    pub(crate) fn read(bytes: &[u8], shard: u16) -> Option<Self> {
+        let (head, rest) = bytes.split_first_chunk::<2>()?;
+        let (number, rest) = rest.split_first_chunk::<8>()?;
+        let number = u64::from_le_bytes(*number);
+        match *head {
+            [VERSION, 1] if rest.is_empty() => {
+                Some(Self::Read(Receipt { group: GroupId::single(shard), cursors: vec![number] }))
+            }
+            [VERSION, 1] => {
+                let (group, rest) = rest.split_first_chunk::<4>()?;
+                let group = GroupId::from_bits(u32::from_le_bytes(*group));
+                let (cursors, rest) = rest.as_chunks::<8>();
+                let cursors = cursors.iter().copied().map(u64::from_le_bytes).collect();
+                (group.has(shard) && rest.is_empty())
+                    .then_some(Self::Read(Receipt { group, cursors }))
+            }
+            [VERSION, 2] => Some(Self::NotLeader((number != 0).then_some(number))),
+            [VERSION, 3] => Some(Self::Again),
+            _ => None,
         }
     }
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use ledger::{AccountKind, Amount, Batch, Books, Currency, Time};
 
     use super::*;
@@ -184,86 +272,80 @@ mod tests {
 
     const SHARDS: fn() -> Shards = || Shards::new(2).unwrap();
 
-    /// A ledger that owes its peer some payments.
-    fn paying(count: u128) -> Ledger {
-        let shards = SHARDS();
-        let mut ledger = Ledger::new(Books { shard: 0, shards });
-        let payer = AccountId::in_slot(1 << 20, shards.first_slot(0));
-        let payee = AccountId::in_slot(2 << 20, shards.first_slot(1));
+    /// A ledger that owes each of some peers so many payments.
+    pub(crate) fn paying(shards: Shards, shard: u16, peers: &[(u16, usize)]) -> Ledger {
+        let mut ledger = Ledger::new(Books { shard, shards });
+        let debit = AccountId::in_slot(1 << 20, shards.first_slot(shard));
         let minor = |minor| Amount::from_minor(minor).unwrap();
         let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
         let open =
-            Command::Open { account: payer, currency, kind, opening: Some(minor(1_000_000)) };
-        let pays = (0..count).map(|_| Command::Transfer {
-            debit: payer,
-            credit: payee,
-            amount: minor(1),
-            currency,
+            Command::Open { account: debit, currency, kind, opening: Some(minor(1_000_000)) };
+        let pays = peers.iter().flat_map(|&(peer, count)| {
+            let credit = AccountId::in_slot(2 << 20, shards.first_slot(peer));
+            vec![Command::Transfer { debit, credit, amount: minor(1), currency }; count]
         });
-        let commands: Vec<Command> = std::iter::once(open).chain(pays).collect();
-        for (index, chunk) in (1..).zip(commands.chunks(2_000)) {
-            let key =
-                |n: usize| Key::from_digest((u128::from(index) << 32 | n as u128).to_be_bytes());
-            let requests = chunk.iter().enumerate().map(|(n, command)| Request {
-                key: key(n),
-                tenant: TenantId(0),
-                command: command.clone(),
-            });
-            let batch = Batch::new(Time(1_767_225_600_000), requests.collect()).unwrap();
+        let requests = std::iter::once(open).chain(pays).zip(0_u128..).map(|(command, n)| {
+            Request { key: Key::from_digest(n.to_be_bytes()), tenant: TenantId(0), command }
+        });
+        for (index, chunk) in (1..).zip(requests.collect::<Vec<_>>().chunks(2_000)) {
+            let batch = Batch::new(Time(1_767_225_600_000), chunk.to_vec()).unwrap();
             let fetched = ledger.begin_fetch();
-            let decided = ledger.apply(index, &batch, &fetched);
-            assert_eq!(decided.sent_to.iter().collect::<Vec<_>>(), [1]);
+            assert!(!ledger.apply(index, &batch, &fetched).sent_to.is_empty());
         }
         ledger
     }
 
+    /// What is left of three payments from shard 0 to shard 1.
+    fn written(mut after: u64) -> Bytes {
+        let mut writer = Writer::default();
+        writer.add(&paying(SHARDS(), 0, &[(1, 3)]), 1, &mut after, usize::MAX);
+        writer.finish().unwrap().1
+    }
+
+    fn read_at(bytes: &Bytes, (shards, shard): (Shards, u16)) -> Option<CrossShardBatch> {
+        let group = GroupId::single(shard);
+        CrossShardBatch::read(bytes, shards, group).filter(|batch| batch.is_within(group))
+    }
+
     #[test]
-    fn a_letter_is_read_as_it_was_written() {
-        let ledger = paying(5_000);
-        let place = (SHARDS(), 1);
-        let mut after = 0;
-        for count in [2_048, 2_048, 904] {
-            let cross_shard_batch =
-                CrossShardBatch::read(&write(&ledger, 1, after).unwrap(), place).unwrap();
-            assert_eq!((cross_shard_batch.from, cross_shard_batch.count), (0, count));
-            after += count as u64;
-        }
-        assert_eq!(write(&ledger, 1, after), None);
+    fn one_channel_travels_in_the_released_format() {
+        assert_eq!(written(0)[..HEAD_BYTES], [1, 0, 0, 3, 0, 0, 0]);
+        let released = [1, 1, 3, 0, 0, 0, 0, 0, 0, 0];
+        let answer =
+            CrossShardAnswer::Read(Receipt { group: GroupId::single(1), cursors: vec![3] });
+        assert!(answer.write().starts_with(&released));
+        assert_eq!(CrossShardAnswer::read(&released, 1), Some(answer));
     }
 
     #[test]
     fn what_is_no_letter_is_not_read() {
-        let good = write(&paying(3), 1, 0).unwrap();
+        let good = written(0);
         let place = (SHARDS(), 1);
-        assert!(CrossShardBatch::read(&good, place).is_some());
-        assert_eq!(CrossShardBatch::read(&good, (SHARDS(), 0)), None, "somebody else's");
+        assert!(read_at(&good, place).is_some());
+        assert_eq!(read_at(&good, (SHARDS(), 0)), None, "somebody else's");
         for length in 0..good.len() {
-            assert_eq!(
-                CrossShardBatch::read(&good.slice(..length), place),
-                None,
-                "cut at {length}"
-            );
+            assert_eq!(read_at(&good.slice(..length), place), None, "cut at {length}");
         }
         let mut longer = good.to_vec();
         longer.extend_from_slice(&good[HEAD_BYTES..]);
-        assert_eq!(CrossShardBatch::read(&longer.into(), place), None, "more than it says");
+        assert_eq!(read_at(&longer.into(), place), None, "more than it says");
         for (at, byte) in [(0, 9), (1, 1), (3, 0), (6, 1)] {
             let mut changed = good.to_vec();
             changed[at] = byte;
-            assert_eq!(CrossShardBatch::read(&changed.into(), place), None, "byte {at}");
+            assert_eq!(read_at(&changed.into(), place), None, "byte {at}");
         }
     }
 
     #[test]
     fn whatever_comes_is_read_as_it_was_written_or_not_at_all() {
         let place = (SHARDS(), 1);
-        let good = [0, 1, 2].map(|after| write(&paying(3), 1, after).unwrap().to_vec());
+        let good = [0, 1, 2].map(|after| written(after).to_vec());
         let mut mutants = Mutants::of(good);
         let mut read = 0_u32;
         for _ in 0..30_000 {
             let bytes = Bytes::from(mutants.next());
-            let _answer = CrossShardAnswer::read(&bytes);
-            let Some(cross_shard_batch) = CrossShardBatch::read(&bytes, place) else { continue };
+            let _answer = CrossShardAnswer::read(&bytes, 1);
+            let Some(cross_shard_batch) = read_at(&bytes, place) else { continue };
             read += 1;
             assert_eq!(cross_shard_batch.records, bytes.slice(HEAD_BYTES..));
             assert_eq!(records(&cross_shard_batch.records).count(), cross_shard_batch.count);
@@ -276,16 +358,12 @@ mod tests {
         let name = |node| Name::Node(node);
         let reports = BTreeMap::from([(name(1), Record::Gone), (name(2), Record::Gone)]);
         let cross_shard_batch = report(&reports);
-        let read = CrossShardBatch::read(&cross_shard_batch, (SHARDS(), 2)).unwrap();
-        assert_eq!((read.from, read.count), (REPORTS, 2));
-        assert_eq!(CrossShardBatch::read(&cross_shard_batch, (SHARDS(), 1)), None, "no shard's");
+        let read = read_at(&cross_shard_batch, (SHARDS(), 2)).unwrap();
+        assert_eq!((read.channels.len(), read.count), (0, 2));
+        assert_eq!(read_at(&cross_shard_batch, (SHARDS(), 1)), None, "no shard's");
         let mut by_shard = cross_shard_batch.to_vec();
         by_shard[1..3].copy_from_slice(&[1, 0]);
-        assert_eq!(
-            CrossShardBatch::read(&by_shard.into(), (SHARDS(), 2)),
-            None,
-            "a shard reports nothing"
-        );
+        assert_eq!(read_at(&by_shard.into(), (SHARDS(), 2)), None, "a shard reports nothing");
     }
 
     #[test]
@@ -299,22 +377,24 @@ mod tests {
         };
         let mut bytes = vec![VERSION, 0, 0, 1, 0, 0, 0];
         put_record(&request, &mut bytes).unwrap();
-        assert_eq!(CrossShardBatch::read(&bytes.into(), (shards, 1)), None);
+        assert_eq!(read_at(&bytes.into(), (shards, 1)), None);
     }
 
     #[test]
     fn answers_are_read_as_they_were_written() {
+        let group = GroupId::new(0..=3, 2).unwrap();
         let answers = [
-            CrossShardAnswer::Read(u64::MAX),
+            CrossShardAnswer::Read(Receipt { group, cursors: vec![u64::MAX, 0, 7] }),
+            CrossShardAnswer::Read(Receipt { group, cursors: Vec::new() }),
             CrossShardAnswer::NotLeader(Some(3)),
             CrossShardAnswer::NotLeader(None),
             CrossShardAnswer::Again,
         ];
         for answer in answers {
-            assert_eq!(CrossShardAnswer::read(&answer.write()), answer);
+            assert_eq!(CrossShardAnswer::read(&answer.write(), 1), Some(answer));
         }
         for noise in [&b""[..], &[1], &[1, 1, 0], &[2; 10]] {
-            assert_eq!(CrossShardAnswer::read(noise), CrossShardAnswer::Again);
+            assert_eq!(CrossShardAnswer::read(noise, 1), None);
         }
     }
 }

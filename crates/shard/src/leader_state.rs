@@ -1,6 +1,6 @@
-//! The shard's logic as a plain value: it is told what happened, and says what to do.
+//! A group's logic as a plain value: it is told what happened, and says what to do.
 //!
-//! A leader state stands for one leader term of this node over the shard. It is opened when the node leads, and closed when it no
+//! A leader state stands for one leader term of this node over the group. It is opened when the node leads, and closed when it no
 //! longer does; then everybody who waits is answered, and whatever comes back from the log later is nobody's.
 //!
 //! Invariants:
@@ -16,7 +16,7 @@ use group_commit::{GroupCommit, Refused, Ticket, Weight};
 use ledger::batch::{get_record, records};
 use ledger::directory::TABLES_AGE_MS_MAX;
 use ledger::{
-    Answer, Decided, KEY_SKEW_MS, Operation, Outcome, PeerSet, Request, Said, ScopedKey, Shards,
+    Answer, Decided, GroupId, KEY_SKEW_MS, Operation, Outcome, Request, Said, ScopedKey, Shards,
     Slot, Time,
 };
 use wire::{Failure, Reply};
@@ -24,10 +24,9 @@ use wire::{Failure, Reply};
 use crate::account::{AccountActor, AccountState, Accounts, Activity, Admission, QueuedRequest};
 use crate::cross_shard_batch::CrossShardBatch;
 use crate::frames::{Answered, FrameNo, Frames, Waiter};
-use crate::outgoing::{self, Away, Books, Outgoing};
+use crate::outgoing::{self, Away, Books, GroupBooks, Outgoing};
 use crate::pending::Pending;
 use crate::proposer::{CLIENTS_WAITING_MAX, ENTRIES_IN_FLIGHT_MAX, Entry, LIMITS};
-use crate::relay::{Relay, Trip};
 use crate::run::{CrossShardBatchNo, Gathering, Load, Requests, Run};
 use crate::tally::Tally;
 
@@ -68,13 +67,6 @@ pub struct FrameIn {
 pub enum Effect {
     /// Send a frame's replies, or some of them.
     Answer(Answered),
-    /// Write to a peer what it has not applied after one of its messages, and tell the leader state what became of the cross-shard batch.
-    Carry {
-        /// Which shard.
-        peer: u16,
-        /// After which message.
-        after: u64,
-    },
     /// A cross-shard batch was read, or why not.
     Delivered {
         /// Which one.
@@ -84,10 +76,11 @@ pub enum Effect {
     },
 }
 
-/// The shard's logic during one leader term.
+/// A group's logic during one leader term.
 pub struct LeaderState<A = AccountState> {
     leader_term: u64,
-    place: (Shards, u16),
+    shards: Shards,
+    group_id: GroupId,
     /// The latest time by which a key was judged. Look-ups pass over what ended ten minutes before a key's time, so what was
     /// let in by a clock must not be executed before that clock, even when it is set back meanwhile.
     judged_at: Time,
@@ -100,7 +93,6 @@ pub struct LeaderState<A = AccountState> {
     released: Vec<QueuedRequest>,
     pending: Pending,
     outgoing: Outgoing,
-    relay: Relay,
     effects: Vec<Effect>,
     tally: Tally,
 }
@@ -108,10 +100,11 @@ pub struct LeaderState<A = AccountState> {
 impl<A: AccountActor> LeaderState<A> {
     /// Opens a leader state.
     #[must_use]
-    pub fn open(leader_term: u64, shards: Shards, shard: u16) -> Self {
+    pub fn open(leader_term: u64, shards: Shards, group_id: GroupId) -> Self {
         Self {
             leader_term,
-            place: (shards, shard),
+            shards,
+            group_id,
             judged_at: Time(0),
             refuses_future_keys: true,
             group: GroupCommit::new(LIMITS),
@@ -120,7 +113,6 @@ impl<A: AccountActor> LeaderState<A> {
             released: Vec::new(),
             pending: Pending::default(),
             outgoing: Outgoing::default(),
-            relay: Relay::default(),
             effects: Vec::new(),
             tally: Tally::default(),
         }
@@ -156,14 +148,13 @@ impl<A: AccountActor> LeaderState<A> {
         self.group.in_flight() == 0 && self.group.waiting().items == 0
     }
 
-    /// Begins the leader term: these peers have not read everything that was written to them in earlier ones.
-    pub fn begin(&mut self, unread: PeerSet) -> Vec<Effect> {
-        self.write_to(unread);
-        self.take_effects()
+    /// Entries that were sealed and have not landed.
+    pub(crate) fn entries_in_flight(&self) -> usize {
+        self.group.in_flight()
     }
 
     /// Takes a frame in. `now` is the cluster's clock, by which keys from the future are told.
-    pub fn take(&mut self, frame: &FrameIn, now: Time, books: &impl Books) -> Vec<Effect> {
+    pub fn take(&mut self, frame: &FrameIn, now: Time, books: &impl GroupBooks) -> Vec<Effect> {
         let count = usize::try_from(frame.count).unwrap_or(usize::MAX);
         if count == 0 || count > wire::limits::FRAME_REQUESTS_MAX || self.frames.len() >= FRAMES_MAX
         {
@@ -249,8 +240,7 @@ impl<A: AccountActor> LeaderState<A> {
         self.take_effects()
     }
 
-    /// An empty batch was applied, which carried the time into the log: what fell due may have brought outcomes, and
-    /// messages for other shards.
+    /// An empty batch was applied, which carried the time into the log: what fell due may have brought outcomes.
     pub fn time_passed(&mut self, decided: &Decided) -> Vec<Effect> {
         self.follow(decided);
         self.take_effects()
@@ -264,12 +254,11 @@ impl<A: AccountActor> LeaderState<A> {
         std::mem::take(&mut self.effects)
     }
 
-    /// Does what a batch brought beside its answers.
+    /// Answers the requests that became final. Parts go out only when the step ends, so those of this same entry cause none.
     fn follow(&mut self, decided: &Decided) {
         for (key, outcome) in &decided.finals {
             self.became_final(key, *outcome);
         }
-        self.write_to(decided.sent_to);
     }
 
     fn requests_landed(
@@ -294,23 +283,6 @@ impl<A: AccountActor> LeaderState<A> {
         }
     }
 
-    /// A cross-shard batch to a peer was answered: it has applied everything up to a message.
-    pub fn carried(&mut self, peer: u16, applied: u64) -> Vec<Effect> {
-        let trip = self.relay.answered(peer, applied);
-        self.carry(trip);
-        self.take_effects()
-    }
-
-    /// There was nothing to write to a peer.
-    pub fn wrote_nothing(&mut self, peer: u16) {
-        self.relay.found_nothing(peer);
-    }
-
-    /// A cross-shard batch to a peer was not answered, or not taken.
-    pub fn not_carried(&mut self, peer: u16, now_ms: u64) {
-        self.relay.failed(peer, now_ms);
-    }
-
     /// Time has passed: whoever waits too long is answered.
     pub fn tick(&mut self, now_ms: u64) -> Vec<Effect> {
         let mut have_gone = false;
@@ -326,8 +298,6 @@ impl<A: AccountActor> LeaderState<A> {
         if have_gone {
             self.pending.forget_gone(|frame| self.frames.is_waiting(frame));
         }
-        let trips = self.relay.tick(now_ms);
-        self.carry(trips);
         self.take_effects()
     }
 
@@ -357,7 +327,7 @@ impl<A: AccountActor> LeaderState<A> {
         (number, count): (FrameNo, usize),
         frame: &FrameIn,
         now: Time,
-        books: &impl Books,
+        books: &impl GroupBooks,
     ) -> Vec<QueuedRequest> {
         let mut go = Vec::with_capacity(count);
         let (mut read, mut offset) = (0_u32, 0_usize);
@@ -371,20 +341,18 @@ impl<A: AccountActor> LeaderState<A> {
                 self.reply(waiter, None, Failure::InvalidRecord);
                 continue;
             };
-            let away = match self.check(&request, now, books) {
+            let key = request.scoped_key();
+            let checked = self.shard_of(&request).map_err(Reply::Failure).and_then(|shard| {
+                books.with_shard(shard, |books| self.admit(&request, shard, now, books))
+            });
+            let away = match checked {
                 Ok(away) => away,
-                Err(failure) => {
-                    self.reply(waiter, Some(request.scoped_key().operation), failure);
+                Err(reply) => {
+                    self.answer(waiter, key.operation, &reply);
                     continue;
                 }
             };
-            if let Some(refusal) = books.refusal_for_ever(&request) {
-                let answer = Answer { outcome: Err(refusal), replayed: false };
-                self.answer(waiter, request.scoped_key().operation, &Reply::Answer(answer));
-                continue;
-            }
             let record = frame.records.slice(start..offset);
-            let key = request.scoped_key();
             match self.accounts.submit(QueuedRequest { waiter, key, record, away }) {
                 Admission::Propose(request) => {
                     self.outgoing.begin(&request.away);
@@ -404,15 +372,41 @@ impl<A: AccountActor> LeaderState<A> {
         go
     }
 
-    /// Whether a request may be proposed; then, what it pays to other shards.
-    fn check(&self, request: &Request, now: Time, books: &impl Books) -> Result<Away, Failure> {
-        let (shards, shard) = self.place;
-        let command = &request.command;
-        let is_for_meta = command.is_for_meta();
-        let is_here = || shards.shard(Slot::of(command.subject())) == shard;
-        if is_for_meta != (shard == shards.meta()) || !(is_for_meta || is_here()) {
+    /// The shard of a request, if this group has it. A gateway that has missed a split sends others too.
+    fn shard_of(&self, request: &Request) -> Result<u16, Failure> {
+        let (command, meta) = (&request.command, self.shards.meta());
+        let is_meta = self.group_id.first() == meta;
+        if command.is_for_meta() != is_meta {
             return Err(Failure::InvalidRecord);
         }
+        let shard = if is_meta { meta } else { self.shards.shard(Slot::of(command.subject())) };
+        if self.group_id.has(shard) { Ok(shard) } else { Err(Failure::NoLeader) }
+    }
+
+    /// What a request pays to other shards, or the reply that it gets without the log.
+    fn admit(
+        &self,
+        request: &Request,
+        shard: u16,
+        now: Time,
+        books: &impl Books,
+    ) -> Result<Away, Reply> {
+        let away = self.check(request, shard, now, books).map_err(Reply::Failure)?;
+        match books.refusal_for_ever(request) {
+            Some(refusal) => Err(Reply::Answer(Answer { outcome: Err(refusal), replayed: false })),
+            None => Ok(away),
+        }
+    }
+
+    /// Whether a request may be proposed; then, what it pays to other shards.
+    fn check(
+        &self,
+        request: &Request,
+        shard: u16,
+        now: Time,
+        books: &impl Books,
+    ) -> Result<Away, Failure> {
+        let command = &request.command;
         let level = books.level();
         if level < ledger::LEVEL_MAX && command.level(&products::Business) > level {
             return Err(Failure::LevelTooLow);
@@ -431,7 +425,7 @@ impl<A: AccountActor> LeaderState<A> {
         if outgoing::waits_for_messages(command, books) {
             return Err(Failure::PeerBehind);
         }
-        let away = outgoing::away(&request.command, self.place, books);
+        let away = outgoing::away(command, (self.shards, shard), books);
         if self.outgoing.has_room(&away, books) { Ok(away) } else { Err(Failure::PeerBehind) }
     }
 
@@ -440,9 +434,9 @@ impl<A: AccountActor> LeaderState<A> {
         let mut requests = requests.into_iter();
         while let Some(first) = requests.next() {
             let frame = first.waiter.frame;
-            let mut run = Gathering::new(first, requests.as_slice());
+            let mut run = Gathering::new(&first, requests.as_slice());
             while requests.as_slice().first().is_some_and(|next| run.takes(next)) {
-                run.push(requests.next().expect("it was seen"));
+                run.push(&requests.next().expect("it was seen"));
             }
             let run = run.finish(self.frames.arrived(frame));
             let waiting = self.group.waiting().items;
@@ -515,18 +509,6 @@ impl<A: AccountActor> LeaderState<A> {
                 self.effects.push(Effect::Delivered { cross_shard_batch, result: Err(failure) });
             }
         }
-    }
-
-    fn write_to(&mut self, peers: PeerSet) {
-        if !peers.is_empty() {
-            let trips = self.relay.written(peers);
-            self.carry(trips);
-        }
-    }
-
-    fn carry(&mut self, trips: impl IntoIterator<Item = Trip>) {
-        let carry = |Trip { peer, after }| Effect::Carry { peer, after };
-        self.effects.extend(trips.into_iter().map(carry));
     }
 
     fn reply(&mut self, waiter: Waiter, kind: Option<Operation>, failure: Failure) {

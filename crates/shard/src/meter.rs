@@ -1,4 +1,4 @@
-//! What a shard measures on its leader.
+//! What a group measures on its leader.
 //!
 //! Nothing here is done once a request: the leader state counts into a plain [`Tally`], and the actor hands it on once a message.
 //! A batch's times are taken five times a batch. Each batch counts once for each kind of request in it, so a percentile
@@ -15,8 +15,8 @@
 //! Cross-shard batches from other shards have the three stages in the middle alone: they came with no frame, and no stream waits.
 
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hashbrown::HashMap;
@@ -128,7 +128,7 @@ impl Passage {
     }
 }
 
-/// A shard's handles.
+/// A group's handles.
 pub struct Meter {
     recorder: Arc<dyn Recorder + Send + Sync>,
     /// Made when they are first needed: most kinds never have most outcomes.
@@ -197,7 +197,7 @@ impl Meter {
         }
     }
 
-    /// What waits for the shard.
+    /// What waits for the group.
     #[must_use]
     pub const fn depth(&self) -> &Depth {
         &self.depth
@@ -252,9 +252,8 @@ impl Meter {
         self.webhooks_given_up.increment(recorded.given_up.len() as u64);
     }
 
-    pub(crate) fn webhook_backlog(&self, retries: u64, backlogged_endpoints: u64) {
-        self.depth.webhook_retries.store(retries, Ordering::Relaxed);
-        self.depth.backlogged_endpoints.store(backlogged_endpoints, Ordering::Relaxed);
+    pub(crate) fn webhook_backlog(&self, shard: u16, backlog: WebhookBacklog) {
+        self.depth.webhooks().insert(shard, backlog);
     }
 
     /// The replica has compared its own hash of a day with the seal.
@@ -312,15 +311,23 @@ pub(crate) const fn name(kind: Operation) -> &'static str {
     }
 }
 
-/// What waits for one shard of a node, readable from anywhere.
+/// The webhooks of one shard that are behind.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct WebhookBacklog {
+    /// Events that await a retry.
+    pub retries: u64,
+    /// Endpoints with 128 or more of them.
+    pub endpoints: u64,
+}
+
+/// What waits for one group of a node, readable from anywhere.
 #[derive(Clone, Debug, Default)]
 pub struct Depth {
     messages: Arc<AtomicU64>,
     requests: Arc<AtomicU64>,
     actors: Arc<AtomicU64>,
     account_mailboxes: Arc<AtomicU64>,
-    webhook_retries: Arc<AtomicU64>,
-    backlogged_endpoints: Arc<AtomicU64>,
+    webhooks: Arc<Mutex<HashMap<u16, WebhookBacklog>>>,
 }
 
 fn store(gauge: &AtomicU64, count: usize) {
@@ -328,7 +335,7 @@ fn store(gauge: &AtomicU64, count: usize) {
 }
 
 impl Depth {
-    /// A frame was put into the shard's mailbox.
+    /// A frame was put into the group's mailbox.
     pub(crate) fn enter(&self) {
         // Relaxed, as below: the numbers guard no other memory.
         self.messages.fetch_add(1, Ordering::Relaxed);
@@ -344,22 +351,20 @@ impl Depth {
         store(&self.requests, requests);
     }
 
-    /// Frames in the shard's mailbox.
+    /// Frames in the group's mailbox.
     #[must_use]
     pub fn messages(&self) -> u64 {
         self.messages.load(Ordering::Relaxed)
     }
 
-    /// Webhook events that await a retry.
+    /// The webhook backlog of one of the group's shards.
     #[must_use]
-    pub fn webhook_retries(&self) -> u64 {
-        self.webhook_retries.load(Ordering::Relaxed)
+    pub fn webhook_backlog(&self, shard: u16) -> WebhookBacklog {
+        self.webhooks().get(&shard).copied().unwrap_or_default()
     }
 
-    /// Webhook endpoints with 128 or more of them.
-    #[must_use]
-    pub fn backlogged_endpoints(&self) -> u64 {
-        self.backlogged_endpoints.load(Ordering::Relaxed)
+    fn webhooks(&self) -> MutexGuard<'_, HashMap<u16, WebhookBacklog>> {
+        self.webhooks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Live account actors.

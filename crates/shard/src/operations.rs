@@ -331,7 +331,8 @@ impl ClusterRpc for Operations {
         let mut days = Vec::new();
         for handle in handles.values() {
             // A replica that has just been removed has none.
-            days.extend(handle.actor.send(ListDayHashes).await.unwrap_or_default());
+            let asked = handle.actor.send(ListDayHashes(handle.replica.shard()));
+            days.extend(asked.await.unwrap_or_default());
         }
         Ok(Response::new(DayHashes { days }))
     }

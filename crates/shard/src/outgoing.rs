@@ -1,16 +1,36 @@
 //! Payments to other shards that are on their way into the log: with those that the ledger knows and nobody has settled
 //! yet, they are what a channel carries at once, and that has a bound.
 
-use std::collections::BTreeMap;
-
 use consensus::Replica;
+use hashbrown::HashMap;
 use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::{
     AccountId, Command, HoldId, Input, Ledger, MESSAGES_MAX, OrderKind, Rejection, Request, Shards,
     Time, UNSETTLED_MAX,
 };
+use smallvec::SmallVec;
 
-/// What the leader state asks of the ledger.
+use crate::cross_shard_batch::Channel;
+
+/// The ledgers of a group, of which one is read at a time.
+pub trait GroupBooks {
+    /// One of them.
+    type Shard<'a>: Books;
+
+    /// Reads the ledger of one of the group's shards.
+    fn with_shard<T>(&self, shard: u16, read: impl FnOnce(&Self::Shard<'_>) -> T) -> T;
+}
+
+/// A group of one shard.
+impl<B: Books> GroupBooks for B {
+    type Shard<'a> = B;
+
+    fn with_shard<T>(&self, _: u16, read: impl FnOnce(&Self::Shard<'_>) -> T) -> T {
+        read(self)
+    }
+}
+
+/// What the leader state asks of a ledger.
 pub trait Books {
     /// How many payments and notices to a peer are not settled.
     fn unsettled(&self, peer: u16) -> u64;
@@ -98,37 +118,37 @@ impl Books for WholeBooks<'_> {
     }
 }
 
-/// The payments of one request to each peer; of most requests there are none.
-pub(crate) type Away = Vec<(u16, u32)>;
+/// The payments of one request in each channel. Most requests use one channel, or none.
+pub(crate) type Away = SmallVec<[(Channel, u32); 2]>;
 
-/// Payments on their way into the log, by peer.
+/// Payments on their way into the log.
 #[derive(Debug, Default)]
 pub(crate) struct Outgoing {
-    by_peer: BTreeMap<u16, u32>,
+    by_channel: HashMap<Channel, u32>,
 }
 
 impl Outgoing {
     /// Whether the channels have room for a request's payments.
-    pub(crate) fn has_room(&self, away: &Away, books: &impl Books) -> bool {
-        away.iter().all(|(peer, payments)| {
-            let on_their_way = self.by_peer.get(peer).copied().unwrap_or(0);
+    pub(crate) fn has_room(&self, away: &[(Channel, u32)], books: &impl Books) -> bool {
+        away.iter().all(|(channel, payments)| {
+            let on_their_way = self.by_channel.get(channel).copied().unwrap_or(0);
             let wanted = u64::from(on_their_way).saturating_add(u64::from(*payments));
-            books.unsettled(*peer).saturating_add(wanted) <= UNSETTLED_MAX as u64
+            books.unsettled(channel.to).saturating_add(wanted) <= UNSETTLED_MAX as u64
         })
     }
 
     /// A request's payments are on their way.
-    pub(crate) fn begin(&mut self, away: &Away) {
-        for (peer, payments) in away {
-            let on_their_way = self.by_peer.entry(*peer).or_default();
+    pub(crate) fn begin(&mut self, away: &[(Channel, u32)]) {
+        for (channel, payments) in away {
+            let on_their_way = self.by_channel.entry(*channel).or_default();
             *on_their_way = on_their_way.saturating_add(*payments);
         }
     }
 
     /// They have arrived, or never will.
-    pub(crate) fn end(&mut self, away: &Away) {
-        for (peer, payments) in away {
-            if let Some(on_their_way) = self.by_peer.get_mut(peer) {
+    pub(crate) fn end(&mut self, away: &[(Channel, u32)]) {
+        for (channel, payments) in away {
+            if let Some(on_their_way) = self.by_channel.get_mut(channel) {
                 *on_their_way = on_their_way.saturating_sub(*payments);
             }
         }
@@ -150,9 +170,9 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         if peer == place.1 || peer >= place.0.count() {
             return;
         }
-        match away.iter_mut().find(|(known, _)| *known == peer) {
+        match away.iter_mut().find(|(known, _)| known.to == peer) {
             Some((_, payments)) => *payments = payments.saturating_add(1),
-            None => away.push((peer, 1)),
+            None => away.push((Channel { to: peer, from: place.1 }, 1)),
         }
     };
     let shard = |id: &AccountId| place.0.shard(id.slot());

@@ -5,14 +5,17 @@
 
 use hashbrown::HashMap;
 use ledger::{Outcome, ScopedKey};
+use smallvec::SmallVec;
 
 use crate::frames::{FrameNo, Waiter};
+
+/// The callers of a request, each with whether its call is a repetition. Nearly always there is one.
+type Waiters = SmallVec<[(Waiter, bool); 1]>;
 
 /// The requests that wait.
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
-    /// Who waits, each with whether it is a repetition for him.
-    waiting: HashMap<ScopedKey, Vec<(Waiter, bool)>>,
+    waiting: HashMap<ScopedKey, Waiters>,
     early: HashMap<ScopedKey, Outcome>,
 }
 
@@ -24,7 +27,7 @@ impl Pending {
         waiters: impl Iterator<Item = (Waiter, bool)>,
     ) -> Option<Outcome> {
         self.waiting.entry(key).or_default().extend(waiters);
-        self.early.remove(&key)
+        if self.early.is_empty() { None } else { self.early.remove(&key) }
     }
 
     /// Who has waited for an outcome, each with whether it is a repetition for him. It is kept if a request `flies` under the
@@ -34,7 +37,7 @@ impl Pending {
         key: &ScopedKey,
         outcome: Outcome,
         flies: bool,
-    ) -> Vec<(Waiter, bool)> {
+    ) -> Waiters {
         if flies {
             self.early.insert(*key, outcome);
         }

@@ -3,9 +3,10 @@
 use std::time::Instant;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use consensus::Replica;
 use group_commit::{Batch as Sealed, Limits, Weight};
 use ledger::batch::{BATCH_HEAD_BYTES, BATCH_REQUESTS_MAX, Batch};
-use ledger::{Operation, Time};
+use ledger::{AccountId, Command, Operation, Request, Time};
 
 use crate::run::Run;
 
@@ -34,6 +35,18 @@ pub(crate) const LIMITS: Limits = Limits {
     batch_max: Weight { items: BATCH_REQUESTS_MAX, bytes: ENTRY_BYTES_MAX },
     batches_in_flight_max: ENTRIES_IN_FLIGHT_MAX,
 };
+
+/// Gives an audit or backfill request a subject on its shard, by which apply finds that shard in the group. In epoch 0 the subject
+/// stays 0: it scopes the key, under which an older release may have proposed the same request.
+pub(crate) fn addressed_to(replica: &Replica, mut request: Request) -> Request {
+    if replica.group().id().epoch() > 0
+        && let Command::Audit { books, .. } | Command::Backfill { books, .. } = &mut request.command
+    {
+        let shards = replica.with_ledger(|ledger| ledger.books().shards);
+        *books = AccountId::in_slot(0, shards.first_slot(replica.shard()));
+    }
+    request
+}
 
 /// A batch on its way into the log, and whose records it carries.
 pub struct Entry {

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use consensus::Replica;
 use ledger::directory::LEVEL_2;
 use ledger::{Attribution, AuditEntry, Privileged, Request};
@@ -73,10 +74,9 @@ impl Recorder {
 
     /// Ends when the record is committed, or if this node has no group with an audit log.
     async fn insist(&self, preferred: u16, request: &Request) {
-        let batch = cross_shard_batch::audit(request);
-        while let Some(group) = self.choose(preferred) {
+        while let Some((shard, batch)) = self.choose(preferred, request) {
             let carried = async {
-                while self.transport.carry(group, batch.clone()).await.is_none() {
+                while self.transport.carry(shard, batch.clone()).await.is_none() {
                     sleep(RETRY_EVERY).await;
                 }
             };
@@ -86,7 +86,8 @@ impl Recorder {
         }
     }
 
-    fn choose(&self, preferred: u16) -> Option<u16> {
+    /// The shard to write to, and the batch for it.
+    fn choose(&self, preferred: u16, request: &Request) -> Option<(u16, Bytes)> {
         let has_log = |it: &&Replica| it.with_ledger(|it| it.directory().level() >= LEVEL_2);
         let rank = |it: &&Replica| {
             (
@@ -96,6 +97,7 @@ impl Recorder {
         };
         let handles = self.shards.borrow();
         let replicas = handles.values().map(|handle| &*handle.replica);
-        replicas.filter(has_log).max_by_key(rank).map(Replica::shard)
+        let replica = replicas.filter(has_log).max_by_key(rank)?;
+        Some((replica.shard(), cross_shard_batch::audit(replica, request.clone())))
     }
 }

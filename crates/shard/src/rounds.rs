@@ -1,12 +1,12 @@
-//! When the shards of a node seal their batches.
+//! When the groups of a thread seal their batches.
 //!
-//! An entry costs far more than a request in it. If each of many shards sealed whatever had just arrived, entries would carry a
-//! request or two. So once a node has several entries in flight, its shards wait, and then seal together in one *round*. Their
+//! An entry costs far more than a request in it. If each of many groups sealed whatever had just arrived, entries would carry a
+//! request or two. So once a thread has several entries in flight, its groups wait, and then seal together in one *round*. Their
 //! entries share a sync and a message to each peer.
 //!
 //! The next round begins when this one has landed, so the pace follows the load, and an idle node waits for nothing. If several
-//! shards wait, it begins a little later: the landed entries have just sent cross-shard messages, which would otherwise miss it.
-//! A shard that cannot commit delays the others for [`WAIT_MAX`]; then its entries belong to an old round, and do not count.
+//! groups wait, it begins a little later: the landed entries have just sent cross-shard messages, which would otherwise miss it.
+//! A group that cannot commit delays the others for [`WAIT_MAX`]; then its entries belong to an old round, and do not count.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -23,10 +23,10 @@ const WAIT_MAX: Duration = Duration::from_millis(40);
 const GAP_MAX: Duration = Duration::from_millis(8);
 const GAP_MIN: Duration = Duration::from_millis(1);
 
-/// With fewer waiting shards there is little to share, and no gap.
-const GAP_SHARDS_MIN: usize = 3;
+/// With fewer waiting groups there is little to share, and no gap.
+const GAP_GROUPS_MIN: usize = 3;
 
-/// The rounds of one node, which its shards share.
+/// The rounds of one thread, which its groups share.
 #[derive(Clone, Debug, Default)]
 pub struct Rounds(Arc<Mutex<Round>>);
 
@@ -36,7 +36,7 @@ struct Round {
     in_flight: usize,
     /// When its first entry was sealed.
     began: Option<Instant>,
-    /// At most one for each shard. The one that is sent a gap waits it out, and then begins the round for all.
+    /// At most one for each group. The one that is sent a gap waits it out, and then begins the round for all.
     waiting: Vec<oneshot::Sender<Option<Duration>>>,
 }
 
@@ -48,7 +48,7 @@ pub(crate) struct InFlight {
 }
 
 impl Rounds {
-    /// Whether a shard may seal at once. A single busy shard always may.
+    /// Whether a group may seal at once. A single busy group always may.
     pub(crate) fn has_room(&self) -> bool {
         self.lock().has_room()
     }
@@ -91,7 +91,7 @@ impl Round {
     fn landed(&mut self) {
         let took = self.began.map(|began| Instant::now().saturating_duration_since(began));
         let gap = took.and_then(|took| took.checked_div(2)).unwrap_or_default().min(GAP_MAX);
-        let has_gap = gap >= GAP_MIN && self.waiting.len() >= GAP_SHARDS_MIN;
+        let has_gap = gap >= GAP_MIN && self.waiting.len() >= GAP_GROUPS_MIN;
         if !has_gap || self.waiting.remove(0).send(Some(gap)).is_err() {
             self.advance();
         }
@@ -99,8 +99,8 @@ impl Round {
 
     fn advance(&mut self) {
         (self.number, self.in_flight, self.began) = (self.number.wrapping_add(1), 0, None);
-        for shard in self.waiting.drain(..) {
-            let _stopped = shard.send(None);
+        for group in self.waiting.drain(..) {
+            let _stopped = group.send(None);
         }
     }
 }
@@ -132,23 +132,23 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn waiting_shards_go_together_when_the_last_entry_has_landed() {
+    async fn waiting_groups_go_together_when_the_last_entry_has_landed() {
         let (rounds, mut entries) = busy();
         let (mut first, mut second) = (pin!(rounds.next()), pin!(rounds.next()));
         entries.truncate(1);
         assert!(poll!(&mut first).is_pending());
-        assert!(!rounds.has_room(), "nobody overtakes a shard that waits");
+        assert!(!rounds.has_room(), "nobody overtakes a group that waits");
         entries.clear();
         assert!(poll!(&mut first).is_ready() && poll!(&mut second).is_ready());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn many_waiting_shards_leave_a_gap_for_messages() {
+    async fn many_waiting_groups_leave_a_gap_for_messages() {
         let (rounds, entries) = busy();
-        let waiting = futures::future::join_all([(); GAP_SHARDS_MIN].map(|()| rounds.next()));
+        let waiting = futures::future::join_all([(); GAP_GROUPS_MIN].map(|()| rounds.next()));
         tokio::time::advance(Duration::from_millis(6)).await;
         drop(entries);
-        assert!(!rounds.has_room(), "a shard that gets work in the gap joins the round");
+        assert!(!rounds.has_room(), "a group that gets work in the gap joins the round");
         let landed = tokio::time::Instant::now();
         waiting.await;
         assert_eq!(landed.elapsed(), Duration::from_millis(3));
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_shard_that_cannot_commit_delays_the_others_once() {
+    async fn a_group_that_cannot_commit_delays_the_others_once() {
         let (rounds, _stuck) = busy();
         let began = tokio::time::Instant::now();
         rounds.next().await;

@@ -1,4 +1,4 @@
-//! Records that are proposed together: neighbours of one gateway's frame, or one shard's cross-shard batch.
+//! Records that are proposed together: neighbours of one gateway's frame, or one cross-shard batch.
 
 use std::time::Instant;
 
@@ -7,8 +7,8 @@ use ledger::batch::BATCH_REQUESTS_MAX;
 use ledger::{Operation, ScopedKey};
 
 use crate::account::QueuedRequest;
+use crate::cross_shard_batch::Channel;
 use crate::frames::Waiter;
-use crate::outgoing::Away;
 use crate::proposer::ENTRY_BYTES_MAX;
 
 /// A cross-shard batch's number on this leader state.
@@ -58,7 +58,7 @@ pub(crate) struct Requests {
     pub(crate) waiters: Vec<Waiter>,
     pub(crate) keys: Vec<ScopedKey>,
     /// Their payments to other shards.
-    pub(crate) away: Away,
+    pub(crate) away: Vec<(Channel, u32)>,
     /// When their frame arrived, if it still waits.
     pub(crate) arrived: Option<Instant>,
 }
@@ -71,9 +71,9 @@ pub(crate) struct Gathering {
 
 impl Gathering {
     /// Begins with an order, and with room for those of its frame that follow it.
-    pub(crate) fn new(first: QueuedRequest, next: &[QueuedRequest]) -> Self {
+    pub(crate) fn new(first: &QueuedRequest, next: &[QueuedRequest]) -> Self {
         let beside = next.iter().take_while(|next| next.waiter.frame == first.waiter.frame);
-        let orders = std::iter::once(&first).chain(beside).take(BATCH_REQUESTS_MAX);
+        let orders = std::iter::once(first).chain(beside).take(BATCH_REQUESTS_MAX);
         let (count, bytes) = orders.fold((0_usize, 0_usize), |(count, bytes), order| {
             (count.saturating_add(1), bytes.saturating_add(order.record.len()))
         });
@@ -91,10 +91,12 @@ impl Gathering {
             && self.records.len().saturating_add(order.record.len()) <= ENTRY_BYTES_MAX
     }
 
-    pub(crate) fn push(&mut self, order: QueuedRequest) {
+    pub(crate) fn push(&mut self, order: &QueuedRequest) {
         self.requests.waiters.push(order.waiter);
         self.requests.keys.push(order.key);
-        self.requests.away.extend(order.away);
+        if !order.away.is_empty() {
+            self.requests.away.extend_from_slice(&order.away);
+        }
         self.records.extend_from_slice(&order.record);
     }
 

@@ -15,8 +15,9 @@ use wire::Failure;
 use wire::proto::cluster::shard_server::{Shard as ShardRpc, ShardServer};
 use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
 
-use crate::actor::{Addresses, Begin, End, Execute, Shard};
+use crate::actor::{Addresses, Begin, End, Execute, GroupActor};
 use crate::flow::{ANSWERS_MAX, Flow};
+use crate::frame_guard::FrameGuard;
 use crate::leader_state::SessionId;
 use crate::meter::Depth;
 use crate::reads;
@@ -27,11 +28,11 @@ const OUTGOING_MAX: usize = 64;
 /// One shard on this node, as the APIs know it.
 #[derive(Clone)]
 pub struct ShardHandle {
-    /// Its actor.
-    pub actor: Addr<Shard>,
+    /// Its group's actor.
+    pub actor: Addr<GroupActor>,
     /// Its replica.
     pub replica: Arc<Replica>,
-    /// What waits for it.
+    /// What waits for its group.
     pub depth: Depth,
 }
 
@@ -112,14 +113,13 @@ struct GatewayStream {
     session: SessionId,
     shards: Shards,
     out: mpsc::Sender<FrameAnswer>,
-    begun: BTreeMap<u32, Addr<Shard>>,
+    begun: BTreeMap<u32, Addr<GroupActor>>,
 }
 
 impl GatewayStream {
-    /// Hands a frame to its shard; answers it at once when the shard does not take it.
-    async fn hand_on(&mut self, frame: Frame) -> Result<Option<FrameAnswer>, Status> {
-        let (session, shard, id) = (self.session, frame.shard, frame.id);
-        let count = usize::try_from(frame.count).unwrap_or(0);
+    /// Hands a frame to the group of the shard that it names. On success the frame will be answered.
+    async fn hand_on(&mut self, frame: Frame) -> Result<(), Status> {
+        let (session, shard) = (self.session, frame.shard);
         let handles = self.shards.borrow().get(&shard).cloned();
         let ShardHandle { actor, depth, .. } =
             handles.ok_or_else(|| not_here(&self.shards, shard))?;
@@ -130,13 +130,14 @@ impl GatewayStream {
             self.begun.insert(shard, actor.clone());
         }
         depth.enter();
-        let why = match actor.try_send(Execute { session, frame }) {
-            Ok(()) => return Ok(None),
-            Err(SendError::Full(_)) => Failure::Overloaded,
-            Err(SendError::Closed(_)) => Failure::NoLeader,
-        };
+        let guard = FrameGuard::new(&frame, self.out.clone());
+        match actor.try_send(Execute { session, frame, guard }) {
+            Ok(()) => return Ok(()),
+            Err(SendError::Full(unsent)) => unsent.guard.refuse(Failure::Overloaded),
+            Err(SendError::Closed(unsent)) => unsent.guard.refuse(Failure::NoLeader),
+        }
         depth.leave();
-        Ok(Some(refused(id, count, why)))
+        Ok(())
     }
 }
 
@@ -161,12 +162,8 @@ async fn serve(
                 let Some(frame) = frame else { return finish(flow, answers, replies).await };
                 let frame = frame?;
                 let (id, records) = (frame.id, usize::try_from(frame.count).unwrap_or(usize::MAX));
-                match visit.hand_on(frame).await? {
-                    None => flow.began(id, records),
-                    Some(refusal) => if replies.send(Ok(refusal)).await.is_err() {
-                        return Ok(());
-                    }
-                }
+                visit.hand_on(frame).await?;
+                flow.began(id, records);
             }
         }
     }
@@ -186,13 +183,6 @@ async fn finish(
         }
     }
     Ok(())
-}
-
-fn refused(id: u64, count: usize, why: Failure) -> FrameAnswer {
-    let count = count.min(wire::limits::FRAME_REQUESTS_MAX);
-    let reply = wire::Reply::Failure(why);
-    let answers = wire::reply::encode(std::iter::repeat_n(&reply, count));
-    FrameAnswer { id, answers: answers.into(), ..FrameAnswer::default() }
 }
 
 /// Nobody leads that shard here; but who keeps it may be known from the directory, and one of those knows who does.

@@ -1,4 +1,4 @@
-//! How cross-shard batches find their way: to the node that leads a peer's shard, and from the node's API to the shard's actor.
+//! How cross-shard batches find their way: to the node that leads a peer's shard, and from the node's API to its group's actor.
 //!
 //! Nobody has to know for certain who leads: a node that does not says whom it believes to, and a cross-shard batch that went wrong
 //! is written again.
@@ -12,7 +12,7 @@ use consensus::{BatchHandler, ShardLane};
 use futures::FutureExt;
 
 use crate::actor::Deliver;
-use crate::cross_shard_batch::CrossShardAnswer;
+use crate::cross_shard_batch::{CrossShardAnswer, Receipt};
 use crate::search::Search;
 use crate::service::{self, Shards};
 
@@ -60,17 +60,19 @@ impl ShardTransport {
         })
     }
 
-    /// Sends a cross-shard batch once. Gives the last message that the peer has applied, if it says so.
-    pub(crate) async fn carry(&self, peer: u16, cross_shard_batch: Bytes) -> Option<u64> {
+    /// Sends a cross-shard batch once, to the group of a shard.
+    pub(crate) async fn carry(&self, peer: u16, cross_shard_batch: Bytes) -> Option<Receipt> {
         let node = self.guess(peer)?;
         let answer = self.lane.send(node, peer, cross_shard_batch, CROSS_SHARD_BATCH_MAX).await;
-        let answer = answer.map_or(CrossShardAnswer::Again, |bytes| CrossShardAnswer::read(&bytes));
+        let answer = answer.ok().and_then(|bytes| CrossShardAnswer::read(&bytes, peer));
         let mut searches = self.searches();
         let search = searches.entry(peer).or_default();
-        match answer {
-            CrossShardAnswer::Read(applied) => {
+        match answer.unwrap_or(CrossShardAnswer::Again) {
+            CrossShardAnswer::Read(receipt) => {
                 search.found(node);
-                return Some(applied);
+                // The relay sends its next batch there.
+                searches.entry(receipt.group.first()).or_default().found(node);
+                return Some(receipt);
             }
             CrossShardAnswer::NotLeader(leader) => {
                 search.missed(leader.filter(|leader| *leader != node));

@@ -1,11 +1,11 @@
-//! Runs a shard's runtime, and its account actors' logic, in a plain loop instead of actix.
+//! Runs a group's runtime, and its account actors' logic, in a plain loop instead of actix.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use consensus::Leadership;
 use runtime::simulated;
-use shard::{Done, SessionId, ShardRuntime, Work};
+use shard::{Done, SessionId, GroupRuntime, Work};
 use tokio::sync::{mpsc, oneshot, watch};
 use wire::proto::cluster::{Frame, FrameAnswer};
 
@@ -37,14 +37,14 @@ pub(crate) type Inbox = mpsc::Sender<Ask>;
 
 /// Begins to drive an office within the life that is running now.
 pub(crate) fn drive(
-    shard_runtime: ShardRuntime,
+    group_runtime: GroupRuntime,
     leadership: watch::Receiver<Leadership>,
     place: (u64, u16),
     (trace, leader_terms): (Trace, LeaderTerms),
 ) -> Inbox {
     let (inbox, asks) = mpsc::channel(ASKS_MAX);
     let (ends, ended) = mpsc::unbounded_channel();
-    let driver = Driver { shard_runtime, ends, place, trace, leader_terms };
+    let driver = Driver { group_runtime, ends, place, trace, leader_terms };
     simulated::spawn(driver.run(leadership, asks, ended));
     let ticking = inbox.clone();
     simulated::spawn(async move {
@@ -56,7 +56,7 @@ pub(crate) fn drive(
 }
 
 struct Driver {
-    shard_runtime: ShardRuntime,
+    group_runtime: GroupRuntime,
     /// Bounded by the works under way, which the office bounds.
     ends: mpsc::UnboundedSender<Done>,
     place: (u64, u16),
@@ -78,7 +78,7 @@ impl Driver {
                 biased;
                 changed = leadership.changed() => {
                     if changed.is_err() {
-                        let works = self.shard_runtime.end();
+                        let works = self.group_runtime.end();
                         self.begin(works);
                         return;
                     }
@@ -86,7 +86,7 @@ impl Driver {
                     self.led_by(now);
                 }
                 Some(done) = ended.recv() => {
-                    let works = self.shard_runtime.done(done);
+                    let works = self.group_runtime.done(done);
                     self.begin(works);
                 }
                 Some(ask) = asks.recv() => self.take(ask),
@@ -100,30 +100,30 @@ impl Driver {
             self.trace.note(format_args!("node {node} leads shard {shard} in term {term}"));
             self.leader_terms.begin(shard, term, node);
         }
-        let works = self.shard_runtime.led_by(leadership);
+        let works = self.group_runtime.led_by(leadership);
         self.begin(works);
     }
 
     fn take(&mut self, ask: Ask) {
         let works = match ask {
             Ask::Begin(session, out) => {
-                self.shard_runtime.begin_session(session, out);
+                self.group_runtime.begin_session(session, out);
                 return;
             }
             Ask::End(session) => {
-                self.shard_runtime.end_session(session);
+                self.group_runtime.end_session(session);
                 return;
             }
-            Ask::Frame(session, frame) => self.shard_runtime.execute(session, frame),
+            Ask::Frame(session, frame) => self.group_runtime.execute(session, frame),
             Ask::CrossShardBatch(letter, writer) => {
-                let (works, answer) = self.shard_runtime.deliver(&letter);
+                let (works, answer) = self.group_runtime.deliver(&letter);
                 simulated::spawn(async move {
                     // A writer that is gone writes again.
                     let _gone = writer.send(answer.await);
                 });
                 works
             }
-            Ask::Tick => self.shard_runtime.tick(),
+            Ask::Tick => self.group_runtime.tick(),
         };
         self.begin(works);
     }

@@ -5,11 +5,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use consensus::simulated::SimNetwork;
-use consensus::{BatchHandler, Node, NodeConfig, OpenError, Replica, StopReason};
+use consensus::{BatchHandler, Node, NodeConfig, OpenError, Replica, Replicas, StopReason};
 use futures::FutureExt;
 use ledger::Shards;
 use runtime::simulated::{self, Life};
-use shard::{Outbound, ShardRuntime, ShardTransport};
+use shard::{GroupRuntime, Outbound, ShardTransport};
 use tokio::sync::oneshot;
 
 use crate::driver::{Ask, Inbox, drive};
@@ -129,19 +129,25 @@ async fn live(plan: Plan, node: Arc<Node>, inboxes: Inboxes) {
     let _stopped = node.initialize().await;
 }
 
-/// Opens the doors of each replica that comes, and closes those of each that goes.
+/// Starts a driver for each group that comes. Its shards share its inbox.
 async fn keep_inboxes(plan: &Plan, node: &Arc<Node>, inboxes: &Inboxes) {
     let rounds = shard::Rounds::default();
     let mut replicas = node.watch_replicas();
+    let mut before = Replicas::default();
     loop {
         let kept = Arc::clone(&replicas.borrow_and_update());
         {
             let mut inboxes = inboxes.lock().unwrap_or_else(PoisonError::into_inner);
-            inboxes.retain(|shard, _| kept.contains_key(shard));
+            inboxes.retain(|shard, _| {
+                kept.get(shard).map(Arc::as_ptr) == before.get(shard).map(Arc::as_ptr)
+            });
             for (shard, replica) in kept.iter() {
-                inboxes.entry(*shard).or_insert_with(|| inbox(plan, node, replica, &rounds));
+                let first = inboxes.get(&replica.group().id().first()).cloned();
+                inboxes
+                    .insert(*shard, first.unwrap_or_else(|| inbox(plan, node, replica, &rounds)));
             }
         }
+        before = kept;
         if replicas.changed().await.is_err() {
             return;
         }
@@ -162,10 +168,10 @@ fn inbox(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::
         rounds: rounds.clone(),
         external_calls: Some(Arc::new(plan.outside.clone())),
     };
-    let place = (plan.shards, replica.shard());
-    let office = ShardRuntime::new(Arc::clone(replica), place, ways, shard::Meter::default());
+    let group = Arc::clone(replica.group());
+    let group_runtime = GroupRuntime::new(group, plan.shards, ways, shard::Meter::default());
     let witness = (plan.trace.clone(), plan.leader_terms.clone());
-    drive(office, replica.group().leadership(), (node.id(), replica.shard()), witness)
+    drive(group_runtime, replica.group().leadership(), (node.id(), replica.shard()), witness)
 }
 
 /// Reads the node's mail: hands each letter to its shard.

@@ -189,7 +189,7 @@ impl Applier {
         let (group, at, requests) = (self.state.id, batch.at(), batch.requests().len());
         Observed::Stepped(ShardStep { group, shard: shard.number, index: step, at, requests })
             .report();
-        let decided = shard.step(step, batch).await?;
+        let mut decided = shard.step(step, batch).await?;
         let mut sent_to = PeerSet::default();
         for peer in decided.sent_to.iter() {
             let place = self.place(peer);
@@ -198,7 +198,8 @@ impl Applier {
                 None => sent_to.insert(peer),
             }
         }
-        let (external_calls, reported) = (decided.errands.clone(), decided.reported.clone());
+        let external_calls = std::mem::take(&mut decided.errands);
+        let reported = std::mem::take(&mut decided.reported);
         if !(sent_to.is_empty() && external_calls.is_empty() && reported.is_empty()) {
             effects.push(ShardEffects { shard: shard.number, sent_to, external_calls, reported });
         }

@@ -58,8 +58,14 @@ impl Group {
     #[must_use]
     pub fn is_in_touch(&self, own: u64, status: &ReplicaStatus) -> bool {
         let hears = |node: &u64| *node == own || self.clock.has_heard(*node);
-        let heard = status.voters.iter().filter(|voter| hears(voter)).count();
-        status.leader.as_ref().is_some_and(hears) && heard > status.voters.len() / 2
+        status.leader.as_ref().is_some_and(hears) && self.hears_majority(status)
+    }
+
+    /// Whether this node has lately heard a majority of the voters, itself included.
+    #[must_use]
+    pub fn hears_majority(&self, status: &ReplicaStatus) -> bool {
+        let hears = |node: &&u64| **node == self.node() || self.clock.has_heard(**node);
+        status.voters.iter().filter(hears).count() > status.voters.len() / 2
     }
 
     /// Whether the group's replicas are known to differ, so that nothing is proposed.

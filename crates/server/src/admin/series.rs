@@ -17,6 +17,7 @@ series! {
     READY = "paycore_ready", "1 while the process may be sent work, as /readyz says.";
     PULSE = "paycore_pulse_seconds", "How long the serving thread took to answer the admin thread: what every request waits at the least.";
 
+    GROUP = "paycore_shard_group_info", "Always 1; the label group is the first shard of the Raft group that carries the shard.";
     TERM = "paycore_raft_term", "The shard's current term, as this replica knows it.";
     LEADER = "paycore_raft_leader", "1 on the node that leads the shard and may write, 0 elsewhere.";
     LEADER_KNOWN = "paycore_raft_leader_known", "1 while this replica hears its shard's leader, and a majority of its voters.";
@@ -45,10 +46,10 @@ series! {
 
     TOLD = "paycore_directory_told_timestamp_seconds", "The last time that the meta group has told the shard, as this replica knows it; 0 before the first.";
 
-    MAILBOX = "paycore_mailbox_depth", "Frames in the mailbox of the shard's actor.";
-    ACCOUNT_ACTORS = "paycore_account_actors", "Live account actors on the shard's leader.";
-    ACCOUNT_MAILBOXES = "paycore_account_mailbox_depth", "Requests in the mailboxes of the shard's account actors.";
-    WAITING = "paycore_queue_requests", "Requests that wait in the shard to be proposed.";
+    MAILBOX = "paycore_mailbox_depth", "Frames in the mailbox of the group's actor, shown at its first shard.";
+    ACCOUNT_ACTORS = "paycore_account_actors", "Live account actors on the group's leader, shown at its first shard.";
+    ACCOUNT_MAILBOXES = "paycore_account_mailbox_depth", "Requests in the mailboxes of the group's account actors, shown at its first shard.";
+    WAITING = "paycore_queue_requests", "Requests that wait in the group to be proposed, shown at its first shard.";
     WEBHOOK_RETRIES = "paycore_webhook_retries", "Events that await a retry at the shard's active webhook endpoints; 0 on a follower.";
     WEBHOOK_BACKLOGS = "paycore_webhook_backlogged_endpoints", "Active webhook endpoints at which 128 or more events await a retry; 0 on a follower.";
 

@@ -10,16 +10,16 @@ use super::state::{
 use crate::frames::Waiter;
 use crate::proposer::{CLIENTS_WAITING_MAX, REQUESTS_IN_FLIGHT_MAX};
 
-/// Live actors of a shard: one for each request that the group commit can hold.
+/// Live actors of a group: one for each request that the group commit can hold.
 const LIVE_MAX: usize = CLIENTS_WAITING_MAX + REQUESTS_IN_FLIGHT_MAX;
 
 /// Passivated actors that are kept: enough that full batches of different accounts create none.
 const POOLED_MAX: usize = 2 * REQUESTS_IN_FLIGHT_MAX;
 
-/// The smallest share. Below it, a busy account would be limited by round trips on a shard that has room.
+/// The smallest share. Below it, a busy account would be limited by round trips on a group that has room.
 const SHARE_MIN: usize = 256;
 
-/// What the actors of a shard are doing.
+/// What the actors of a group are doing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Activity {
     pub(crate) live: usize,

@@ -13,8 +13,11 @@ use products::envelope::{Action, Split, Terms};
 use wire::reply;
 
 use super::{Books as Standing, *};
+use crate::cross_shard_batch::Receipt;
+use crate::relay::{Relay, Trip};
 
 mod accounts;
+mod groups;
 mod parts;
 
 const NOW: Time = Time(1_767_225_600_000);
@@ -29,7 +32,7 @@ struct Counter {
     /// Of all others, what is known so far.
     heard: BTreeMap<u64, BTreeMap<u32, Reply>>,
     told: Vec<Answered>,
-    trips: Vec<(u16, u64)>,
+    relay: Relay,
     delivered: Vec<(CrossShardBatchNo, Result<(), Failure>)>,
 }
 
@@ -40,13 +43,13 @@ impl Counter {
 
     fn of(books: Books) -> Self {
         Self {
-            leader_state: LeaderState::open(1, books.shards, books.shard),
+            leader_state: LeaderState::open(1, books.shards, GroupId::single(books.shard)),
             ledger: Ledger::new(books),
             under_way: Vec::new(),
             answers: BTreeMap::new(),
             heard: BTreeMap::new(),
             told: Vec::new(),
-            trips: Vec::new(),
+            relay: Relay::default(),
             delivered: Vec::new(),
         }
     }
@@ -70,7 +73,6 @@ impl Counter {
         for effect in effects {
             match effect {
                 Effect::Answer(answered) => self.hear(answered),
-                Effect::Carry { peer, after } => self.trips.push((peer, after)),
                 Effect::Delivered { cross_shard_batch, result } => {
                     self.delivered.push((cross_shard_batch, result));
                 }
@@ -111,6 +113,7 @@ impl Counter {
         let fetched = self.ledger.begin_fetch();
         let answers = self.ledger.apply(self.ledger.index() + 1, &batch, &fetched);
         let effects = self.leader_state.landed(entry, Ok(&answers));
+        self.relay.written(self.ledger.books().shard, answers.sent_to);
         self.under_way.extend(self.leader_state.seal(now));
         self.perform(effects);
     }
@@ -299,7 +302,10 @@ fn a_reign_ends_and_everybody_is_answered() {
         counter.take(frame, &[request(u128::from(frame), transfer(0, 1, 1))]);
     }
     let shards = Shards::new(1).unwrap();
-    let mut ended = std::mem::replace(&mut counter.leader_state, LeaderState::open(2, shards, 0));
+    let mut ended = std::mem::replace(
+        &mut counter.leader_state,
+        LeaderState::open(2, shards, GroupId::single(0)),
+    );
     let effects = ended.close(Failure::NoLeader);
     counter.perform(effects);
     let unknown = (0..4).all(|n| counter.answers[&n] == [Reply::Failure(Failure::OutcomeUnknown)]);
@@ -312,7 +318,7 @@ fn a_reign_ends_and_everybody_is_answered() {
 fn an_entry_of_another_reign_is_not_this_ones() {
     let mut counter = Counter::new();
     counter.take(1, &[request(1, open(1))]);
-    counter.leader_state = LeaderState::open(2, Shards::new(1).unwrap(), 0);
+    counter.leader_state = LeaderState::open(2, Shards::new(1).unwrap(), GroupId::single(0));
     counter.land();
 }
 
@@ -384,7 +390,7 @@ fn bad_frames_are_refused_and_their_good_neighbours_are_not() {
 fn keys_from_the_future_and_records_of_another_shard_are_not_proposed() {
     let shards = Shards::new(2).unwrap();
     let mut counter = Counter::new();
-    counter.leader_state = LeaderState::open(1, shards, 1);
+    counter.leader_state = LeaderState::open(1, shards, GroupId::single(1));
     let at = |ms: u64| Key::from_uuid_v7(u128::from(ms) << 80 | 7 << 76 | 0b10 << 62).unwrap();
     let far = AccountId::in_slot(0, Slot::new(4_095).unwrap());
     let open_far = |key| Request {
@@ -402,13 +408,13 @@ fn keys_from_the_future_and_records_of_another_shard_are_not_proposed() {
     counter.take(1, &[future, request(1, open(1)), here]);
     assert_eq!(counter.under_way.len(), 1);
     let effects = counter.leader_state.close(Failure::NoLeader);
-    counter.leader_state = LeaderState::open(2, shards, 1);
+    counter.leader_state = LeaderState::open(2, shards, GroupId::single(1));
     counter.perform(effects);
     assert_eq!(
         counter.answers[&1],
         [
             Reply::Failure(Failure::KeyFromFuture),
-            Reply::Failure(Failure::InvalidRecord),
+            Reply::Failure(Failure::NoLeader),
             Reply::Failure(Failure::OutcomeUnknown),
         ]
     );
@@ -550,36 +556,29 @@ impl Pair {
         pair
     }
 
-    /// Writes the cross-shard batch that a shard's leader state wants carried, if there is anything to write.
-    fn cross_shard_batch(&mut self, from: usize) -> Option<CrossShardBatch> {
-        let (peer, after) = self.0[from].trips.pop()?;
-        let Some(bytes) = crate::cross_shard_batch::write(&self.0[from].ledger, peer, after) else {
-            self.0[from].leader_state.wrote_nothing(peer);
-            return None;
-        };
-        CrossShardBatch::read(&bytes, (Shards::new(2).unwrap(), peer))
+    /// The next batch of a shard's relay.
+    fn cross_shard_batch(&mut self, from: usize) -> Option<(Trip, CrossShardBatch)> {
+        let Counter { relay, ledger, .. } = &mut self.0[from];
+        let (trip, bytes) = relay.next_batch(|_, read| read(&*ledger))?;
+        let batch = CrossShardBatch::read(&bytes, Shards::new(2).unwrap(), trip.peer).unwrap();
+        Some((trip, batch))
     }
 
-    /// Carries a cross-shard batch to the other shard, and its answer back.
-    fn carry(&mut self, from: usize, cross_shard_batch: CrossShardBatch) {
+    /// Carries a shard's next batch to the other shard, and the answer back.
+    fn carry(&mut self, from: usize) -> Option<()> {
+        let (trip, cross_shard_batch) = self.cross_shard_batch(from)?;
         let to = &mut self.0[1 - from];
         let effects = to.leader_state.deliver(CrossShardBatchNo(7), cross_shard_batch);
         to.perform(effects);
         to.land_all();
         assert_eq!(to.delivered.pop(), Some((CrossShardBatchNo(7), Ok(()))));
         let applied = to.ledger.inbox(u16::try_from(from).unwrap());
-        let effects = self.0[from].leader_state.carried(u16::try_from(1 - from).unwrap(), applied);
-        self.0[from].perform(effects);
+        self.0[from].relay.answered(&trip, &Receipt { group: trip.peer, cursors: vec![applied] });
+        Some(())
     }
 
     fn carry_all(&mut self) {
-        while !(self.0[0].trips.is_empty() && self.0[1].trips.is_empty()) {
-            for from in [0, 1] {
-                if let Some(cross_shard_batch) = self.cross_shard_batch(from) {
-                    self.carry(from, cross_shard_batch);
-                }
-            }
-        }
+        while self.carry(0).or_else(|| self.carry(1)).is_some() {}
     }
 }
 
@@ -589,10 +588,8 @@ fn money_for_another_shard_is_carried_and_its_payer_is_told() {
     pair.0[0].take(1, &[pays_across(7, 100), pays_across(8, 200)]);
     pair.0[0].land_all();
     assert!(pair.0[0].answers.is_empty(), "the payee's shard has not answered yet");
-    assert_eq!(pair.0[0].trips, [(1, 0)]);
     pair.0[0].take(2, &[pays_across(9, 300)]);
     pair.0[0].land_all();
-    assert_eq!(pair.0[0].trips.len(), 1, "one letter at a time");
     pair.carry_all();
     assert!(pair.0[0].answers.remove(&1).unwrap().iter().all(is_posted));
     assert!(pair.0[0].answers.remove(&2).unwrap().iter().all(is_posted));
@@ -606,9 +603,9 @@ fn a_letter_that_is_lost_or_doubled_moves_its_money_once() {
     let mut pair = Pair::new();
     pair.0[0].take(1, &[pays_across(7, 100)]);
     pair.0[0].land_all();
-    let cross_shard_batch = pair.cross_shard_batch(0).unwrap();
+    let (trip, cross_shard_batch) = pair.cross_shard_batch(0).unwrap();
     let now_ms = 1;
-    pair.0[0].leader_state.not_carried(1, now_ms);
+    pair.0[0].relay.failed(&trip, now_ms);
     // It arrived all the same, twice.
     for _ in 0..2 {
         let to = &mut pair.0[1];
@@ -625,9 +622,9 @@ fn a_letter_that_is_lost_or_doubled_moves_its_money_once() {
     assert_eq!(tally.hits(), 0, "no client has repeated anything");
     assert_eq!(pair.0[0].ledger.unread_len(), 1, "nobody has told the writer");
     let effects = pair.0[0].leader_state.tick(1_000);
+    pair.0[0].relay.tick(1_000);
     pair.0[0].answers.clear();
     pair.0[0].perform(effects);
-    assert_eq!(pair.0[0].trips, [(1, 0)], "written again after the pause");
     pair.carry_all();
     assert_eq!(pair.0[1].ledger.account(&of_shard(1, 1)).unwrap().posted, 1_000_100);
     assert_eq!(pair.0[0].ledger.unsettled(1), 0);
@@ -643,12 +640,11 @@ fn a_new_leader_carries_what_an_earlier_one_left() {
     let mut pair = Pair::new();
     pair.0[0].take(1, &[pays_across(7, 100)]);
     pair.0[0].land_all();
-    pair.0[0].trips.clear();
+    pair.0[0].relay = Relay::default();
     let shards = Shards::new(2).unwrap();
-    pair.0[0].leader_state = LeaderState::open(2, shards, 0);
+    pair.0[0].leader_state = LeaderState::open(2, shards, GroupId::single(0));
     let unread = pair.0[0].ledger.unread();
-    let effects = pair.0[0].leader_state.begin(unread);
-    pair.0[0].perform(effects);
+    pair.0[0].relay.written(0, unread);
     pair.0[0].take(2, &[pays_across(7, 100)]);
     pair.0[0].land_all();
     assert!(pair.0[0].answers.is_empty(), "the retry waits for the same outcome");
@@ -792,17 +788,6 @@ fn the_meta_group_takes_what_is_its_own_and_shards_take_the_rest() {
     let (name, record) = (Name::Node(1), Record::Gone);
     meta.take(1, &[request(1, Command::Report { books, name, record })]);
     assert_eq!(meta.answers[&1], [Reply::Failure(Failure::InvalidRecord)]);
-}
-
-#[test]
-fn what_a_timer_wrote_to_another_shard_is_carried() {
-    let mut counter = Counter::of(Books { shard: 2, shards: Shards::new(2).unwrap() });
-    let batch = Batch::new(NOW, Vec::new()).unwrap();
-    let fetched = counter.ledger.begin_fetch();
-    let decided = counter.ledger.apply(1, &batch, &fetched);
-    let effects = counter.leader_state.time_passed(&decided);
-    counter.perform(effects);
-    assert_eq!(counter.trips, [(0, 0), (1, 0)], "the meta group has told the time");
 }
 
 /// A key may be ten minutes ahead of the clock that judges it, and is looked for no further back than that.

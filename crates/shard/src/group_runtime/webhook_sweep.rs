@@ -1,4 +1,4 @@
-//! A leader's passes over its shard's webhook endpoints, a few in each tick.
+//! A leader's passes over each shard's webhook endpoints, a few in each tick.
 //!
 //! The first pass of a term starts every endpoint, because the previous leader may have died with
 //! events unsent. Every pass counts the retries for the metrics.
@@ -6,8 +6,10 @@
 use ledger::{AccountId, OrderId, TenantId};
 use products::endpoint::{Body, LATE_MAX, State};
 
-use super::ShardRuntime;
+use super::GroupRuntime;
+use super::shards::ShardDuties;
 use crate::account::AccountActor;
+use crate::meter::WebhookBacklog;
 
 /// About 3,000 endpoints a second, and too few at a time to delay a payment.
 const ENDPOINTS_PER_TICK: usize = 64;
@@ -51,15 +53,16 @@ pub(super) fn account_label(account: AccountId) -> String {
     if account.is_all() { "all".to_owned() } else { account.to_string() }
 }
 
-impl<A: AccountActor> ShardRuntime<A> {
-    pub(super) fn continue_webhook_sweep(&mut self, now_ms: u64) {
-        let sweep = &mut self.webhook_sweep;
-        let must_wait = !sweep.has_started_all && self.external_calls.is_crowded();
+impl<A: AccountActor> GroupRuntime<A> {
+    pub(super) fn continue_webhook_sweep(&mut self, shard: u16, now_ms: u64) {
+        let ShardDuties { replica, external_calls, webhook_sweep: sweep, .. } =
+            &mut self.shards[shard];
+        let must_wait = !sweep.has_started_all && external_calls.is_crowded();
         if self.outbound.external_calls.is_none() || now_ms < sweep.next_pass_ms || must_wait {
             return;
         }
         let mut visited = Vec::new();
-        self.replica.with_ledger(|ledger| {
+        replica.with_ledger(|ledger| {
             for endpoint in ledger.endpoints(sweep.pass.after).take(ENDPOINTS_PER_TICK) {
                 sweep.pass.count(endpoint.tenant, &Body::of(endpoint));
                 visited.push(endpoint.id);
@@ -67,18 +70,18 @@ impl<A: AccountActor> ShardRuntime<A> {
         });
         sweep.pass.after = visited.last().copied();
         if !sweep.has_started_all {
-            self.take_external_calls(&visited);
+            self.take_external_calls(shard, &visited);
         }
         if visited.len() < ENDPOINTS_PER_TICK {
-            self.end_webhook_pass(now_ms);
+            self.end_webhook_pass(shard, now_ms);
         }
     }
 
-    fn end_webhook_pass(&mut self, now_ms: u64) {
-        let sweep = &mut self.webhook_sweep;
+    fn end_webhook_pass(&mut self, shard: u16, now_ms: u64) {
+        let sweep = &mut self.shards[shard].webhook_sweep;
         let Pass { retries, backlogged, largest, .. } = std::mem::take(&mut sweep.pass);
         (sweep.has_started_all, sweep.next_pass_ms) = (true, now_ms.saturating_add(REST_MS));
-        self.meter.webhook_backlog(retries, backlogged);
+        self.meter.webhook_backlog(shard, WebhookBacklog { retries, endpoints: backlogged });
         if let Some((retries, tenant, account)) = largest
             && now_ms >= sweep.next_warning_ms
         {
@@ -86,6 +89,6 @@ impl<A: AccountActor> ShardRuntime<A> {
             let account = account_label(account);
             tracing::warn!(tenant = tenant.0, %account, retries, "a webhook endpoint has a backlog");
         }
-        self.repeat_lost_rounds(now_ms);
+        self.repeat_lost_rounds(shard, now_ms);
     }
 }

@@ -1,4 +1,4 @@
-//! Runs the replica's [`Sealer`] beside apply: one bounded step a tick at the most.
+//! Runs each shard's [`Sealer`] beside apply: one bounded step a tick at the most.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use ledger::{Child, ChildScan};
 use products::BusinessDate;
 use wire::proto::cluster::DayHash;
 
-use super::{End, ShardRuntime};
+use super::{End, GroupRuntime};
 use crate::account::AccountActor;
 use crate::cross_shard_batch;
 
@@ -51,59 +51,60 @@ impl Source for Local {
     }
 }
 
-impl<A: AccountActor> ShardRuntime<A> {
+impl<A: AccountActor> GroupRuntime<A> {
     /// The hashes that this replica has computed lately, oldest first.
-    pub(crate) fn day_hashes(&self) -> Vec<DayHash> {
-        self.sealing.days.iter().cloned().collect()
+    pub(crate) fn day_hashes(&self, shard: u16) -> Vec<DayHash> {
+        self.shards[shard].sealing.days.iter().cloned().collect()
     }
 
-    pub(super) fn continue_sealing(&mut self) {
-        if let Some(left) = self.sealing.rest_ticks.checked_sub(1) {
-            self.sealing.rest_ticks = left;
-        } else if let Some(mut sealer) = self.sealing.sealer.take() {
-            self.replica.with_ledger(|ledger| sealer.observe(ledger));
-            let source = Local(Arc::clone(&self.replica));
+    pub(super) fn continue_sealing(&mut self, shard: u16) {
+        if let Some(left) = self.shards[shard].sealing.rest_ticks.checked_sub(1) {
+            self.shards[shard].sealing.rest_ticks = left;
+        } else if let Some(mut sealer) = self.shards[shard].sealing.sealer.take() {
+            self.shards.with_ledger(shard, |ledger| sealer.observe(ledger));
+            let source = Local(Arc::clone(&self.shards[shard].replica));
             self.work(async move {
                 let step = sealer.step(&source).await;
-                End::Hashed { sealer, step }
+                End::Hashed { shard, sealer, step }
             });
         }
     }
 
-    pub(super) fn hashed(&mut self, sealer: Box<Sealer>, step: Stepped) {
+    pub(super) fn hashed(&mut self, shard: u16, sealer: Box<Sealer>, step: Stepped) {
         match step {
             Ok(Step::Propose(request)) if self.leader_state.is_some() && !self.draining => {
-                let (effects, answer) = self.deliver(&cross_shard_batch::audit(&request));
+                let batch = cross_shard_batch::audit(&self.shards[shard].replica, *request);
+                let (effects, answer) = self.deliver(&batch);
                 self.works.extend(effects);
                 return self.work(async move {
                     // The next step sees in the ledger whether it was applied.
                     answer.await;
-                    End::Hashed { sealer, step: Ok(Step::More) }
+                    End::Hashed { shard, sealer, step: Ok(Step::More) }
                 });
             }
             Ok(Step::More) => {}
-            Ok(Step::Idle | Step::Propose(_)) => self.sealing.rest_ticks = REST_TICKS,
-            Ok(Step::Compared(comparison)) => self.compared(comparison),
+            Ok(Step::Idle | Step::Propose(_)) => self.shards[shard].sealing.rest_ticks = REST_TICKS,
+            Ok(Step::Compared(comparison)) => self.compared(shard, comparison),
             Err(error) => {
-                tracing::warn!(shard = self.place.1, %error, "the books cannot be hashed");
-                self.sealing.rest_ticks = RETRY_TICKS;
+                tracing::warn!(shard, %error, "the books cannot be hashed");
+                self.shards[shard].sealing.rest_ticks = RETRY_TICKS;
             }
         }
-        self.sealing.sealer = Some(sealer);
+        self.shards[shard].sealing.sealer = Some(sealer);
     }
 
-    fn compared(&mut self, Comparison { date, own, sealed }: Comparison) {
-        let (shard, date) = (self.place.1, BusinessDate::at(date.start()));
+    fn compared(&mut self, shard: u16, Comparison { date, own, sealed }: Comparison) {
+        let date = BusinessDate::at(date.start());
         if own == sealed {
             tracing::info!(shard, %date, hash = %own, "the day's seal matches this replica's books");
         } else {
             tracing::error!(shard, %date, %own, %sealed, "the day's seal differs from this replica's books");
         }
         self.meter.compared_seal(own == sealed);
-        if self.sealing.days.len() >= DAYS_KEPT {
-            self.sealing.days.pop_front();
+        if self.shards[shard].sealing.days.len() >= DAYS_KEPT {
+            self.shards[shard].sealing.days.pop_front();
         }
-        self.sealing.days.push_back(DayHash {
+        self.shards[shard].sealing.days.push_back(DayHash {
             shard: shard.into(),
             date: date.to_string(),
             own_hash: own.to_string(),

@@ -1,18 +1,22 @@
-//! Seals what waits into entries, in step with the node's other shards.
+//! Seals what waits into entries, in step with the thread's other groups.
 
-use super::{End, ShardRuntime};
+use super::{End, GroupRuntime};
 use crate::account::AccountActor;
 use crate::leader_state::LeaderState;
 
 /// A batch of this many records does not wait for a round: the entry's own cost is small beside theirs.
 const LARGE_BATCH: usize = 1_024;
 
-impl<A: AccountActor> ShardRuntime<A> {
-    /// Proposes what waits, or waits for the node's next round.
+/// An entry of several shards costs two steps of each, however few records it has. So such a group needs this many records for
+/// each entry in flight before it seals another. An idle group waits for nothing.
+const RECORDS_PER_ENTRY_IN_FLIGHT: usize = 64;
+
+impl<A: AccountActor> GroupRuntime<A> {
+    /// Proposes what waits, or waits for the next round.
     pub(super) fn propose_waiting(&mut self) {
         while let Some(records) = self.leader_state.as_ref().and_then(LeaderState::sealable) {
             if records < LARGE_BATCH {
-                if self.awaits_round {
+                if self.awaits_round || records < self.records_min() {
                     return;
                 }
                 if !self.outbound.rounds.has_room() {
@@ -26,6 +30,11 @@ impl<A: AccountActor> ShardRuntime<A> {
             }
             self.seal_batch();
         }
+    }
+
+    fn records_min(&self) -> usize {
+        let state = self.leader_state.as_ref().filter(|_| self.shards.single().is_none());
+        state.map_or(0, LeaderState::entries_in_flight).saturating_mul(RECORDS_PER_ENTRY_IN_FLIGHT)
     }
 
     pub(super) fn round_began(&mut self) {

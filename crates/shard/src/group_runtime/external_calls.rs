@@ -1,6 +1,6 @@
 //! External calls: what a leader does outside the cluster for the ledger's orders: it asks a bank, or sends events to an endpoint.
 //!
-//! An entry says which orders have one ([`ledger::Decided::external_calls`]). The leader runs it once the entry has landed, and asks of the
+//! An entry says which orders have one ([`consensus::ShardEffects::external_calls`]). The leader runs it once the entry has landed, and asks of the
 //! order what came of it, like anybody else who asks something of an order. Nothing here is remembered: an external call that is lost with its
 //! leader, or for want of room, is said again when the order is next due.
 //!
@@ -27,11 +27,11 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::webhook_rounds::{Found, find};
 use super::webhook_sweep::account_label;
-use super::{End, ShardRuntime};
+use super::{End, GroupRuntime};
 use crate::account::AccountActor;
 use crate::leader_state::{FrameIn, SessionId};
 
-/// External calls of a kind that are run at once.
+/// External calls of a kind that a shard runs at once.
 const RUNNING_MAX: usize = 64;
 
 /// External calls that wait for their turn.
@@ -61,7 +61,7 @@ pub trait ExternalCalls: Debug + Send + Sync {
     ) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
 
-/// The external calls of a leader term. No bank waits for a webhook receiver, and no new event for a retry.
+/// One shard's external calls in a leader term. No bank waits for a webhook receiver, and no new event for a retry.
 #[derive(Debug, Default)]
 pub(super) struct Queues {
     banks: Queue,
@@ -160,6 +160,7 @@ impl Queue {
 /// How an external call ended.
 #[derive(Debug)]
 pub(super) struct ExternalCall {
+    shard: u16,
     leader_term: u64,
     order: OrderId,
     tenant: TenantId,
@@ -169,58 +170,58 @@ pub(super) struct ExternalCall {
     heard: Vec<ExternalResult>,
 }
 
-impl<A: AccountActor> ShardRuntime<A> {
+impl<A: AccountActor> GroupRuntime<A> {
     /// Takes in the events that an entry brought: those who have an endpoint are sent them.
-    pub(super) fn take_reports(&mut self, reported: &[(TenantId, AccountId)]) {
+    pub(super) fn take_reports(&mut self, shard: u16, reported: &[(TenantId, AccountId)]) {
         if reported.is_empty() || self.outbound.external_calls.is_none() {
             return;
         }
         let mut accounts = reported.to_vec();
         accounts.sort_unstable();
         accounts.dedup();
-        let slot = self.place.0.first_slot(self.place.1);
+        let slot = self.shard_count.first_slot(shard);
         let tenants = accounts.chunk_by(|one, next| one.0 == next.0).filter_map(<[_]>::first);
         let parts = tenants.map(|(tenant, _)| part_id(*tenant, slot));
         let own = accounts.iter().map(|(tenant, account)| endpoint_of(*tenant, *account));
         let endpoints = own.chain(parts);
-        let endpoints: Vec<OrderId> = self.replica.with_ledger(|ledger| {
+        let endpoints: Vec<OrderId> = self.shards.with_ledger(shard, |ledger| {
             endpoints.filter(|endpoint| ledger.order(endpoint).is_some()).collect()
         });
         for endpoint in endpoints {
-            self.external_calls.push(endpoint, Lane::Main);
+            self.shards[shard].external_calls.push(endpoint, Lane::Main);
         }
-        self.run_external_calls();
+        self.run_external_calls(shard);
     }
 
     /// Takes in the external calls that an entry brought.
-    pub(super) fn take_external_calls(&mut self, orders: &[OrderId]) {
+    pub(super) fn take_external_calls(&mut self, shard: u16, orders: &[OrderId]) {
         for &order in orders {
-            self.external_calls.push(order, Lane::Main);
+            self.shards[shard].external_calls.push(order, Lane::Main);
             if order.kind() == Some(AccountKind::Endpoint) {
-                self.external_calls.push(order, Lane::Retry);
+                self.shards[shard].external_calls.push(order, Lane::Retry);
             }
         }
-        self.run_external_calls();
+        self.run_external_calls(shard);
     }
 
-    pub(super) fn repeat_lost_rounds(&mut self, now_ms: u64) {
-        let Queues { endpoints, retries, .. } = &self.external_calls;
+    pub(super) fn repeat_lost_rounds(&mut self, shard: u16, now_ms: u64) {
+        let Queues { endpoints, retries, .. } = &self.shards[shard].external_calls;
         let proposed = endpoints.proposed.iter().chain(&retries.proposed);
         let lost = proposed.filter(|(_, (_, at_ms))| at_ms.saturating_add(LOST_MS) <= now_ms);
         let lost: Vec<OrderId> = lost.map(|(order, _)| *order).collect();
-        self.take_external_calls(&lost);
+        self.take_external_calls(shard, &lost);
     }
 
-    fn run_external_calls(&mut self) {
+    fn run_external_calls(&mut self, shard: u16) {
         let Some(runner) =
             self.outbound.external_calls.clone().filter(|_| self.leader_state.is_some())
         else {
-            self.external_calls.clear();
+            self.shards[shard].external_calls.clear();
             return;
         };
-        while let Some((id, lane)) = self.external_calls.next() {
-            if self.start_external_call(id, lane, Arc::clone(&runner)).is_none() {
-                self.external_calls.of(id, lane).running.remove(&id);
+        while let Some((id, lane)) = self.shards[shard].external_calls.next() {
+            if self.start_external_call(shard, id, lane, Arc::clone(&runner)).is_none() {
+                self.shards[shard].external_calls.of(id, lane).running.remove(&id);
             }
         }
     }
@@ -228,14 +229,15 @@ impl<A: AccountActor> ShardRuntime<A> {
     /// `None` if the order has nothing to do in this lane now.
     fn start_external_call(
         &mut self,
+        shard: u16,
         id: OrderId,
         lane: Lane,
         runner: Arc<dyn ExternalCalls>,
     ) -> Option<()> {
-        let order = self.replica.with_ledger(|ledger| ledger.order(&id).cloned())?;
+        let order = self.shards.with_ledger(shard, |ledger| ledger.order(&id).cloned())?;
         let (now_ms, now) = (self.now_ms(), self.log_now());
         let (level, applied_at) =
-            self.replica.with_ledger(|ledger| (ledger.directory().level(), ledger.now()));
+            self.shards.with_ledger(shard, |ledger| (ledger.directory().level(), ledger.now()));
         // Whatever the ledger has found due is due, even if this node's clock is behind.
         let due_by = now.max(applied_at);
         let payment = repayment::errand(&order).map(|external_call| external_call.payment);
@@ -246,7 +248,7 @@ impl<A: AccountActor> ShardRuntime<A> {
         if order.kind() == AccountKind::Endpoint {
             let body = Body::of(&order);
             let current = Progress::of(&body, lane);
-            let proposed = &mut self.external_calls.of(id, lane).proposed;
+            let proposed = &mut self.shards[shard].external_calls.of(id, lane).proposed;
             if let Some(&(before, at_ms)) = proposed.get(&id)
                 && before == current
                 && now_ms < at_ms.saturating_add(PATIENCE_MS)
@@ -257,7 +259,7 @@ impl<A: AccountActor> ShardRuntime<A> {
             (progress, task) = (Some(current), Some(body.task(lane, due_by, level)?));
         }
         let (leader_term, tenant) = (self.leader_terms, order.tenant);
-        let replica = Arc::clone(&self.replica);
+        let replica = Arc::clone(&self.shards[shard].replica);
         self.work(async move {
             let found = match task {
                 Some(task) => find(&replica, &order, lane, task, due_by).await,
@@ -274,6 +276,7 @@ impl<A: AccountActor> ShardRuntime<A> {
                 None => Vec::new(),
             };
             End::ExternalCall(ExternalCall {
+                shard,
                 leader_term,
                 order: id,
                 tenant,
@@ -287,9 +290,10 @@ impl<A: AccountActor> ShardRuntime<A> {
 
     /// An external call has ended: what was heard is asked of its order, if this is still the leader term in which it began.
     pub(super) fn external_call_ended(&mut self, external_call: ExternalCall) {
-        let ExternalCall { leader_term, order, tenant, lane, progress, heard } = external_call;
+        let ExternalCall { shard, leader_term, order, tenant, lane, progress, heard } =
+            external_call;
         let now_ms = self.now_ms();
-        let queue = self.external_calls.of(order, lane);
+        let queue = self.shards[shard].external_calls.of(order, lane);
         let again = queue.running.remove(&order).unwrap_or(false);
         // Once an endpoint has heard how it went, it says itself whether there is more to do.
         if let Some(progress) = progress
@@ -298,24 +302,24 @@ impl<A: AccountActor> ShardRuntime<A> {
             && self.leader_state.is_some()
         {
             queue.proposed.insert(order, (progress, now_ms));
-            self.count_round(order, &result.action);
+            self.count_round(shard, order, &result.action);
         } else if again {
             queue.push(order);
         }
-        if self.is_late(order, &heard) {
+        if self.is_late(shard, order, &heard) {
             self.meter.answered_late();
         }
-        if !heard.is_empty() && !self.draining {
-            self.ask(leader_term, (order, tenant), heard);
+        if !heard.is_empty() && !self.draining && self.state_of(leader_term).is_some() {
+            self.ask(order, tenant, heard);
         }
-        self.run_external_calls();
+        self.run_external_calls(shard);
     }
 
     /// Counts and logs what a round's result will do. That happens before it is proposed, so that no event is given up unreported.
-    fn count_round(&self, id: OrderId, action: &[u8]) {
+    fn count_round(&self, shard: u16, id: OrderId, action: &[u8]) {
         let (endpoint, level) = self
-            .replica
-            .with_ledger(|ledger| (ledger.order(&id).cloned(), ledger.directory().level()));
+            .shards
+            .with_ledger(shard, |ledger| (ledger.order(&id).cloned(), ledger.directory().level()));
         let (Some(endpoint), Ok(action)) = (endpoint, codec::get_hot::<Action>(action)) else {
             return;
         };
@@ -330,30 +334,17 @@ impl<A: AccountActor> ShardRuntime<A> {
     }
 
     /// Whether a bank's answer comes when its repayment knows already. The ledger is told all the same: it alone decides.
-    fn is_late(&self, id: OrderId, heard: &[ExternalResult]) -> bool {
+    fn is_late(&self, shard: u16, id: OrderId, heard: &[ExternalResult]) -> bool {
         let now = self.log_now();
         let are_ignored =
             |order: &Order| heard.iter().all(|it| repayment::is_ignored(order, &it.action, now));
         // What memory no longer has, has ended.
         id.kind() == Some(AccountKind::Repayment)
             && !heard.is_empty()
-            && self.replica.with_ledger(|ledger| ledger.order(&id).is_none_or(are_ignored))
+            && self.shards.with_ledger(shard, |ledger| ledger.order(&id).is_none_or(are_ignored))
     }
 
-    fn ask(
-        &mut self,
-        leader_term: u64,
-        (order, tenant): (OrderId, TenantId),
-        heard: Vec<ExternalResult>,
-    ) {
-        let (now_ms, now) = (self.now_ms(), self.log_now());
-        let Some(leader_state) = self
-            .leader_state
-            .as_mut()
-            .filter(|leader_state| leader_state.leader_term() == leader_term)
-        else {
-            return;
-        };
+    fn ask(&mut self, order: OrderId, tenant: TenantId, heard: Vec<ExternalResult>) {
         let (mut records, mut count) = (Vec::new(), 0_u32);
         for ExternalResult { action, key } in heard {
             let request = Request { key, tenant, command: Command::Act { order, action } };
@@ -367,13 +358,11 @@ impl<A: AccountActor> ShardRuntime<A> {
             id: 0,
             count,
             records: records.into(),
-            deadline_ms: now_ms.saturating_add(PATIENCE_MS),
+            deadline_ms: self.now_ms().saturating_add(PATIENCE_MS),
             arrived: Instant::now(),
             in_parts: false,
         };
-        let effects = self.replica.with_ledger(|ledger| leader_state.take(&frame, now, ledger));
-        self.count();
-        self.perform(effects);
+        self.take_frame(&frame);
     }
 }
 
