@@ -63,7 +63,7 @@ FROM ?= 1
 sim: simulator
 	target/debug/sim $(if $(SEED),--seed $(SEED) --print,$(if $(FOR),--for $(FOR) $(if $(AT_LEAST),--at-least $(AT_LEAST)),--seeds $(SEEDS)) --from $(FROM) $(if $(OUT),--out $(OUT)))
 
-# Every interleaving of the group commit.
+# Every interleaving of the group commit and of the log writer's queue.
 loom:
 	RUSTFLAGS="--cfg loom" CARGO_TARGET_DIR=target/loom cargo test -p paycore-group-commit --release
 

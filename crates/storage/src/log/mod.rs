@@ -85,6 +85,9 @@ mod writer;
 #[cfg(test)]
 mod tests;
 
+// The queue takes these from here, so that `make loom` can give it others.
+use std::{sync, thread};
+
 pub use disk::{Disk, DiskFile};
 pub use entry_cache::REQUEST_BYTES_MAX;
 pub use error::{ADVICE_NEW_ID, Action, Damage, LogError, Misuse};

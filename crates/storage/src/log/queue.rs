@@ -4,15 +4,16 @@
 //! entry cache that shows an entry which nobody will write would be a lie; whoever can wait asks for room
 //! first.
 
-use std::{
-    collections::BTreeMap,
-    io,
-    sync::{Arc, Condvar, Mutex, MutexGuard},
-};
+use std::{collections::BTreeMap, io, sync::Arc};
 
 use bytes::Bytes;
 
-use super::{entry_cache::Change, error::Misuse};
+use super::{
+    entry_cache::Change,
+    error::Misuse,
+    sync::{Condvar, Mutex, MutexGuard},
+    thread::{self, ThreadId},
+};
 
 /// Called on the writer's thread when what was asked for is durable, or has failed. It must be
 /// short: all groups wait for it.
@@ -56,6 +57,8 @@ struct Waiting {
     bytes: u64,
     room: Vec<Room>,
     is_writer_idle: bool,
+    /// The last thread that was given a [`Wakeup`] since the writer went idle.
+    waker: Option<ThreadId>,
     is_closing: bool,
     is_closed: bool,
 }
@@ -99,8 +102,11 @@ impl Queue {
         waiting.bytes = waiting.bytes.saturating_add(request.bytes);
         waiting.requests.push(request);
         // Waking a thread costs more than all the rest here, and a writer that is busy looks again
-        // by itself.
-        let wakes = std::mem::take(&mut waiting.is_writer_idle);
+        // by itself. A thread does not rely on another thread's wake-up, which may wait behind a long task.
+        let wakes = waiting.is_writer_idle && {
+            let own = thread::current().id();
+            waiting.waker.replace(own) != Some(own)
+        };
         drop(waiting);
         if let Some(on_work) = &self.on_work {
             on_work();
@@ -129,7 +135,7 @@ impl Queue {
                 waiting.is_closed = true;
                 return false;
             }
-            waiting.is_writer_idle = true;
+            (waiting.is_writer_idle, waiting.waker) = (true, None);
             waiting = self.arrived.wait(waiting).expect("nothing panics while it holds the queue");
         }
         waiting.is_writer_idle = false;
