@@ -20,7 +20,7 @@
 mod test_clock;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Instant;
 
 use ledger::Time;
@@ -247,6 +247,12 @@ impl Clock {
         Time(shown)
     }
 
+    /// What [`Self::now`] has shown in this millisecond, unless a jump may be due.
+    fn unchanged(&self, reading: Reading) -> Option<Time> {
+        let shown = self.shown.filter(|_| !self.jump_accepted && !self.log_has_moved)?;
+        (shown.uptime_ms == reading.uptime_ms).then_some(Time(shown.time_ms))
+    }
+
     /// Whether this node may lead: it has once settled the time with others, and its own clock is not the wrong one.
     #[must_use]
     pub fn may_lead(&self, reading: Reading) -> bool {
@@ -402,7 +408,7 @@ fn middle(sorted: &[i64]) -> (i64, i64) {
 /// The node's cluster clock, shared by all its shards.
 pub struct ClusterClock {
     source: Arc<dyn TimeSource>,
-    clock: Mutex<Clock>,
+    clock: RwLock<Clock>,
     /// Replaces the time of `clock`, which then only decides whether this node may lead.
     test_clock: Option<Mutex<TestClock>>,
 }
@@ -411,7 +417,7 @@ impl ClusterClock {
     /// A clock that reads this source.
     #[must_use]
     pub fn new(source: Arc<dyn TimeSource>, clock: Clock) -> Self {
-        Self { source, clock: Mutex::new(clock), test_clock: None }
+        Self { source, clock: RwLock::new(clock), test_clock: None }
     }
 
     /// The same with a test clock that starts at `start`, if that is given.
@@ -437,7 +443,9 @@ impl ClusterClock {
     #[must_use]
     pub fn now(&self) -> Time {
         let reading = self.source.read();
-        let real = self.clock().now(reading);
+        let unchanged = self.read().unchanged(reading);
+        // The source is read again under the lock, so that the readings of several threads arrive in order.
+        let real = unchanged.unwrap_or_else(|| self.clock().now(self.source.read()));
         self.test_clock().map_or(real, |test_clock| test_clock.now(reading))
     }
 
@@ -451,14 +459,14 @@ impl ClusterClock {
     #[must_use]
     pub fn may_lead(&self) -> bool {
         let reading = self.source.read();
-        self.clock().may_lead(reading)
+        self.read().may_lead(reading)
     }
 
     /// What an operator should look at now.
     #[must_use]
     pub fn alarm(&self) -> Option<ClockAlarm> {
         let reading = self.source.read();
-        let alarm = self.clock().alarm(reading);
+        let alarm = self.read().alarm(reading);
         alarm.filter(|alarm| !(self.is_test_clock() && matches!(alarm, ClockAlarm::Jump { .. })))
     }
 
@@ -466,14 +474,14 @@ impl ClusterClock {
     #[must_use]
     pub fn has_heard(&self, peer: u64) -> bool {
         let reading = self.source.read();
-        self.clock().has_heard(peer, reading)
+        self.read().has_heard(peer, reading)
     }
 
     /// The jump that waits for an operator, if there is one.
     #[must_use]
     pub fn jump(&self) -> Option<Jump> {
         let reading = self.source.read();
-        self.clock().jump(reading).filter(|_| !self.is_test_clock())
+        self.read().jump(reading).filter(|_| !self.is_test_clock())
     }
 
     /// See [`Clock::accept_jump_to`].
@@ -498,7 +506,7 @@ impl ClusterClock {
     pub fn needs_stamp(&self, log_time: Time) -> bool {
         match self.test_clock() {
             Some(test_clock) => test_clock.needs_stamp(log_time, self.source.read()),
-            None => self.clock().needs_stamp(log_time),
+            None => self.read().needs_stamp(log_time),
         }
     }
 
@@ -529,9 +537,13 @@ impl ClusterClock {
         Some(self.test_clock.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn clock(&self) -> std::sync::MutexGuard<'_, Clock> {
+    fn read(&self) -> std::sync::RwLockReadGuard<'_, Clock> {
+        self.clock.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn clock(&self) -> std::sync::RwLockWriteGuard<'_, Clock> {
         // Every change is a single assignment: a panic elsewhere leaves nothing half done.
-        self.clock.lock().unwrap_or_else(PoisonError::into_inner)
+        self.clock.write().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -50,6 +50,8 @@ pub struct NodeConfig {
     pub tls: Option<PeerTls>,
     /// Where it counts what it does.
     pub meter: Meter,
+    /// The single-threaded runtimes that the groups are spread over. Without any, they run where the node is started.
+    pub workers: Vec<tokio::runtime::Handle>,
 }
 
 impl NodeConfig {
@@ -80,6 +82,7 @@ impl NodeConfig {
             timing: Timing::default(),
             tls: None,
             meter: Meter::default(),
+            workers: Vec::new(),
         }
     }
 }

@@ -44,10 +44,12 @@ use crate::group::state::GroupState;
 use crate::peers::messages::Foreign;
 use crate::raft::Raft;
 use crate::raft::log_store::LogStore;
+use crate::workers::Worker;
 
 /// This node's replica of a group.
 pub struct Group {
     pub(crate) raft: Raft,
+    pub(crate) worker: Worker,
     pub(crate) state: Arc<GroupState>,
     pub(crate) log: LogStore,
     pub(crate) keeper: Arc<Keeper>,
@@ -75,6 +77,12 @@ impl Group {
     #[must_use]
     pub fn id(&self) -> GroupId {
         self.state.id
+    }
+
+    /// The thread that runs it.
+    #[must_use]
+    pub const fn worker(&self) -> &Worker {
+        &self.worker
     }
 
     /// Whether messages may still wait between its shards. Any entry delivers more of them, also an empty batch.
@@ -137,7 +145,8 @@ impl Group {
     /// # Errors
     /// `StorageFull` when the disk has no room for one; others when the group or the store has stopped.
     pub fn checkpoint(&self) -> BoxFuture<'_, std::io::Result<u64>> {
-        Box::pin(async move { self.keeper.checkpoint().await })
+        let keeper = Arc::clone(&self.keeper);
+        Box::pin(self.worker.run(Box::pin(async move { keeper.checkpoint().await })))
     }
 
     /// Stops Raft and the group's tasks. The shards stay open.
@@ -148,7 +157,9 @@ impl Group {
         }
     }
 
-    pub(crate) fn is_ending(&self) -> bool {
+    /// Whether the node is giving up the group. From then on, a successor on another thread may change its ledgers.
+    #[must_use]
+    pub fn is_ending(&self) -> bool {
         self.is_ending.load(Ordering::Acquire)
     }
 

@@ -61,6 +61,7 @@
 //! | `replica` | Queries of one shard |
 //! | `peers`, `transport` | What nodes know of each other and tell each other, and how it travels |
 //! | `node` | Opens, starts, moves, splits and merges the groups of one process |
+//! | `workers` | Which thread runs a group |
 //! | `clock`, `backup` | The cluster's time; state cuts and restores |
 //!
 //! # Invariants
@@ -95,6 +96,7 @@ pub mod simulated;
 mod space;
 mod stop;
 mod transport;
+mod workers;
 
 pub use clock::{
     Clock, ClockAlarm, ClusterClock, Jump, OtherJump, Reading, SystemClocks, TimeSource,
@@ -118,3 +120,4 @@ pub use raft::DiskId;
 pub use replica::Replica;
 pub use stop::StopReason;
 pub use transport::{Certified, PeerService, PeerTls, Roads, tune};
+pub use workers::Worker;

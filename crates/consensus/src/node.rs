@@ -22,7 +22,7 @@ mod tenancy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::future::BoxFuture;
 use ledger::GroupId;
@@ -44,7 +44,8 @@ use crate::raft::log_store::LogStore;
 use crate::replica::Replica;
 use crate::stop::{StopReason, StopSwitch};
 use crate::transport::proto::peer_server::PeerServer;
-use crate::transport::{PeerService, Peers, Roads};
+use crate::transport::{PeerService, Peers, Roads, WorkerLanes};
+use crate::workers::{Assignments, Worker};
 
 pub use change::{Change, ChangeError, Changed};
 pub use clock_kind::has_test_clock;
@@ -69,14 +70,15 @@ pub struct Node(Arc<Site>);
 #[derive(Debug)]
 struct Turns {
     checkpoint: Arc<Semaphore>,
+    /// One permit for each worker, since apply waits for a late spill.
     spill: Arc<Semaphore>,
     merge: Arc<Semaphore>,
 }
 
-impl Default for Turns {
-    fn default() -> Self {
+impl Turns {
+    fn new(workers: usize) -> Self {
         let one = || Arc::new(Semaphore::new(1));
-        Self { checkpoint: one(), spill: one(), merge: one() }
+        Self { checkpoint: one(), spill: Arc::new(Semaphore::new(workers.max(1))), merge: one() }
     }
 }
 
@@ -96,6 +98,9 @@ pub(crate) struct Site {
     going_down: watch::Sender<bool>,
     has_room: watch::Sender<bool>,
     turns: Turns,
+    assignments: Mutex<Assignments>,
+    /// One for each of [`NodeConfig::workers`].
+    worker_lanes: Vec<Arc<WorkerLanes>>,
     /// Notified when a group is sealed, or its leadership changes.
     regrouping: Arc<Notify>,
     replicas: watch::Sender<Replicas>,
@@ -220,7 +225,14 @@ impl Node {
     /// Where this node's shards send what they write to others.
     #[must_use]
     pub fn shard_lane(&self) -> ShardLane {
-        ShardLane::new(Arc::clone(&self.0.responder), Arc::clone(&self.0.peers))
+        ShardLane::new(Arc::clone(&self.0.responder), Arc::clone(&self.0.peers), None)
+    }
+
+    /// The same for the groups of one worker, over that thread's own connections.
+    #[must_use]
+    pub fn shard_lane_of(&self, worker: usize) -> ShardLane {
+        let lanes = self.0.worker_lanes.get(worker).cloned();
+        ShardLane::new(Arc::clone(&self.0.responder), Arc::clone(&self.0.peers), lanes)
     }
 
     /// Takes in cross-shard batches from now on; before that, nobody here reads any.
@@ -313,6 +325,15 @@ impl Site {
         group.shut_down().await;
         group.state.close().await;
         self.responder.close(group.id());
+        self.assignments().release(group.id());
+    }
+
+    fn worker_of(&self, group: GroupId) -> Worker {
+        Worker::new(&self.config, self.assignments().assign(group))
+    }
+
+    fn assignments(&self) -> MutexGuard<'_, Assignments> {
+        self.assignments.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn log_of(&self, group: GroupId) -> LogStore {

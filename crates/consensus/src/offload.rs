@@ -1,4 +1,4 @@
-//! Where work goes that waits for a disk: off the runtime's only thread.
+//! Where work goes that waits for a disk: off the threads that run tasks.
 
 use std::thread;
 use std::time::Duration;

@@ -6,6 +6,7 @@
 //!   write, an idle link sends each message at once. No timer is involved.
 //! - The dialer asks, the listener answers under the request's number. The other direction has lanes of its own, so
 //!   nobody waits for his own questions to be answered first.
+//! - On a node with several threads, a busy worker dials further lanes of its own ([`worker_lanes`]).
 //! - Both sides begin with a greeting: who they are, from which data directory, whom they mean. A node whose data
 //!   directory is not the one its peers know is turned away ([`crate::peers::roster`]), and so is one whose certificate is
 //!   another node's ([`tls`]).
@@ -23,6 +24,7 @@ mod service;
 #[cfg(feature = "simulated")]
 pub(crate) mod simulated;
 mod tls;
+mod worker_lanes;
 
 use std::time::Duration;
 
@@ -36,6 +38,7 @@ pub(crate) use proto::{Message, Parcel};
 pub use roads::Roads;
 pub use service::{PeerService, tune};
 pub use tls::{Certified, PeerTls};
+pub(crate) use worker_lanes::WorkerLanes;
 
 #[allow(
     missing_docs,

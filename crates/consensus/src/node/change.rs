@@ -149,10 +149,12 @@ impl Node {
             let turn =
                 Arc::clone(&host.change).try_lock_owned().map_err(|_| ChangeError::UnderWay)?;
             // The change runs in its own task, because the caller may go away between its two halves.
-            let changing = runtime::spawn(async move {
+            let changing = async move {
                 let _turn = turn;
                 site.change(&host, shard, change).await
-            });
+            };
+            // Another thread could get Raft's answer before its metrics show the change.
+            let changing = replica.group().worker.enter(|| runtime::spawn(changing));
             match runtime::timeout(CHANGE_MAX, changing).await {
                 Ok(Ok(changed)) => changed,
                 Ok(Err(_)) | Err(_) => Err(ChangeError::Unknown),

@@ -99,10 +99,10 @@ impl Site {
         let successors = try_join_all(starting).await?;
         self.publish(&successors);
         for (rank, successor) in (usize::from(group.id().first())..).zip(&successors) {
-            let (responder, successor) = (Arc::clone(&self.responder), Arc::clone(successor));
-            runtime::spawn(
-                async move { failover::elect_first(&responder, &successor, rank).await },
-            );
+            let (responder, host) = (Arc::clone(&self.responder), Arc::clone(successor));
+            let electing = async move { failover::elect_first(&responder, &host, rank).await };
+            // There it runs after Raft's first turn, which makes the voters known.
+            successor.worker.enter(|| drop(runtime::spawn(electing)));
         }
         let (site, mut going_down) = (Arc::clone(self), self.going_down.subscribe());
         runtime::spawn(async move {

@@ -23,7 +23,8 @@ use crate::placement::voters;
 use crate::raft::log_store::LogStore;
 use crate::shard::cold;
 use crate::stop::{StopReason, StopSwitch};
-use crate::transport::{Peers, Roads};
+use crate::transport::{Peers, Roads, WorkerLanes};
+use crate::workers::Assignments;
 
 /// What a node stands on. Simulations bring their own.
 pub struct Ground {
@@ -117,18 +118,15 @@ impl Node {
             Arc::clone(&clock),
             (has_room.subscribe(), going_down.subscribe()),
         );
-        for (group, (log, state)) in &found {
-            if let Some(mark) = state.mark() {
-                roster.record(*group, &mark.meta.last_membership);
-            }
-            if !log.is_pristine() || state.mark().is_some() {
-                responder.trace(*group);
-            }
-        }
-        roster.left().into_iter().for_each(|group| responder.trace(group));
+        note_found(&found, &responder);
         let responder = Arc::new(responder);
         roads.lead_to(&responder);
+        let workers = config.workers.len();
+        let lanes =
+            |_| WorkerLanes::new(roads.clone(), Arc::clone(&roster), going_down.subscribe());
         Ok(Self(Arc::new(Site {
+            worker_lanes: (0..workers).map(lanes).collect(),
+            assignments: Assignments::new(workers, config.replicas, config.shards.count()).into(),
             peers: Arc::new(Peers::new(roster, witness, offload)),
             responder,
             roads,
@@ -141,7 +139,7 @@ impl Node {
             stop,
             going_down,
             has_room,
-            turns: Turns::default(),
+            turns: Turns::new(workers),
             regrouping: Arc::default(),
             replicas: watch::Sender::default(),
             found: Mutex::new(found),
@@ -149,6 +147,19 @@ impl Node {
             calls: Mutex::new(Some(calls)),
         })))
     }
+}
+
+/// Records the members of the groups on the disk, and of which groups the node has a trace.
+fn note_found(found: &Found, responder: &Responder) {
+    for (group, (log, state)) in found {
+        if let Some(mark) = state.mark() {
+            responder.roster.record(*group, &mark.meta.last_membership);
+        }
+        if !log.is_pristine() || state.mark().is_some() {
+            responder.trace(*group);
+        }
+    }
+    responder.roster.left().into_iter().for_each(|group| responder.trace(group));
 }
 
 /// The roster and the log must both be this node's.

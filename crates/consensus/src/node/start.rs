@@ -35,6 +35,7 @@ use crate::shard::spill::Spiller;
 use crate::space::{self, Room};
 use crate::stop::StopReason;
 use crate::transport::{GroupPeers, Kind, Lane, Message};
+use crate::workers::Worker;
 
 /// Between two rounds of asking the peers.
 const ASK_EVERY: Duration = Duration::from_millis(100);
@@ -215,7 +216,9 @@ impl Site {
         let refused = |error: &dyn std::error::Error| self.raft_failed(group, error);
         let config = raft_config(group, &self.config).map_err(|error| refused(&error))?;
         let (peers, flushed) = (Arc::clone(&self.peers), log.flushed());
-        let network = GroupPeers { group, peers, flushed };
+        let worker = self.worker_of(group);
+        let lanes = self.worker_lanes.get(worker.index()).cloned();
+        let network = GroupPeers { group, peers, flushed, lanes };
         let spiller = |shard: &Shard| {
             Spiller::new(
                 shard.clone(),
@@ -226,8 +229,8 @@ impl Site {
         };
         let spillers = state.shards.iter().map(spiller).collect();
         let machine = Machine::new(state, Arc::clone(&self.peers.roster), spillers);
-        let raft = Raft::build(self.config.node_id, Arc::new(config), network, log, machine).await;
-        raft.map_err(|fatal| refused(&fatal))
+        let raft = Raft::build(self.config.node_id, Arc::new(config), network, log, machine);
+        worker.run(Box::pin(raft)).await.map_err(|fatal| refused(&fatal))
     }
 
     fn room(&self) -> Room {
@@ -239,9 +242,20 @@ impl Site {
         }
     }
 
-    /// Lets a group take part. The caller then publishes it.
+    /// Lets a group take part, on its worker. The caller then publishes it.
     pub(super) fn run_group(
         &self,
+        raft: Raft,
+        log: LogStore,
+        state: Arc<GroupState>,
+    ) -> Arc<Group> {
+        let worker = self.worker_of(state.id);
+        worker.enter(|| self.spawn_group(worker.clone(), raft, log, state))
+    }
+
+    fn spawn_group(
+        &self,
+        worker: Worker,
         raft: Raft,
         log: LogStore,
         state: Arc<GroupState>,
@@ -262,6 +276,7 @@ impl Site {
         let group = Arc::new(Group {
             reads: Reads::new(raft.clone(), self.peers.read_rounds(state.id)),
             raft,
+            worker,
             state,
             log,
             keeper: Arc::clone(&keeper),

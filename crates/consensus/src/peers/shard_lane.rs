@@ -12,7 +12,7 @@ use ledger::GroupId;
 
 use crate::peers::responder::Responder;
 use crate::runtime;
-use crate::transport::{CallError, Kind, Lane, Message, Peers};
+use crate::transport::{CallError, Kind, Lane, Message, Peers, WorkerLanes};
 
 /// Takes in the batches to a node's shards: which shard, and the batch; gives the answer.
 pub type BatchHandler = Arc<dyn Fn(u16, Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>;
@@ -22,6 +22,7 @@ pub type BatchHandler = Arc<dyn Fn(u16, Bytes) -> BoxFuture<'static, Bytes> + Se
 pub struct ShardLane {
     responder: Arc<Responder>,
     peers: Arc<Peers>,
+    lanes: Option<Arc<WorkerLanes>>,
 }
 
 impl std::fmt::Debug for ShardLane {
@@ -42,8 +43,12 @@ pub enum ShardLaneError {
 }
 
 impl ShardLane {
-    pub(crate) const fn new(responder: Arc<Responder>, peers: Arc<Peers>) -> Self {
-        Self { responder, peers }
+    pub(crate) const fn new(
+        responder: Arc<Responder>,
+        peers: Arc<Peers>,
+        lanes: Option<Arc<WorkerLanes>>,
+    ) -> Self {
+        Self { responder, peers, lanes }
     }
 
     /// The node that this is.
@@ -75,12 +80,16 @@ impl ShardLane {
             let answered = runtime::timeout(within, handler(shard, batch)).await;
             return answered.map_err(|_late| ShardLaneError::NoAnswer);
         }
-        // It may share no group with this node, which has had nothing to say to it so far.
-        self.peers.roster.want(to);
+        let own_link = self.lanes.as_ref().and_then(|lanes| lanes.link(to, Lane::CrossShard));
+        let link = own_link.unwrap_or_else(|| {
+            // It may share no group with this node, which has had nothing to say to it so far.
+            self.peers.roster.want(to);
+            self.peers.link(to)
+        });
         let mut question =
             Message::question(GroupId::single(shard), Kind::CrossShard, Bytes::new());
         question.bodies.push(batch);
-        let answer = self.peers.link(to).call(Lane::CrossShard, question, within).await;
+        let answer = link.call(Lane::CrossShard, question, within).await;
         answer.map_err(|error| match error {
             CallError::Unreachable | CallError::Refused(_) => ShardLaneError::NotDelivered,
             CallError::Broken | CallError::TimedOut | CallError::Unreadable => {

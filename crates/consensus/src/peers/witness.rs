@@ -90,17 +90,29 @@ impl Kept {
     }
 }
 
+/// By group and node.
+type Promises = BTreeMap<(GroupId, u64), Promise>;
+
+/// One for each shard that a group can begin with, the meta group included.
+const STRIPES: usize = 65;
+
 /// The promises this node knows of, its own excepted.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Witness {
-    /// By group and node.
-    promises: Mutex<BTreeMap<(GroupId, u64), Promise>>,
+    /// Every entry is noted here, so each group has a lock of its own.
+    stripes: Box<[Mutex<Promises>]>,
+}
+
+impl Default for Witness {
+    fn default() -> Self {
+        Self { stripes: std::iter::repeat_with(Mutex::default).take(STRIPES).collect() }
+    }
 }
 
 impl Witness {
     /// Notes a promise, by somebody who saw it or heard of it.
     pub(crate) fn note(&self, group: GroupId, node: u64, promise: &Promise) {
-        let mut promises = self.lock();
+        let mut promises = self.stripe(group);
         let known = promises.entry((group, node)).or_insert(*promise);
         if known.disk == promise.disk {
             known.join(promise);
@@ -112,15 +124,14 @@ impl Witness {
 
     /// What a node promised from this data directory, by group.
     pub(crate) fn of(&self, node: u64, disk: DiskId) -> BTreeMap<GroupId, Promise> {
-        let promises = self.lock();
-        let its =
-            promises.iter().filter(|((_, whose), promise)| *whose == node && promise.disk == disk);
-        its.map(|((group, _), promise)| (*group, *promise)).collect()
+        let all = self.all().into_iter();
+        let its = all.filter(|(_, whose, promise)| *whose == node && promise.disk == disk);
+        its.map(|(group, _, promise)| (group, promise)).collect()
     }
 
     /// What the nodes of a group have acknowledged to the leader of a term.
     pub(crate) fn acked_to(&self, group: GroupId, leader_term: u64) -> Vec<(u64, LogId)> {
-        let promises = self.lock();
+        let promises = self.stripe(group);
         let of_group = promises.range((group, 0)..=(group, u64::MAX));
         let acked = of_group.filter_map(|((_, node), promise)| Some((*node, promise.acked?)));
         acked
@@ -131,18 +142,31 @@ impl Witness {
 
     /// Forgets the promises of groups that have ended.
     pub(crate) fn retain(&self, is_live: impl Fn(GroupId) -> bool) {
-        self.lock().retain(|(group, _), _| is_live(*group));
+        for stripe in &self.stripes {
+            lock(stripe).retain(|(group, _), _| is_live(*group));
+        }
     }
 
     /// Everything, to be passed on.
     pub(crate) fn all(&self) -> Vec<(GroupId, u64, Promise)> {
-        self.lock().iter().map(|((group, node), promise)| (*group, *node, *promise)).collect()
+        let mut all = Vec::new();
+        for stripe in &self.stripes {
+            all.extend(
+                lock(stripe).iter().map(|((group, node), promise)| (*group, *node, *promise)),
+            );
+        }
+        all
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(GroupId, u64), Promise>> {
-        // Each promise is written whole: a panic elsewhere leaves nothing half done.
-        self.promises.lock().unwrap_or_else(PoisonError::into_inner)
+    fn stripe(&self, group: GroupId) -> MutexGuard<'_, Promises> {
+        let stripe = self.stripes.get(usize::from(group.first()) % STRIPES);
+        lock(stripe.expect("a remainder is below its divisor"))
     }
+}
+
+fn lock(stripe: &Mutex<Promises>) -> MutexGuard<'_, Promises> {
+    // Each promise is written whole: a panic elsewhere leaves nothing half done.
+    stripe.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

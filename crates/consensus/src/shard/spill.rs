@@ -26,7 +26,7 @@ use crate::space::Room;
 pub(crate) struct Spiller {
     shard: Shard,
     options: CheckpointOptions,
-    /// One permit a node: its shards take turns.
+    /// One permit for each worker: the node's shards take turns.
     turns: Arc<Semaphore>,
     room: Room,
     /// Taken while a spill is under way or waits, and for a moment afterwards.

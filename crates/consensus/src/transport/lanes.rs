@@ -63,7 +63,7 @@ impl Sessions {
         let is_new = self.0.get(&group).is_none_or(|session| session.number != decoded.session);
         if is_new {
             self.0.retain(|group, _| responder.host(GroupId::from_bits(*group)).is_some());
-            let requests = begin(&host, group, answers.clone());
+            let requests = host.worker.enter(|| begin(&host, group, answers.clone()));
             self.0.insert(group, Session { number: decoded.session, requests });
         }
         if let Some(session) = self.0.get(&group) {

@@ -24,7 +24,7 @@ use serde::de::DeserializeOwned;
 
 use super::lanes::SESSION_REQUESTS_MAX;
 use super::link::Asked;
-use super::{CallError, Kind, Lane, Link, Message};
+use super::{CallError, Kind, Lane, Link, Message, WorkerLanes};
 use crate::group::read_rounds::{ReadRounds, Sent};
 use crate::group::snapshot;
 use crate::offload::Offload;
@@ -82,6 +82,9 @@ impl Peers {
 
     /// The link to a node; made when first asked for, down until somebody dials.
     pub(crate) fn link(&self, node: u64) -> Arc<Link> {
+        if let Some(link) = self.links.read().unwrap_or_else(PoisonError::into_inner).get(&node) {
+            return Arc::clone(link);
+        }
         let mut links = self.links.write().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(links.entry(node).or_insert_with(|| Arc::new(Link::new(node))))
     }
@@ -94,6 +97,8 @@ pub(crate) struct GroupPeers {
     pub(crate) peers: Arc<Peers>,
     /// How far this node has the group's log on its own disk.
     pub(crate) flushed: Flushed,
+    /// The lanes of the group's worker, on a node with several threads.
+    pub(crate) lanes: Option<Arc<WorkerLanes>>,
 }
 
 impl GroupPeers {
@@ -102,6 +107,7 @@ impl GroupPeers {
             group: self.group,
             lane,
             link: self.peers.link(target),
+            lanes: self.lanes.clone(),
             peers: Arc::clone(&self.peers),
             flushed: self.flushed.clone(),
             read_rounds: self.peers.read_rounds(self.group),
@@ -128,6 +134,7 @@ pub(crate) struct Network {
     /// Where entries go. Heartbeats have a network of their own on the control lane.
     lane: Lane,
     link: Arc<Link>,
+    lanes: Option<Arc<WorkerLanes>>,
     peers: Arc<Peers>,
     flushed: Flushed,
     read_rounds: Arc<ReadRounds>,
@@ -219,6 +226,8 @@ fn rpc_error(error: CallError) -> RpcError {
 struct Session<S> {
     number: u64,
     network: Network,
+    /// The worker's own link, if the session uses that and not the shared one.
+    own_link: Option<Arc<Link>>,
     requests: Option<S>,
     under_way: VecDeque<UnderWay>,
     bytes_under_way: usize,
@@ -252,7 +261,13 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         question.acked = self.network.acked(term);
         let until = runtime::instant_in(APPEND_TIMEOUT);
         let sent = self.network.read_rounds.stamp(term);
-        let asked = self.network.link.ask(self.network.lane, question).await?;
+        let Network { link, lanes, lane, .. } = &self.network;
+        let own_link = lanes.as_ref().and_then(|lanes| lanes.link(link.peer, *lane));
+        // Only one connection keeps requests in order, so it changes only when none is under way.
+        if self.under_way.is_empty() {
+            self.own_link = own_link;
+        }
+        let asked = self.own_link.as_ref().unwrap_or(link).ask(*lane, question).await?;
         if self.under_way.is_empty() {
             self.oldest_until = until;
         }
@@ -374,6 +389,7 @@ impl RaftNetworkV2<Types> for Network {
         let session = Session {
             number: self.peers.next_session.fetch_add(1, Ordering::Relaxed),
             network: self.clone(),
+            own_link: None,
             requests: Some(input),
             under_way: VecDeque::new(),
             bytes_under_way: 0,

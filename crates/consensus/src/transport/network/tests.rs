@@ -36,7 +36,8 @@ impl Way {
 
     fn network(&self) -> Network {
         let (peers, flushed) = (Arc::clone(&self.peers), self.flushed.clone());
-        GroupPeers { group: ledger::GroupId::single(0), peers, flushed }.network(2, Lane::Bulk)
+        GroupPeers { group: ledger::GroupId::single(0), peers, flushed, lanes: None }
+            .network(2, Lane::Bulk)
     }
 
     /// What the leader says beside the next request, and the request's number.
