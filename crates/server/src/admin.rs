@@ -13,6 +13,7 @@ mod notify;
 mod process;
 mod pulse;
 pub(crate) mod series;
+mod thread_load;
 mod trace;
 
 use std::thread::JoinHandle;

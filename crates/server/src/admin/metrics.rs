@@ -90,7 +90,8 @@ impl Metrics {
         set(&read, &build);
         set(&read, &Reading::new(series::PULSE, took.as_secs_f64()));
         last.iter().chain(&process::readings(self.started)).for_each(|reading| set(&read, reading));
-        self.page.render() + &read.handle().render()
+        // The library's counters are integers, too coarse for seconds. So totals are set as gauges, and get their type here.
+        self.page.render() + &read.handle().render().replace("_total gauge\n", "_total counter\n")
     }
 
     /// Waits for the first scrape after this call. Returns at once if there has never been one.
@@ -125,19 +126,5 @@ fn explain<'a>(
 fn set(recorder: &PrometheusRecorder, reading: &Reading) {
     let labels = reading.labels.iter().map(|(name, value)| Label::new(*name, value.clone()));
     let key = Key::from_parts(reading.name, labels.collect::<Vec<_>>());
-    if reading.name.ends_with("_total") {
-        recorder.register_counter(&key, &METADATA).absolute(whole(reading.value));
-    } else {
-        recorder.register_gauge(&key, &METADATA).set(reading.value);
-    }
-}
-
-/// A counter counts whole things.
-#[expect(
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "a float below zero becomes 0, one past the end the end"
-)]
-fn whole(value: f64) -> u64 {
-    value as u64
+    recorder.register_gauge(&key, &METADATA).set(reading.value);
 }

@@ -4,7 +4,8 @@ use std::fs;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::pulse::Reading;
-use super::series::{CPU, FILES, FILES_MAX, MEMORY, STARTED, THREADS};
+use super::series::{CPU, FILES, FILES_MAX, MEMORY, STARTED, THREAD_CPU, THREADS};
+use super::thread_load;
 
 /// When this was first asked for, which is at the process's start.
 pub(super) fn unix_now() -> f64 {
@@ -21,19 +22,26 @@ pub(super) fn readings(started: f64) -> Vec<Reading> {
         let text = number.checked_sub(3).and_then(|at| fields.get(at))?;
         text.parse::<u64>().ok()
     };
-    let cpu = field(14).zip(field(15)).map(|(user, system)| seconds(user.saturating_add(system)));
+    let ticks = field(14).zip(field(15)).map(|(user, system)| user.saturating_add(system));
+    let threads = ticks.map(thread_load::ticks).unwrap_or_default().into_iter();
+    let threads =
+        threads.map(|(name, ticks)| Reading::new(THREAD_CPU, seconds(ticks)).with("thread", &name));
     let memory = field(24).map(|pages| float(pages.saturating_mul(page_bytes())));
     let files = fs::read_dir("/proc/self/fd").ok().map(|open| float(len(open.count())));
     let files_max = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     let readings = [
-        (CPU, cpu),
+        (CPU, ticks.map(seconds)),
         (MEMORY, memory),
         (THREADS, field(20).map(float)),
         (FILES, files),
         (FILES_MAX, files_max.map(float)),
         (STARTED, Some(started)),
     ];
-    readings.into_iter().filter_map(|(name, value)| Some(Reading::new(name, value?))).collect()
+    readings
+        .into_iter()
+        .filter_map(|(name, value)| Some(Reading::new(name, value?)))
+        .chain(threads)
+        .collect()
 }
 
 fn page_bytes() -> u64 {

@@ -59,6 +59,7 @@ series! {
     DRAINING = "paycore_draining", "1 while the process takes nothing new, because it was asked to stop.";
 
     CPU = "paycore_process_cpu_seconds_total", "Processor time of the process, user and system.";
+    THREAD_CPU = "paycore_thread_cpu_seconds_total", "Processor time by thread: main, worker-N, admin, log-writer, log-helper, and other for all the rest. A rate near 1 means that the thread is saturated.";
     MEMORY = "paycore_process_resident_memory_bytes", "Memory of the process that is in RAM.";
     THREADS = "paycore_process_threads", "Threads of the process.";
     FILES = "paycore_process_open_fds", "Open files of the process.";
