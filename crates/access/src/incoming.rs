@@ -4,6 +4,7 @@
 //! the time limits, and `connection` is the byte stream that reports its progress to its slot.
 
 mod connection;
+mod deal;
 mod slot;
 mod table;
 
@@ -15,11 +16,15 @@ use futures::stream::BoxStream;
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::tls::Acceptor;
-use table::Table;
+use table::{Entry, Table};
 
 pub(crate) use connection::Carrier;
 pub use connection::{Connection, Shown};
+pub use deal::deal;
 pub use table::Remote;
+
+/// Accepted connections, after their handshakes.
+pub type Incoming = BoxStream<'static, io::Result<Connection>>;
 
 /// The pause after a failed accept, so that a process without free descriptors does not spin.
 const REFUSED_PAUSE: Duration = Duration::from_millis(50);
@@ -45,12 +50,21 @@ pub fn connections(
     connections_max: usize,
     acceptor: Acceptor,
     port: Port,
-) -> BoxStream<'static, io::Result<Connection>> {
+) -> Incoming {
     let table = Table::start(port, connections_max);
     let accepted = futures::stream::unfold((listener, table), |(listener, table)| async move {
         let stream = accept(&listener).await;
         Some(((stream, table.admit().await), (listener, table)))
     });
+    handshakes(accepted.boxed(), connections_max, acceptor, port)
+}
+
+fn handshakes(
+    accepted: BoxStream<'static, (TcpStream, Entry)>,
+    connections_max: usize,
+    acceptor: Acceptor,
+    port: Port,
+) -> Incoming {
     let handshakes = accepted.map(move |(stream, mut entry)| {
         let acceptor = acceptor.clone();
         async move {

@@ -11,6 +11,6 @@ pub mod tls;
 
 pub use api_key::{ApiKey, KeyMac, MacKey};
 pub use callbacks::{Callbacks, EndpointKeys, is_private};
-pub use incoming::{Connection, Port, Remote, Shown, connections};
+pub use incoming::{Connection, Incoming, Port, Remote, Shown, connections, deal};
 pub use keyring::Keyring;
 pub use rate::Bucket;

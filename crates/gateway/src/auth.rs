@@ -12,13 +12,13 @@ use std::time::Duration;
 use access::keyring::{KeyEntry, Keyring, Scope, Scopes};
 use access::{ApiKey, Bucket, KeyMac};
 use ledger::{Authority, Command, Directory, TenantId};
-use tokio::sync::watch;
 use wire::audit_log::Fingerprint;
 use wire::convert::{
     CredentialFault, Forbidden, Intent, Refusal, TenantContext, ToIntent, invalid,
 };
 
 pub(crate) use self::attribution::is_privileged;
+use crate::cached::Cached;
 use crate::keys::Keys;
 use crate::outer::Outer;
 
@@ -35,9 +35,9 @@ pub struct Access {
     /// machine reaches.
     pub(crate) keys: Option<Keys>,
     /// What callers' aliases stand for.
-    pub(crate) directory: watch::Receiver<Arc<Directory>>,
+    pub(crate) directory: Cached<Arc<Directory>>,
     /// Turns true after `directory` has been filled for the first time.
-    pub(crate) is_directory_read: watch::Receiver<bool>,
+    pub(crate) is_directory_read: Cached<bool>,
 }
 
 /// What a caller may do.
@@ -100,8 +100,7 @@ impl Access {
     }
 
     fn known(&self) -> Option<Arc<Directory>> {
-        let is_read = *self.is_directory_read.borrow();
-        is_read.then(|| Arc::clone(&self.directory.borrow()))
+        self.is_directory_read.get().then(|| self.directory.get())
     }
 
     fn judge(

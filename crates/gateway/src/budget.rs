@@ -1,22 +1,30 @@
 //! What waits, counted: a full gateway says so instead of growing.
+//!
+//! All workers count in the same atomics. The gateway's bounds are exact. A tenant's share is checked before it is taken, so it
+//! can be exceeded by one request for each further worker.
+
+mod counter;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use ledger::TenantId;
 
+use self::counter::Counter;
 use crate::pool::PerTenant;
 
 /// A tenant may hold up to this many times what is still free, which is three quarters of what the other tenants leave.
 const HELD_PER_FREE: usize = 3;
 
-/// How much may wait in one gateway.
+/// One worker's handle on what may wait in the whole gateway.
 #[derive(Debug)]
 pub(crate) struct Budget {
-    requests: Counter,
-    bytes: Counter,
+    requests: Arc<Counter>,
+    bytes: Arc<Counter>,
     /// What each tenant holds; unset on a gateway without API keys, where every caller is the operator.
-    tenants: OnceLock<PerTenant<Usage>>,
+    tenants: OnceLock<Arc<PerTenant<Usage>>>,
+    /// The entries of `tenants` that this worker has used, so that a call does not take the shared lock.
+    seen: PerTenant<Arc<Usage>>,
 }
 
 /// What one tenant holds.
@@ -26,60 +34,49 @@ struct Usage {
     bytes: AtomicUsize,
 }
 
-#[derive(Debug)]
-struct Counter {
-    taken: AtomicUsize,
-    max: usize,
-}
-
 impl Counter {
-    const fn new(max: usize) -> Self {
-        Self { taken: AtomicUsize::new(0), max }
-    }
-
-    fn take(&self, more: usize) -> bool {
-        // Relaxed: the counter guards no other memory.
-        let before = self.taken.fetch_add(more, Ordering::Relaxed);
-        let fits = before.checked_add(more).is_some_and(|after| after <= self.max);
-        if !fits {
-            self.give(more);
-        }
-        fits
-    }
-
     /// Whether a tenant that holds `held` stays within its share with `more`. A tenant that holds nothing always does.
     fn is_fair(&self, held: &AtomicUsize, more: usize) -> bool {
         let held = held.load(Ordering::Relaxed);
-        let free = self.max.saturating_sub(self.taken.load(Ordering::Relaxed)).saturating_sub(more);
+        let free = self.max.saturating_sub(self.taken()).saturating_sub(more);
         held == 0 || held.saturating_add(more) <= free.saturating_mul(HELD_PER_FREE)
-    }
-
-    fn give(&self, less: usize) {
-        self.taken.fetch_sub(less, Ordering::Relaxed);
     }
 }
 
 impl Budget {
     pub(crate) fn new(requests: usize, bytes: usize) -> Arc<Self> {
         Arc::new(Self {
-            requests: Counter::new(requests),
-            bytes: Counter::new(bytes),
+            requests: Arc::new(Counter::new(requests)),
+            bytes: Arc::new(Counter::new(bytes)),
             tenants: OnceLock::new(),
+            seen: PerTenant::new(),
         })
     }
 
-    /// From now on, limits each tenant to its share.
+    /// Another worker's handle on the same budget.
+    pub(crate) fn for_worker(&self) -> Arc<Self> {
+        Arc::new(Self {
+            requests: Arc::clone(&self.requests),
+            bytes: Arc::clone(&self.bytes),
+            tenants: self.tenants.clone(),
+            seen: PerTenant::new(),
+        })
+    }
+
+    /// Limits each tenant to its share. Call it before [`Self::for_worker`].
     pub(crate) fn share_by_tenant(&self) {
-        self.tenants.get_or_init(PerTenant::new);
+        self.tenants.get_or_init(|| Arc::new(PerTenant::new()));
     }
 
     fn usage(&self, tenant: TenantId) -> Option<Arc<Usage>> {
-        self.tenants.get().map(|tenants| tenants.get(tenant, Usage::default))
+        let tenants = self.tenants.get()?;
+        let seen = self.seen.get(tenant, || tenants.get(tenant, Usage::default));
+        Some(Arc::clone(&*seen))
     }
 
     /// Requests that wait.
     pub(crate) fn requests_taken(&self) -> usize {
-        self.requests.taken.load(Ordering::Relaxed)
+        self.requests.taken()
     }
 
     /// Whether so many more may wait now, or as many as ever can. Others may be faster.
@@ -91,7 +88,7 @@ impl Budget {
 
     /// Bytes that they count for.
     pub(crate) fn bytes_taken(&self) -> usize {
-        self.bytes.taken.load(Ordering::Relaxed)
+        self.bytes.taken()
     }
 }
 
@@ -167,7 +164,7 @@ mod tests {
         drop(first);
         assert!(second.grow(shop, 100));
         drop(second);
-        assert_eq!(budget.requests.taken.load(Ordering::Relaxed), 0);
-        assert_eq!(budget.bytes.taken.load(Ordering::Relaxed), 0);
+        assert_eq!(budget.requests.taken(), 0);
+        assert_eq!(budget.bytes.taken(), 0);
     }
 }

@@ -21,6 +21,7 @@ use tonic::Status;
 use wire::proto::cluster::{DirectoryPage, Leader};
 use wire::{Failure, status};
 
+use crate::cached::Cached;
 use crate::dial::Dial;
 use crate::reads::Reads;
 
@@ -35,11 +36,9 @@ const LOOK_MAX: Duration = Duration::from_secs(2);
 /// How long the first one may take: it reads every page, and the gateway is not ready before it ends.
 const FIRST_LOOK_MAX: Duration = Duration::from_secs(60);
 
-/// Follows the directory.
-#[derive(Debug)]
-pub(crate) struct Follower {
-    reads: Arc<Reads>,
-    nodes: Arc<dyn Dial>,
+/// The one copy of the directory that all of a gateway's workers read and update.
+#[derive(Debug, Default)]
+pub(crate) struct SharedDirectory {
     known: watch::Sender<Arc<Directory>>,
     is_read: watch::Sender<bool>,
     /// Allows one read at a time, and holds the start of the last one that succeeded.
@@ -48,30 +47,46 @@ pub(crate) struct Follower {
     is_cut_off: AtomicBool,
 }
 
+impl SharedDirectory {
+    pub(crate) fn subscribe(&self) -> watch::Receiver<Arc<Directory>> {
+        self.known.subscribe()
+    }
+}
+
+/// Updates the directory over one worker's connections.
+#[derive(Debug)]
+pub(crate) struct Follower {
+    reads: Arc<Reads>,
+    nodes: Arc<dyn Dial>,
+    shared: Arc<SharedDirectory>,
+}
+
 impl Follower {
     pub(crate) fn new(
         reads: Arc<Reads>,
         nodes: Arc<dyn Dial>,
-        known: watch::Sender<Arc<Directory>>,
+        shared: Arc<SharedDirectory>,
     ) -> Self {
-        Self {
-            reads,
-            nodes,
-            known,
-            is_read: watch::Sender::new(false),
-            looking: Mutex::new(None),
-            is_cut_off: AtomicBool::new(false),
+        Self { reads, nodes, shared }
+    }
+
+    /// Learns of the nodes that other workers read. Reading `copy` also keeps an idle worker from holding an old directory.
+    pub(crate) async fn follow_others(self: Arc<Self>, copy: Cached<Arc<Directory>>) {
+        let mut changes = self.shared.subscribe();
+        changes.mark_changed();
+        while changes.changed().await.is_ok() {
+            self.learn_nodes(&copy.get());
         }
     }
 
     /// Turns true once the whole directory has been read.
     pub(crate) fn is_read(&self) -> watch::Receiver<bool> {
-        self.is_read.subscribe()
+        self.shared.is_read.subscribe()
     }
 
     /// What is known now.
     pub(crate) fn known(&self) -> Arc<Directory> {
-        Arc::clone(&self.known.borrow())
+        Arc::clone(&self.shared.known.borrow())
     }
 
     /// Looks again and again, until it is dropped.
@@ -79,10 +94,10 @@ impl Follower {
         loop {
             let next = runtime::sleep(LOOK_EVERY);
             let now = Instant::now();
-            let limit = if *self.is_read.borrow() { LOOK_MAX } else { FIRST_LOOK_MAX };
+            let limit = if *self.shared.is_read.borrow() { LOOK_MAX } else { FIRST_LOOK_MAX };
             let deadline = now.checked_add(limit).unwrap_or(now);
             let looked = self.look(deadline).await;
-            self.is_cut_off.store(looked.is_err(), Ordering::Relaxed);
+            self.shared.is_cut_off.store(looked.is_err(), Ordering::Relaxed);
             if let Err(why) = looked {
                 tracing::debug!(%why, "the directory could not be read; what is known stays");
             }
@@ -93,7 +108,7 @@ impl Follower {
     /// Reads what has changed: everything that was decided before this was called.
     pub(crate) async fn look(&self, deadline: Instant) -> Result<(), Status> {
         let asked = Instant::now();
-        let turn = runtime::timeout_at(deadline, self.looking.lock()).await;
+        let turn = runtime::timeout_at(deadline, self.shared.looking.lock()).await;
         let mut last = turn.map_err(|_| status::failure(Failure::NoLeader, None))?;
         // Callers that waited together share one read, so one tenant's look-ups cannot build a queue before the others'.
         if last.is_some_and(|began| began > asked) {
@@ -122,12 +137,12 @@ impl Follower {
             }
         }
         // Nothing was copied where nothing is new: then it is the same one.
-        if !Arc::ptr_eq(&known, &self.known.borrow()) {
+        if !Arc::ptr_eq(&known, &self.shared.known.borrow()) {
             self.learn_nodes(&known);
-            self.known.send_replace(known);
+            self.shared.known.send_replace(known);
         }
         if last.replace(began).is_none() {
-            self.is_read.send_replace(true);
+            self.shared.is_read.send_replace(true);
         }
         Ok(())
     }

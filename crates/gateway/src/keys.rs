@@ -1,24 +1,47 @@
 //! The keys that hold now: those of a file and those of the cluster's directory, as one keyring.
+//!
+//! The keyring has the tenants' rate limiters, so all workers must use the same one. The first worker that sees a change builds
+//! it. Between changes, a worker reads only its own reference to it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use access::keyring::Keyring;
 use ledger::Directory;
 use tokio::sync::watch;
 
-/// Two sources of keys, and the keyring that was made of them last.
+use crate::cached::may_have_changed;
+
+/// One worker's view of the gateway's keyring.
 #[derive(Clone, Debug)]
-pub(crate) struct Keys {
-    file: watch::Receiver<Arc<Keyring>>,
-    directory: watch::Receiver<Arc<Directory>>,
-    made: Arc<Mutex<Made>>,
+pub(crate) struct Keys(Arc<Mutex<View>>);
+
+#[derive(Clone, Debug)]
+struct View {
+    own: Merged,
+    shared: Arc<Mutex<Merged>>,
 }
 
-#[derive(Debug)]
-struct Made {
-    file: Arc<Keyring>,
-    directory: Arc<Directory>,
+/// A keyring that is at least as new as what the two receivers have seen.
+#[derive(Clone, Debug)]
+struct Merged {
+    file: watch::Receiver<Arc<Keyring>>,
+    directory: watch::Receiver<Arc<Directory>>,
     keyring: Arc<Keyring>,
+}
+
+impl Merged {
+    fn may_be_stale(&self) -> bool {
+        may_have_changed(&self.file) || may_have_changed(&self.directory)
+    }
+
+    fn refreshed(&mut self) -> Self {
+        let (file, directory) = (self.file.borrow_and_update(), self.directory.borrow_and_update());
+        if file.has_changed() || directory.has_changed() {
+            self.keyring = Arc::new(file.with(&directory).after(&self.keyring));
+        }
+        drop((file, directory));
+        self.clone()
+    }
 }
 
 impl Keys {
@@ -26,26 +49,33 @@ impl Keys {
         file: watch::Receiver<Arc<Keyring>>,
         directory: watch::Receiver<Arc<Directory>>,
     ) -> Self {
-        let (from, beside) = (Arc::clone(&file.borrow()), Arc::clone(&directory.borrow()));
-        let keyring = Arc::new(from.with(&beside));
-        let made = Arc::new(Mutex::new(Made { file: from, directory: beside, keyring }));
-        Self { file, directory, made }
+        let keyring = Arc::new(file.borrow().with(&directory.borrow()));
+        let own = Merged { file, directory, keyring };
+        let shared = Arc::new(Mutex::new(own.clone()));
+        Self(Arc::new(Mutex::new(View { own, shared })))
+    }
+
+    /// Another worker's view of the same keyring.
+    pub(crate) fn for_worker(&self) -> Self {
+        Self(Arc::new(Mutex::new(lock(&self.0).clone())))
     }
 
     /// Whether the key file has a key of this name, which hides the directory's.
     pub(crate) fn is_in_file(&self, name: &str) -> bool {
-        self.file.borrow().entries().any(|key| key.name == name)
+        lock(&self.0).own.file.borrow().entries().any(|key| key.name == name)
     }
 
-    /// The keyring of this moment: whoever calls after a change is judged by it.
+    /// The current keyring. Every call after a change sees that change.
     pub(crate) fn now(&self) -> Arc<Keyring> {
-        let (file, directory) = (self.file.borrow(), self.directory.borrow());
-        // Everything in it is replaced at once: a panic elsewhere leaves nothing half done.
-        let mut made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
-        if !Arc::ptr_eq(&made.file, &file) || !Arc::ptr_eq(&made.directory, &directory) {
-            let keyring = Arc::new(file.with(&directory).after(&made.keyring));
-            *made = Made { file: Arc::clone(&file), directory: Arc::clone(&directory), keyring };
+        let mut view = lock(&self.0);
+        if view.own.may_be_stale() {
+            let fresh = lock(&view.shared).refreshed();
+            view.own = fresh;
         }
-        Arc::clone(&made.keyring)
+        Arc::clone(&view.own.keyring)
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

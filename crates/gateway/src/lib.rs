@@ -28,6 +28,7 @@ mod admission;
 mod api;
 mod auth;
 mod budget;
+mod cached;
 mod call;
 mod cluster_check;
 mod config;

@@ -216,6 +216,16 @@ pub struct Standing {
 }
 
 impl Standing {
+    /// The standing of two workers together. A client may reach either, so a leader counts only if both know one.
+    pub(crate) fn and(self, other: &Self) -> Self {
+        let pairs = self.leaders.into_iter().zip(&other.leaders);
+        Self {
+            leaders: pairs.map(|(own, other)| other.and(own)).collect(),
+            draining: self.draining || other.draining,
+            is_directory_read: self.is_directory_read && other.is_directory_read,
+        }
+    }
+
     /// Whether the gateway should get traffic. One shard with a leader is enough: a leaderless shard looks the same from every
     /// gateway, and taking them all out would stop the other shards' payments too.
     ///

@@ -38,7 +38,7 @@ const NODES_MAX: usize = 256;
 pub struct Nodes {
     known: Mutex<BTreeMap<u64, Node>>,
     /// False until [`crate::ClusterCheck`] has passed.
-    is_open: AtomicBool,
+    is_open: Arc<AtomicBool>,
     identity: Option<watch::Receiver<Arc<Identity>>>,
 }
 
@@ -53,16 +53,25 @@ struct Node {
 impl Nodes {
     /// The configured nodes. Connections are made when they are needed.
     pub fn new(topology: &Topology, identity: Option<watch::Receiver<Arc<Identity>>>) -> Self {
-        let nodes =
-            Self { known: Mutex::new(BTreeMap::new()), is_open: AtomicBool::new(true), identity };
+        let nodes = Self {
+            known: Mutex::new(BTreeMap::new()),
+            is_open: Arc::new(AtomicBool::new(true)),
+            identity,
+        };
         for (node, address) in topology.replicas().iter().flatten() {
             nodes.learn(&Leader { node_id: *node, address: address.clone() });
         }
         nodes
     }
 
+    /// Sends requests only while this flag is set. A gateway's workers share it.
+    #[must_use]
+    pub fn gated_by(self, is_open: Arc<AtomicBool>) -> Self {
+        Self { is_open, ..self }
+    }
+
     /// Allows or forbids requests to the nodes.
-    pub fn set_open(&self, is_open: bool) {
+    pub(crate) fn set_open(&self, is_open: bool) {
         self.is_open.store(is_open, Ordering::Relaxed);
     }
 

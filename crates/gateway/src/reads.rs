@@ -27,7 +27,6 @@ use ledger::{
 };
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, sleep, timeout, timeout_at};
-use tokio::sync::watch;
 use tonic::{Code, Status};
 use wire::convert::{
     self, Annotations, Banks, EventPage, Page, PageToken, Refusal, TenantContext, WantedPostings,
@@ -45,6 +44,7 @@ use wire::{Failure, Reply, status};
 
 use self::envelope_views::EnvelopeViews;
 use crate::api::refused;
+use crate::cached::Cached;
 use crate::dial::Dial;
 use crate::link::{Link, Suspicion, pause, voters};
 use crate::router::Router;
@@ -64,7 +64,7 @@ pub struct Reads {
     /// The nodes that were configured to have a replica of each shard, in the order of the shards.
     replicas: Vec<Vec<u64>>,
     /// The directory, as far as it is known.
-    known: watch::Receiver<Arc<Directory>>,
+    known: Cached<Arc<Directory>>,
     envelope_views: EnvelopeViews,
 }
 
@@ -81,7 +81,7 @@ impl Reads {
         router: Arc<Router>,
         nodes: Arc<dyn Dial>,
         replicas: Vec<Vec<u64>>,
-        known: watch::Receiver<Arc<Directory>>,
+        known: Cached<Arc<Directory>>,
     ) -> Self {
         Self { router, nodes, replicas, known, envelope_views: EnvelopeViews::default() }
     }
@@ -89,7 +89,7 @@ impl Reads {
     /// The directory, for its tables. Fails until it has been read, so that no answer shows built-in tables for published ones.
     pub(crate) fn known(&self, context: TenantContext<'_>) -> Result<Arc<Directory>, Status> {
         context.check_directory().map_err(refused)?;
-        Ok(Arc::clone(&self.known.borrow()))
+        Ok(self.known.get())
     }
 
     pub(crate) async fn account(
@@ -574,7 +574,7 @@ impl Reads {
 
     /// The nodes that have a replica of a shard: as its leader reported, or as configured.
     fn replicas(&self, shard: u16) -> Vec<u64> {
-        let reported = voters(&self.known.borrow(), shard);
+        let reported = voters(&self.known.get(), shard);
         let configured = || self.replicas.get(usize::from(shard)).cloned().unwrap_or_default();
         reported.unwrap_or_else(configured)
     }

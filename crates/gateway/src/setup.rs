@@ -1,5 +1,9 @@
 //! Puts a gateway's parts together. Production and the simulator both start here, and differ only in the [`Dial`].
+//!
+//! A gateway has one or more workers. Each has its own [`Api`], router and links. They share what a client could tell apart: the
+//! budget, the directory, the keyring with its rate limiters, and the pools.
 
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use access::{Callbacks, Keyring};
@@ -12,9 +16,10 @@ use wire::convert::{Banks, ChargeTariff};
 use crate::api::Api;
 use crate::auth::Access;
 use crate::budget::Budget;
+use crate::cached::Cached;
 use crate::config::GatewayConfig;
 use crate::dial::Dial;
-use crate::directory::Follower;
+use crate::directory::{Follower, SharedDirectory};
 use crate::keys::Keys;
 use crate::link::{self, Link};
 use crate::meter::{Meter, Standing, Vitals};
@@ -22,12 +27,13 @@ use crate::reads::Reads;
 use crate::risk::{RiskCheck, RiskEngine};
 use crate::router::Router;
 use crate::services::buckets::Merchants;
+use crate::services::events::Watchers;
 use crate::services::passwords::Passwords;
 use crate::services::turn::Turns;
 use crate::trace::Sampling;
 
 /// What the services are given beside the cluster. By default every caller is the operator, and nothing outside is called.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Options {
     /// The API keys of the key file. Each call is checked against the keyring that is in the channel then.
     pub keys: Option<watch::Receiver<Arc<Keyring>>>,
@@ -58,6 +64,29 @@ pub struct Setup {
     options: Options,
     budget: Arc<Budget>,
     standing: watch::Sender<Standing>,
+    keys: Option<Keys>,
+    shared: Shared,
+    role: Role,
+}
+
+/// What all workers use as it is.
+#[derive(Clone, Debug, Default)]
+struct Shared {
+    directory: Arc<SharedDirectory>,
+    watchers: Arc<Watchers>,
+    turns: Turns,
+}
+
+/// A worker's place among the gateway's workers.
+#[derive(Debug)]
+enum Role {
+    Only,
+    /// It polls the directory for all, and combines the workers' standings into the gateway's.
+    First {
+        whole: watch::Sender<Standing>,
+        parts: Vec<watch::Receiver<Standing>>,
+    },
+    Further,
 }
 
 impl Setup {
@@ -68,7 +97,33 @@ impl Setup {
         if options.keys.is_some() {
             budget.share_by_tenant();
         }
-        Self { config, options, budget, standing: watch::Sender::default() }
+        let shared = Shared::default();
+        let keys = options.keys.clone().map(|file| Keys::new(file, shared.directory.subscribe()));
+        let standing = watch::Sender::default();
+        Self { config, options, budget, standing, keys, shared, role: Role::Only }
+    }
+
+    /// Divides the gateway into workers, all of which must be started. [`Self::vitals`] taken before cover them all.
+    #[must_use]
+    pub fn split(self, workers: NonZeroUsize) -> Vec<Self> {
+        if workers == NonZeroUsize::MIN {
+            return vec![self];
+        }
+        let worker = |_| Self {
+            config: self.config.clone(),
+            options: self.options.clone(),
+            budget: self.budget.for_worker(),
+            standing: watch::Sender::default(),
+            keys: self.keys.as_ref().map(Keys::for_worker),
+            shared: self.shared.clone(),
+            role: Role::Further,
+        };
+        let mut workers: Vec<Self> = (0..workers.get()).map(worker).collect();
+        let parts = workers.iter().map(|worker| worker.standing.subscribe()).collect();
+        if let Some(first) = workers.first_mut() {
+            first.role = Role::First { whole: self.standing, parts };
+        }
+        workers
     }
 
     /// The topology and the limits.
@@ -89,9 +144,10 @@ impl Setup {
         dial: &Arc<dyn Dial>,
         spawn: &mut dyn FnMut(BoxFuture<'static, ()>),
     ) -> Arc<Api> {
-        let Self { config: GatewayConfig { topology, limits }, options, budget, standing } = self;
+        let Self { config, options, budget, standing, keys, shared, role } = self;
+        let GatewayConfig { topology, limits } = config;
         let (shards, meter) = (topology.shards(), options.meter);
-        let (known, directory) = watch::channel(Arc::default());
+        let directory = shared.directory.subscribe();
         let (links, meta) =
             link::begin(shards, dial, &directory, limits.frames_in_flight, &meter, spawn);
         let router = Router::new(shards, (links.clone(), meta), budget);
@@ -99,14 +155,23 @@ impl Setup {
 
         let replicas = topology.replicas().iter();
         let replicas = replicas.map(|nodes| nodes.keys().copied().collect()).collect();
+        let directory = Cached::new(directory);
         let reads = Reads::new(Arc::clone(&router), Arc::clone(dial), replicas, directory.clone());
         let reads = Arc::new(reads);
-        let follower = Arc::new(Follower::new(Arc::clone(&reads), Arc::clone(dial), known));
-        spawn(Arc::clone(&follower).run().boxed());
+        let follower =
+            Arc::new(Follower::new(Arc::clone(&reads), Arc::clone(dial), shared.directory));
+        if !matches!(role, Role::Further) {
+            spawn(Arc::clone(&follower).run().boxed());
+        }
+        if !matches!(role, Role::Only) {
+            spawn(Arc::clone(&follower).follow_others(directory.clone()).boxed());
+        }
+        if let Role::First { whole, parts } = role {
+            spawn(combine(whole, parts).boxed());
+        }
 
         let draining = watch::Sender::new(false);
         spawn(publish(standing, links, draining.subscribe(), follower.is_read()).boxed());
-        let keys = options.keys.map(|file| Keys::new(file, directory.clone()));
         let risk = options.risk.map(|engine| RiskCheck {
             engine,
             meter,
@@ -114,7 +179,7 @@ impl Setup {
             router: Arc::clone(&router),
         });
         Arc::new(Api {
-            access: Access { keys, directory, is_directory_read: follower.is_read() },
+            access: Access { keys, directory, is_directory_read: Cached::new(follower.is_read()) },
             router,
             reads,
             follower,
@@ -126,10 +191,22 @@ impl Setup {
             passwords: options.passwords,
             risk,
             has_test_clock: options.has_test_clock,
-            watchers: Arc::default(),
+            watchers: shared.watchers,
             merchants: Merchants::default(),
-            turns: Turns::default(),
+            turns: shared.turns,
         })
+    }
+}
+
+/// Publishes the gateway's standing each time that a worker's changes.
+async fn combine(whole: watch::Sender<Standing>, mut parts: Vec<watch::Receiver<Standing>>) {
+    loop {
+        let standings = parts.iter_mut().map(|part| part.borrow_and_update().clone());
+        whole.send_replace(standings.reduce(|all, next| all.and(&next)).unwrap_or_default());
+        let changes: Vec<_> = parts.iter_mut().map(|part| Box::pin(part.changed())).collect();
+        if futures::future::select_all(changes).await.0.is_err() {
+            return;
+        }
     }
 }
 

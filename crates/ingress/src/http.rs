@@ -16,7 +16,7 @@
 //!
 //! **Threads.** Everything runs on the thread that polls [`serve`]. actix-web's own server would start a thread that
 //! accepts and one that works, and each request would cross over to the router's thread and back. Here the connections
-//! are tasks of a `LocalSet` on the gateway's thread, and actix's HTTP/1.1 dispatcher and routing run as they are.
+//! are tasks of a `LocalSet` on their worker's thread, and actix's HTTP/1.1 dispatcher and routing run as they are.
 //!
 //! Invariants:
 //! - Connections, heads (actix's 128 KiB and 96 fields), bodies, batches being read, and idle time have bounds (A11).
@@ -50,4 +50,5 @@ mod server_sent;
 mod trace;
 mod transfers;
 
+pub(crate) use batch::Batches;
 pub(crate) use server::serve;

@@ -10,6 +10,10 @@ mod http;
 mod in_process;
 mod routes;
 mod server;
+mod threads;
+mod worker;
 
 pub use hosts::AllowedHosts;
-pub use server::{Gateway, ServeError};
+pub use server::Gateway;
+pub use threads::WorkerProbe;
+pub use worker::ServeError;

@@ -1,44 +1,22 @@
 //! A gateway with its listeners, from start to drain.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::AtomicBool;
 
 use access::tls::{Acceptor, ClientAuth, Identity, TlsError};
-use access::{Port, connections};
+use access::{Port, connections, deal};
 use futures::FutureExt;
-use futures::future::{LocalBoxFuture, OptionFuture};
-use gateway::{
-    ClusterCheck, ConfigError, Dial, FaultInjector, GatewayConfig, Nodes, Options, Setup, Standing,
-    Vitals,
-};
+use futures::future::{LocalBoxFuture, join_all, select};
+use gateway::{ClusterCheck, ConfigError, FaultInjector, GatewayConfig, Options, Setup, Vitals};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tonic::transport::Server;
-use tonic_health::ServingStatus;
-use tonic_health::server::HealthReporter;
-use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
-use wire::proto::gateway::payments_server::SERVICE_NAME;
 
-use crate::dispatch::Services;
-use crate::{AllowedHosts, http, routes};
-
-/// How long a gateway that was told to stop waits for what is under way: below the 30 s that a supervisor grants.
-const DRAIN_MAX: Duration = Duration::from_secs(15);
-
-/// How often a silent client is asked for a sign of life, and how long it may take: a client that vanished gives its
-/// connection back within a minute.
-const PING_EVERY: Duration = Duration::from_secs(30);
-const PING_MAX: Duration = Duration::from_secs(20);
-
-/// How long a gRPC call may take until its response begins. A call's own deadline starts once its request has arrived; this
-/// limit also ends an upload that stalls.
-const CALL_MAX: Duration = DEADLINE_MAX.saturating_add(DEADLINE_DEFAULT);
-
-/// Bytes that a client may send unread on one stream, and on one connection: a full batch, and a few.
-const STREAM_WINDOW_BYTES: u32 = 2 << 20;
-const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
+use crate::AllowedHosts;
+use crate::threads::{self, WorkerProbe};
+use crate::worker::{ServeError, Shared, Worker};
 
 /// A gateway. Its life is one call of [`Gateway::serve`].
 #[derive(Debug)]
@@ -51,20 +29,8 @@ pub struct Gateway {
     check: Option<ClusterCheck>,
     addresses: Option<watch::Receiver<BTreeMap<u64, String>>>,
     faults: Option<Arc<dyn FaultInjector>>,
-}
-
-/// Why a gateway stopped that was not told to.
-#[derive(Debug, thiserror::Error)]
-pub enum ServeError {
-    /// The gateway's topology does not describe its cluster.
-    #[error(transparent)]
-    Topology(#[from] wire::ChangedSetting),
-    /// A bug: the descriptors are made by the build.
-    #[error("the service cannot describe itself: {0}")]
-    Reflection(#[from] tonic_reflection::server::Error),
-    /// Look at the listener's address and the process's limits.
-    #[error("the gRPC server stopped: {0}")]
-    Transport(#[from] tonic::transport::Error),
+    threads: NonZeroUsize,
+    probe: WorkerProbe,
 }
 
 impl Gateway {
@@ -83,6 +49,8 @@ impl Gateway {
             check: None,
             addresses: None,
             faults: None,
+            threads: NonZeroUsize::MIN,
+            probe: WorkerProbe::default(),
         })
     }
 
@@ -90,6 +58,12 @@ impl Gateway {
     #[must_use]
     pub fn with_check(self, check: ClusterCheck) -> Self {
         Self { check: Some(check), ..self }
+    }
+
+    /// Serves on so many threads. The default is one.
+    #[must_use]
+    pub fn with_threads(self, threads: NonZeroUsize) -> Self {
+        Self { threads, ..self }
     }
 
     /// Follows changes of the nodes' addresses.
@@ -138,9 +112,15 @@ impl Gateway {
         self.setup.vitals()
     }
 
+    /// A liveness probe for the threads that [`Self::serve`] starts.
+    #[must_use]
+    pub fn probe(&self) -> WorkerProbe {
+        self.probe.clone()
+    }
+
     /// Serves until `shutdown` is ready, then takes nothing new, answers what is under way, and returns.
     ///
-    /// Runs on whatever runtime polls it; a `current_thread` one is the fastest.
+    /// With one thread, everything runs on the runtime that polls this. With more, that runtime only accepts connections.
     ///
     /// # Errors
     /// When the server cannot go on.
@@ -157,73 +137,37 @@ impl Gateway {
         listener: TcpListener,
         shutdown: LocalBoxFuture<'_, ()>,
     ) -> Result<(), ServeError> {
-        let Self { setup, acceptor, identity, http, hosts, check, addresses, faults } = self;
-        let limits = setup.config().limits;
-        let mut tasks = JoinSet::new();
-        let nodes = Arc::new(Nodes::new(&setup.config().topology, identity));
-        nodes.set_open(check.is_none());
-        if let Some(addresses) = addresses {
-            tasks.spawn(Arc::clone(&nodes).follow(addresses).boxed());
-        }
-        let (reporter, health) = tonic_health::server::health_reporter();
-        tasks.spawn(report(reporter, setup.vitals().standing).boxed());
-        let dial: Arc<dyn Dial> = Arc::<Nodes>::clone(&nodes);
-        let api = setup.start(&dial, &mut |task| drop(tasks.spawn(task)));
-
-        let services = Services {
-            payments: routes::payments(&api),
-            others: routes::others(&api, Arc::clone(&nodes), faults)?.add_service(health).prepare(),
-            access: api.access.clone(),
-            hosts,
+        let (count, max) = (self.threads.get(), self.setup.config().limits.connections);
+        let mut dealers = Vec::new();
+        let mut listen = |listener: TcpListener, port: Port| {
+            if count == 1 {
+                return vec![connections(listener, max, self.acceptor.clone(), port)];
+            }
+            let (dealer, streams) = deal(listener, max, &self.acceptor, port, count);
+            dealers.push(dealer);
+            streams
         };
-        let http = http.map(|listener| (listener, acceptor.clone()));
-        let http = http::serve(http, Arc::clone(&api), services.clone(), limits.connections);
-        let incoming = connections(listener, limits.connections, acceptor, Port::Grpc);
-        let grpc = Server::builder()
-            .timeout(CALL_MAX)
-            .max_concurrent_streams(limits.streams_per_connection)
-            .http2_keepalive_interval(Some(PING_EVERY))
-            .http2_keepalive_timeout(Some(PING_MAX))
-            .initial_stream_window_size(STREAM_WINDOW_BYTES)
-            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-            .serve_with_incoming_shutdown(services, incoming, api.until_draining());
-        let server = async { tokio::try_join!(grpc, http.map(Ok)).map(|((), ())| ()) };
-        tokio::pin!(server);
-        let check = OptionFuture::from(check.map(|check| check.run(&nodes)));
-        tokio::select! {
-            stopped = &mut server => return Ok(stopped?),
-            Some(changed) = check => return Err(changed.into()),
-            () = shutdown => {}
+        let grpc = listen(listener, Port::Grpc);
+        let mut http = self.http.map(|listener| listen(listener, Port::Http)).unwrap_or_default();
+        let shared = Shared {
+            identity: self.identity,
+            hosts: self.hosts,
+            addresses: self.addresses,
+            faults: self.faults,
+            is_checked: Arc::new(AtomicBool::new(self.check.is_none())),
+            standing: self.setup.vitals().standing,
+            batches: Arc::default(),
+        };
+        let mut check = self.check;
+        let mut workers = Vec::new();
+        for (setup, grpc) in self.setup.split(self.threads).into_iter().zip(grpc) {
+            let (http, check, shared) = (http.pop(), check.take(), shared.clone());
+            workers.push(Worker { setup, grpc, http, check, shared });
         }
-
-        api.drain();
-        match tokio::time::timeout(DRAIN_MAX, server).await {
-            Ok(stopped) => Ok(stopped?),
-            Err(_) => {
-                tracing::warn!("connections are still open after the time for draining");
-                Ok(())
-            }
+        if let Some(only) = workers.pop_if(|_| count == 1) {
+            return Box::pin(only.run(&mut JoinSet::new(), shutdown)).await;
         }
-    }
-}
-
-/// Reports readiness to the gRPC health service. When the gateway drains it ends, and so do the health watches.
-async fn report(mut reporter: HealthReporter, mut standing: watch::Receiver<Standing>) {
-    loop {
-        let now = standing.borrow_and_update().clone();
-        let serving = now.readiness().is_ok();
-        let status = if serving { ServingStatus::Serving } else { ServingStatus::NotServing };
-        for service in ["", SERVICE_NAME] {
-            reporter.set_service_status(service, status).await;
-        }
-        if now.draining {
-            for service in ["", SERVICE_NAME] {
-                reporter.clear_service_status(service).await;
-            }
-            return;
-        }
-        if standing.changed().await.is_err() {
-            return;
-        }
+        let accepting = select(shutdown, join_all(dealers).boxed_local()).map(drop);
+        threads::run(workers, &self.probe, accepting.boxed_local()).await
     }
 }

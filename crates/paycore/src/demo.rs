@@ -336,6 +336,7 @@ fn start(
             allowed_hosts: Some(allowed_hosts),
             files,
             faults,
+            threads: std::num::NonZeroUsize::MIN,
         };
         gateway_process::serve(plan, Supervisor::none(), Box::pin(asked))
     });

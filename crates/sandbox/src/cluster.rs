@@ -70,7 +70,7 @@ impl Cluster {
             .cli("keys new --tenant 0 --scope admin --name operator --file keys.toml")
             .await?;
         cluster.start_nodes()?;
-        cluster.spawn("gateway", "gateway --topology cluster.toml --keys keys.toml")?;
+        cluster.spawn("gateway", "gateway --topology cluster.toml --keys keys.toml --threads 1")?;
         cluster.spawn(
             "bank",
             &format!("bank-sim --secret bank.secret --test-clock --listen {bank}"),

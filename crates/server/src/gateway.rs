@@ -1,5 +1,6 @@
 //! `paycore gateway`: a door to a cluster. It keeps nothing; any number of them will do.
 
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use gateway::{
 use ingress::{AllowedHosts, Gateway, ServeError};
 use tokio::net::TcpListener;
 
-use super::admin::{self, Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
+use super::admin::{Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
 use super::{Ports, Sockets, Supervisor};
 
 use app::Invocation;
@@ -52,6 +53,9 @@ pub struct Args {
     /// Listen address for /livez, /readyz and /metrics, as HOST:PORT; never uses TLS [default: from the topology]
     #[arg(long, value_name = "ADDRESS")]
     admin: Option<String>,
+    /// Worker threads, 1 to 64 [default: `gateway.threads`, or the cores available]
+    #[arg(long, value_name = "N", value_parser = app::config::threads::parse)]
+    threads: Option<usize>,
 }
 
 /// What a gateway is to be.
@@ -73,6 +77,8 @@ pub struct Plan {
     pub files: Option<Files>,
     /// What serves the fault routes; `None` outside the demo.
     pub faults: Option<Arc<dyn FaultInjector>>,
+    /// Its worker threads. A single worker runs on the calling thread.
+    pub threads: NonZeroUsize,
 }
 
 /// How a gateway authenticates its callers.
@@ -122,6 +128,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         allowed_hosts,
         files,
         faults: None,
+        threads: app::config::threads::or_cores(args.threads.or(settings.gateway.threads)),
     };
     serve(plan, Supervisor::of_environment(), Box::pin(app::signals::asked_to_stop()))
 }
@@ -143,7 +150,7 @@ fn options(topology: &Topology) -> Result<Options, Failure> {
     })
 }
 
-/// Runs a gateway on this thread until `asked` is done.
+/// Runs a gateway until `asked` is done.
 ///
 /// # Errors
 /// When it cannot start, or its server ends by itself.
@@ -156,15 +163,16 @@ async fn serve_until(
     supervisor: Supervisor,
     mut asked: StopSignal<'_>,
 ) -> Result<(), Failure> {
-    let Plan { topology, listeners, trace, sockets, authentication, allowed_hosts, files, faults } =
-        plan;
-    let hosts = hosts(allowed_hosts.as_deref(), &authentication)?;
+    let Plan {
+        topology, listeners, trace, sockets, authentication, files, faults, threads, ..
+    } = plan;
+    let hosts = hosts(plan.allowed_hosts.as_deref(), &authentication)?;
     // The first look begins to listen: who is told that the door is open may ask to close it at once.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
         return asked;
     }
     let identity = files.map(Files::follow).transpose()?;
-    let with_tls = identity.is_some();
+    let tls = identity.is_some();
     let listener = listen(&sockets, &listeners.grpc).await?;
     let web = match &listeners.http {
         Some(address) => Some(listen(&sockets, address).await?),
@@ -196,14 +204,11 @@ async fn serve_until(
             .map_err(|why| Failure::config(why.to_string()))?,
     };
     let gateway = web.into_iter().fold(gateway.with_allowed_hosts(hosts), Gateway::with_http);
-    let gateway = with_cluster(gateway, &topology);
+    let gateway = with_cluster(gateway, &topology).with_threads(threads);
     let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
-    let (pulse, asked_how) = LivenessProbe::new();
-    let vitals = gateway.vitals();
-    tokio::spawn(admin::answer(asked_how, move || sample(&vitals)));
     let ports = Ports { admin: listeners.admin, trace, sockets };
-    let _admin = Admin::open(&ports, metrics, pulse, supervisor.share())?;
-    tracing::info!(grpc = listeners.grpc, http = listeners.http, tls = with_tls, "opened");
+    let _admin = Admin::open(&ports, metrics, probe(&gateway), supervisor.share())?;
+    tracing::info!(grpc = listeners.grpc, http = listeners.http, tls, threads, "opened");
     supervisor.ready();
     let shutdown = async {
         if let Err(why) = asked.await {
@@ -271,7 +276,20 @@ async fn listen(sockets: &Sockets, address: &str) -> Result<TcpListener, Failure
         .map_err(|why| Failure::io(format!("the gateway cannot listen on {address}"), &why))
 }
 
-/// How the gateway does, as its own thread sees it.
+/// A probe that is answered only while this thread and every worker thread run.
+fn probe(gateway: &Gateway) -> LivenessProbe {
+    let (probe, mut asked) = LivenessProbe::new();
+    let (vitals, workers) = (gateway.vitals(), gateway.probe());
+    tokio::spawn(async move {
+        while let Some(reply) = asked.recv().await {
+            workers.ping().await;
+            drop(reply.send(sample(&vitals)));
+        }
+    });
+    probe
+}
+
+/// The gateway's readiness and load.
 fn sample(vitals: &Vitals) -> Sample {
     let standing = vitals.standing();
     let ready = standing.readiness().map_err(str::to_owned);

@@ -35,7 +35,7 @@ async fn look(path: PathBuf, mut seen: Option<Stamp>, keyring: watch::Sender<Arc
             () = keyring.closed() => return,
         }
         let file = path.clone();
-        // The disk may be slow, and the gateway has one thread for everybody.
+        // The disk may be slow, and this thread may also serve calls.
         let looked = tokio::task::spawn_blocking(move || {
             let stamp = Stamp::of(&file);
             (stamp, (stamp != seen).then(|| load(&file)))

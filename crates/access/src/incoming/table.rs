@@ -60,6 +60,8 @@ pub struct Remote {
 #[derive(Debug)]
 pub(super) struct Entry {
     pub(super) remote: Remote,
+    /// Counts the connection as open at the worker that it was dealt to.
+    pub(super) _worker: Option<Arc<()>>,
 }
 
 impl Table {
@@ -82,7 +84,7 @@ impl Table {
         loop {
             if let Some(row) = self.try_admit() {
                 let (shown, table) = (Shown::default(), Arc::clone(self));
-                return Entry { remote: Remote { shown, table, row } };
+                return Entry { remote: Remote { shown, table, row }, _worker: None };
             }
             sleep(RETRY_EVERY).await;
         }

@@ -23,6 +23,7 @@ mod risk;
 mod secret;
 pub mod settings;
 mod test_clock;
+pub mod threads;
 pub mod tls;
 pub mod topology;
 

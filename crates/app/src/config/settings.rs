@@ -28,6 +28,8 @@ pub struct Settings {
     pub cluster: Cluster,
     /// The identity and data of a node.
     pub node: Node,
+    /// The resources of a gateway.
+    pub gateway: Gateway,
     /// Logging of nodes and gateways.
     pub log: Log,
     /// Trace export. Traces hold call names and timings but no account data.
@@ -222,6 +224,14 @@ impl Default for Node {
     }
 }
 
+/// The resources of a gateway.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Gateway {
+    /// Worker threads, 1 to 64. Default: the cores available.
+    pub threads: Option<usize>,
+}
+
 /// What a process writes about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -293,6 +303,9 @@ impl Settings {
         if let Some(otlp) = self.trace.otlp.as_ref().filter(|otlp| !is_http(otlp)) {
             let what = format!("`{otlp}` is not an HTTP URL; write it as http://127.0.0.1:4317");
             return Err(("trace.otlp", Problem::new("trace.otlp", what)));
+        }
+        if let Some(Err(what)) = self.gateway.threads.map(super::threads::check) {
+            return Err(("gateway.threads", Problem::new("gateway.threads", what)));
         }
         if !(0.0..=1.0).contains(&self.trace.sample_ratio) {
             let what = format!("{} is out of range; use 0 to 1", self.trace.sample_ratio);

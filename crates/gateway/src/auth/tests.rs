@@ -3,6 +3,7 @@ use std::time::SystemTime;
 use std::collections::BTreeMap;
 
 use access::MacKey;
+use tokio::sync::watch;
 use wire::proto::v1;
 
 use super::*;
@@ -32,7 +33,15 @@ fn ring() -> (Access, watch::Sender<Arc<Keyring>>, BTreeMap<&'static str, ApiKey
     let (source, keyring) = watch::channel(Arc::new(keyring));
     let directory = nothing_known();
     let ring = Some(Keys::new(keyring, directory.clone()));
-    (Access { keys: ring, directory, is_directory_read: watch::channel(true).1 }, source, keys)
+    (
+        Access {
+            keys: ring,
+            directory: Cached::new(directory),
+            is_directory_read: Cached::new(watch::channel(true).1),
+        },
+        source,
+        keys,
+    )
 }
 
 fn nothing_known() -> watch::Receiver<Arc<Directory>> {
@@ -87,8 +96,8 @@ fn the_operator_acts_for_the_tenant_that_a_call_names_and_others_for_themselves(
     }
     let open = Access {
         keys: None,
-        directory: nothing_known(),
-        is_directory_read: watch::channel(true).1,
+        directory: Cached::new(nothing_known()),
+        is_directory_read: Cached::new(watch::channel(true).1),
     };
     assert_eq!(open.grant(None, Some(b"9")).unwrap().tenant, TenantId(9));
 }

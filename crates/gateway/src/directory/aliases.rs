@@ -8,7 +8,7 @@ use wire::proto::v1;
 const PAGE_SIZE_DEFAULT: usize = 100;
 const PAGE_SIZE_MAX: usize = 1_000;
 
-/// Records of all kinds and tenants that one page examines. The gateway's one thread also carries the payments.
+/// Records of all kinds and tenants that one page examines. The same thread also carries payments.
 const EXAMINED_MAX: usize = 2_000;
 
 /// One page, in the order of creation. Its token is the version of the last record examined.

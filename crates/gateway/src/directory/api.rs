@@ -90,7 +90,7 @@ impl Api {
         };
         let (name, follower) = (Name::Alias(grant.tenant, name.to_owned()), &self.follower);
         let is_known = follower.known().get(&name).is_some();
-        if !(is_known && follower.is_cut_off.load(Ordering::Relaxed)) {
+        if !(is_known && follower.shared.is_cut_off.load(Ordering::Relaxed)) {
             let now = runtime::Instant::now();
             let half = deadline.saturating_duration_since(now).checked_div(2).unwrap_or_default();
             let soon = now.checked_add(half.min(super::LOOK_MAX)).unwrap_or(now);
@@ -98,7 +98,7 @@ impl Api {
                 tracing::debug!(%why, "an alias is resolved from the last copy of the directory");
             }
         }
-        if !*follower.is_read.borrow() {
+        if !*follower.shared.is_read.borrow() {
             return Err(refused(Refusal::DirectoryUnread));
         }
         let directory = follower.known();
@@ -287,7 +287,7 @@ impl Directory for DirectoryApi {
         call: Request<v1::ListAliasesRequest>,
     ) -> Result<Response<v1::ListAliasesResponse>, Status> {
         let grant = self.grant(&call)?;
-        if !*self.api.follower.is_read.borrow() {
+        if !*self.api.follower.shared.is_read.borrow() {
             return Err(refused(Refusal::DirectoryUnread));
         }
         let page = super::aliases::page(&self.api.follower.known(), grant.tenant, call.get_ref());

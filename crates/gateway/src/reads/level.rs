@@ -26,7 +26,7 @@ use crate::router::Halt;
 impl Reads {
     /// Whether a level is known to be in force without asking. `false` does not mean that it is not.
     pub(crate) fn is_level_proven(&self, level: u32) -> bool {
-        self.known.borrow().level() >= level
+        self.known.get().level() >= level
     }
 
     /// Whether a level is in force. Unless that is proven, the first answer of the meta group or of the slots' shards decides.

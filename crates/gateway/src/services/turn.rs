@@ -6,7 +6,7 @@ use runtime::{Instant, timeout_at};
 use tokio::sync::{Semaphore, oneshot};
 
 /// The turns of a gateway's callers, in the order in which they came.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Turns(Arc<Semaphore>);
 
 /// A caller's turn: over when it is dropped, and with its deadline at the latest.

@@ -26,6 +26,7 @@ use crate::dispatch::Services;
 pub(super) fn app(
     api: Arc<Api>,
     services: Services,
+    batches: Arc<Batches>,
     scheme: Scheme,
 ) -> App<
     impl ServiceFactory<
@@ -38,7 +39,7 @@ pub(super) fn app(
 > {
     App::new()
         .app_data(Data::new(api))
-        .app_data(Data::new(Batches::default()))
+        .app_data(Data::<Batches>::from(batches))
         .app_data(Data::new(scheme))
         .app_data(Data::new(services))
         .wrap(from_fn(around))

@@ -192,7 +192,7 @@ pub(super) struct Outcomes {
 
 /// The batches that may be under way at once.
 #[derive(Debug)]
-pub(super) struct Batches(TenantPool);
+pub(crate) struct Batches(TenantPool);
 
 impl Default for Batches {
     fn default() -> Self {

@@ -1,21 +1,19 @@
 //! Connections: accepted, counted, served, and let go when the gateway drains.
 
-use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use access::tls::Acceptor;
-use access::{Connection, Port, connections};
+use access::{Connection, Incoming};
 use actix_http::{HttpService, Protocol};
 use actix_service::{IntoServiceFactory, Service, ServiceFactory, ServiceFactoryExt, map_config};
 use actix_web::dev::AppConfig;
-use futures::{Stream, StreamExt};
+use futures::StreamExt;
 use gateway::Api;
-use tokio::net::TcpListener;
 use tokio::task::{JoinSet, LocalSet};
 
 use super::app::app;
+use super::batch::Batches;
 use super::trace::Scheme;
 use crate::dispatch::Services;
 
@@ -29,28 +27,28 @@ const HEAD_MAX: Duration = Duration::from_secs(10);
 /// How long a client may take to close a connection that is over.
 const CLOSE_MAX: Duration = Duration::from_secs(5);
 
-/// Serves HTTP on a listener, behind the same door as gRPC, until the gateway drains and what is under way is answered;
-/// without one, returns at once.
+/// Serves HTTP until the gateway drains and what is under way is answered. Returns at once if there is no listener.
 pub(crate) async fn serve(
-    listener: Option<(TcpListener, Acceptor)>,
+    incoming: Option<Incoming>,
     api: Arc<Api>,
     services: Services,
-    connections_max: usize,
+    batches: Arc<Batches>,
+    is_tls: bool,
 ) {
-    if let Some((listener, acceptor)) = listener {
-        let scheme = Scheme(if acceptor.is_tls() { "https" } else { "http" });
-        let incoming = connections(listener, connections_max, acceptor, Port::Http);
-        LocalSet::new().run_until(accept_all(incoming, api, services, scheme)).await;
+    if let Some(incoming) = incoming {
+        let scheme = Scheme(if is_tls { "https" } else { "http" });
+        LocalSet::new().run_until(accept_all(incoming, api, services, batches, scheme)).await;
     }
 }
 
 async fn accept_all(
-    incoming: impl Stream<Item = io::Result<Connection>>,
+    mut incoming: Incoming,
     api: Arc<Api>,
     services: Services,
+    batches: Arc<Batches>,
     scheme: Scheme,
 ) {
-    let app = app(Arc::clone(&api), services, scheme)
+    let app = app(Arc::clone(&api), services, batches, scheme)
         .into_factory()
         .map_err(|why: actix_web::Error| why.error_response());
     let signal = Arc::clone(&api);
@@ -71,7 +69,6 @@ async fn accept_all(
     };
     let service = Rc::new(service);
     let mut open = JoinSet::new();
-    let mut incoming = Box::pin(incoming);
     loop {
         tokio::select! {
             next = incoming.next() => {

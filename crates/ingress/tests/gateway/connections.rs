@@ -57,7 +57,8 @@ async fn a_connection_that_is_not_read_is_closed() {
 
 #[tokio::test]
 async fn a_full_port_closes_anonymous_connections_then_the_largest_tenants() {
-    let (cluster, [large, small, _]) = tenants::start(|config| config.limits.connections = 4).await;
+    let (cluster, [large, small, _]) =
+        tenants::start_on(3, |config| config.limits.connections = 4).await;
     let call = async |http: &mut Http, bearer: &str| {
         let headers = [("Authorization", bearer)];
         let answer = timeout(Duration::from_secs(30), http.get("/v1/accounts/acc_x", &headers));

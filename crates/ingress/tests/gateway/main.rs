@@ -36,6 +36,7 @@ mod sdk;
 mod shares;
 mod statements;
 mod support;
+mod threads;
 mod trade_numbers;
 mod validation;
 mod wallets;

@@ -17,7 +17,7 @@ use crate::support::{code, said, transfer, wanted};
 
 #[tokio::test]
 async fn stalled_uploads_leave_room_for_another_tenants_payroll() {
-    let (cluster, [staller, other, reader]) = tenants::start(|_| ()).await;
+    let (cluster, [staller, other, reader]) = tenants::start_on(3, |_| ()).await;
     let stall = async |bearer: &str| {
         let mut http = Http::connect(&cluster.http).await;
         let head = format!(

@@ -27,6 +27,7 @@ mod feed;
 mod file_permissions;
 mod files;
 mod first_contact;
+mod gateway_threads;
 mod http;
 mod listeners;
 mod lists;

@@ -231,6 +231,15 @@ impl Cluster {
 
     /// Three nodes, none of which leads, and a gateway with any configuration and options.
     pub(crate) fn begin(configure: impl FnOnce(&mut GatewayConfig), options: Options) -> Self {
+        Self::begin_on(1, configure, options)
+    }
+
+    /// The same with so many worker threads.
+    pub(crate) fn begin_on(
+        threads: usize,
+        configure: impl FnOnce(&mut GatewayConfig),
+        options: Options,
+    ) -> Self {
         let shards = Shards::new(1).unwrap();
         let shared = Arc::new(Shared::new(shards));
         let nodes: BTreeMap<_, _> =
@@ -245,7 +254,8 @@ impl Cluster {
             Gateway::new(config, Options { banks: [bank].into_iter().collect(), ..options })
                 .unwrap();
         let vitals = gateway.vitals();
-        let ([address, http], stop, gateway) = serve(gateway);
+        let ([address, http], stop, gateway) =
+            serve(gateway.with_threads(threads.try_into().unwrap()));
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
         let channel = endpoint.connect_lazy();
         let envelopes = EnvelopesClient::new(channel.clone());

@@ -14,6 +14,14 @@ use super::Cluster;
 
 /// A cluster, and the `Authorization` values of tenant 1, of tenant 2, and of tenant 1's read-only key.
 pub(crate) async fn start(configure: impl FnOnce(&mut GatewayConfig)) -> (Cluster, [String; 3]) {
+    start_on(1, configure).await
+}
+
+/// The same with so many worker threads.
+pub(crate) async fn start_on(
+    threads: usize,
+    configure: impl FnOnce(&mut GatewayConfig),
+) -> (Cluster, [String; 3]) {
     let (secret, mut entries) = (MacKey::random().unwrap(), Vec::new());
     let bearers =
         [(1, Scope::Tenant), (2, Scope::Tenant), (1, Scope::Read)].map(|(tenant, scope)| {
@@ -28,7 +36,8 @@ pub(crate) async fn start(configure: impl FnOnce(&mut GatewayConfig)) -> (Cluste
             format!("Bearer {}", key.reveal())
         });
     let keyring = Arc::new(Keyring::new(secret, entries, BTreeMap::new()).unwrap());
-    let cluster = Cluster::begin(
+    let cluster = Cluster::begin_on(
+        threads,
         configure,
         Options { keys: Some(watch::channel(keyring).1), ..Options::default() },
     );

@@ -1,0 +1,77 @@
+//! Deals the connections of one listener out to several threads.
+//!
+//! Each goes to the worker that has the fewest open; workers with equally few take turns. `SO_REUSEPORT` would need no accepting
+//! thread, but it deals by hash, which is uneven for the few long connections that gRPC clients open.
+
+use std::future::ready;
+use std::sync::Arc;
+
+use futures::future::BoxFuture;
+use futures::{FutureExt, StreamExt, stream};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::mpsc;
+
+use super::table::{Entry, Table};
+use super::{Incoming, Port, accept, handshakes};
+use crate::tls::Acceptor;
+
+/// A socket that belongs to no runtime, and its place in the listener's table.
+type Dealt = (std::net::TcpStream, Entry);
+
+struct Worker {
+    queue: mpsc::Sender<Dealt>,
+    /// Each of its open connections holds a clone.
+    open: Arc<()>,
+}
+
+/// Like [`super::connections`], with one stream for each worker and one limit for all. Returns the future that accepts, too;
+/// dropping it closes the listener. A socket and its TLS handshake belong to the runtime that polls the stream.
+///
+/// # Panics
+/// Outside a tokio runtime, or if `connections_max` is 0.
+pub fn deal(
+    listener: TcpListener,
+    connections_max: usize,
+    acceptor: &Acceptor,
+    port: Port,
+    workers: usize,
+) -> (BoxFuture<'static, ()>, Vec<Incoming>) {
+    let worker = |_| {
+        let (queue, mut dealt) = mpsc::channel::<Dealt>(connections_max);
+        let accepted = stream::poll_fn(move |context| dealt.poll_recv(context))
+            .filter_map(|(socket, entry)| {
+                ready(moved(TcpStream::from_std(socket)).map(|socket| (socket, entry)))
+            })
+            // A server takes the end of its stream for a shutdown, and would skip draining.
+            .chain(stream::pending());
+        let incoming = handshakes(accepted.boxed(), connections_max, acceptor.clone(), port);
+        (Worker { queue, open: Arc::default() }, incoming)
+    };
+    let (workers, streams): (Vec<_>, Vec<_>) = (0..workers).map(worker).unzip();
+    (accept_all(listener, Table::start(port, connections_max), workers).boxed(), streams)
+}
+
+async fn accept_all(listener: TcpListener, table: Arc<Table>, mut workers: Vec<Worker>) {
+    loop {
+        let Some(socket) = moved(accept(&listener).await.into_std()) else { continue };
+        let mut entry = table.admit().await;
+        let Some(worker) = choose(&mut workers) else { return };
+        entry._worker = Some(Arc::clone(&worker.open));
+        if worker.queue.try_send((socket, entry)).is_err() {
+            tracing::warn!("closed a new connection, because no worker thread takes any");
+        }
+    }
+}
+
+/// The first worker with the fewest connections. It moves to the end of the list.
+fn choose(workers: &mut Vec<Worker>) -> Option<&Worker> {
+    let counts = workers.iter().map(|worker| Arc::strong_count(&worker.open));
+    let (_, first) = counts.zip(0_usize..).min()?;
+    let worker = workers.remove(first);
+    workers.push(worker);
+    workers.last()
+}
+
+fn moved<T>(socket: std::io::Result<T>) -> Option<T> {
+    socket.inspect_err(|error| tracing::warn!(%error, "cannot move a connection to a worker")).ok()
+}

@@ -1,0 +1,154 @@
+//! One worker of a gateway: it serves its own client connections over its own connections to the nodes, all on one thread.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use access::Incoming;
+use access::tls::Identity;
+use futures::FutureExt;
+use futures::future::{LocalBoxFuture, OptionFuture};
+use gateway::{ClusterCheck, Dial, FaultInjector, Nodes, Setup, Standing};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tonic::transport::Server;
+use tonic_health::ServingStatus;
+use tonic_health::server::HealthReporter;
+use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
+use wire::proto::gateway::payments_server::SERVICE_NAME;
+
+use crate::dispatch::Services;
+use crate::{AllowedHosts, http, routes};
+
+/// How long a gateway that was told to stop waits for what is under way: below the 30 s that a supervisor grants.
+const DRAIN_MAX: Duration = Duration::from_secs(15);
+
+/// How often a silent client is asked for a sign of life, and how long it may take: a client that vanished gives its
+/// connection back within a minute.
+const PING_EVERY: Duration = Duration::from_secs(30);
+const PING_MAX: Duration = Duration::from_secs(20);
+
+/// How long a gRPC call may take until its response begins. A call's own deadline starts once its request has arrived; this
+/// limit also ends an upload that stalls.
+const CALL_MAX: Duration = DEADLINE_MAX.saturating_add(DEADLINE_DEFAULT);
+
+/// Bytes that a client may send unread on one stream, and on one connection: a full batch, and a few.
+const STREAM_WINDOW_BYTES: u32 = 2 << 20;
+const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
+
+/// Why a gateway stopped that was not told to.
+#[derive(Debug, thiserror::Error)]
+pub enum ServeError {
+    /// The gateway's topology does not describe its cluster.
+    #[error(transparent)]
+    Topology(#[from] wire::ChangedSetting),
+    /// A bug: the descriptors are made by the build.
+    #[error("the service cannot describe itself: {0}")]
+    Reflection(#[from] tonic_reflection::server::Error),
+    /// Look at the listener's address and the process's limits.
+    #[error("the gRPC server stopped: {0}")]
+    Transport(#[from] tonic::transport::Error),
+    /// Look at the process's limits on threads and open files.
+    #[error("a worker thread cannot run: {0}")]
+    Thread(#[from] std::io::Error),
+}
+
+/// A worker that has not started, and can still move to another thread.
+pub(crate) struct Worker {
+    pub(crate) setup: Setup,
+    pub(crate) grpc: Incoming,
+    pub(crate) http: Option<Incoming>,
+    /// One worker runs the check for all.
+    pub(crate) check: Option<ClusterCheck>,
+    pub(crate) shared: Shared,
+}
+
+/// What is the same for all workers.
+#[derive(Clone)]
+pub(crate) struct Shared {
+    pub(crate) identity: Option<watch::Receiver<Arc<Identity>>>,
+    pub(crate) hosts: AllowedHosts,
+    pub(crate) addresses: Option<watch::Receiver<BTreeMap<u64, String>>>,
+    pub(crate) faults: Option<Arc<dyn FaultInjector>>,
+    /// False until the cluster check has passed.
+    pub(crate) is_checked: Arc<AtomicBool>,
+    /// The whole gateway's.
+    pub(crate) standing: watch::Receiver<Standing>,
+    pub(crate) batches: Arc<http::Batches>,
+}
+
+impl Worker {
+    /// Serves until `shutdown` is ready, and then drains. Its background tasks run until the caller drops `tasks`.
+    pub(crate) async fn run(
+        self,
+        tasks: &mut JoinSet<()>,
+        shutdown: LocalBoxFuture<'_, ()>,
+    ) -> Result<(), ServeError> {
+        let Self { setup, grpc: incoming, http, check, shared } = self;
+        let Shared { identity, hosts, addresses, faults, is_checked, standing, batches } = shared;
+        let (limits, is_tls) = (setup.config().limits, identity.is_some());
+        let nodes = Arc::new(Nodes::new(&setup.config().topology, identity).gated_by(is_checked));
+        if let Some(addresses) = addresses {
+            tasks.spawn(Arc::clone(&nodes).follow(addresses).boxed());
+        }
+        let (reporter, health) = tonic_health::server::health_reporter();
+        tasks.spawn(report(reporter, standing).boxed());
+        let dial: Arc<dyn Dial> = Arc::<Nodes>::clone(&nodes);
+        let api = setup.start(&dial, &mut |task| drop(tasks.spawn(task)));
+
+        let services = Services {
+            payments: routes::payments(&api),
+            others: routes::others(&api, Arc::clone(&nodes), faults)?.add_service(health).prepare(),
+            access: api.access.clone(),
+            hosts,
+        };
+        let http = http::serve(http, Arc::clone(&api), services.clone(), batches, is_tls);
+        let grpc = Server::builder()
+            .timeout(CALL_MAX)
+            .max_concurrent_streams(limits.streams_per_connection)
+            .http2_keepalive_interval(Some(PING_EVERY))
+            .http2_keepalive_timeout(Some(PING_MAX))
+            .initial_stream_window_size(STREAM_WINDOW_BYTES)
+            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+            .serve_with_incoming_shutdown(services, incoming, api.until_draining());
+        let server = async { tokio::try_join!(grpc, http.map(Ok)).map(|((), ())| ()) };
+        tokio::pin!(server);
+        let check = OptionFuture::from(check.map(|check| check.run(&nodes)));
+        tokio::select! {
+            stopped = &mut server => return Ok(stopped?),
+            Some(changed) = check => return Err(changed.into()),
+            () = shutdown => {}
+        }
+
+        api.drain();
+        match tokio::time::timeout(DRAIN_MAX, server).await {
+            Ok(stopped) => Ok(stopped?),
+            Err(_) => {
+                tracing::warn!("connections are still open after the time for draining");
+                Ok(())
+            }
+        }
+    }
+}
+
+/// Reports readiness to the gRPC health service. When the gateway drains it ends, and so do the health watches.
+async fn report(mut reporter: HealthReporter, mut standing: watch::Receiver<Standing>) {
+    loop {
+        let now = standing.borrow_and_update().clone();
+        let serving = now.readiness().is_ok();
+        let status = if serving { ServingStatus::Serving } else { ServingStatus::NotServing };
+        for service in ["", SERVICE_NAME] {
+            reporter.set_service_status(service, status).await;
+        }
+        if now.draining {
+            for service in ["", SERVICE_NAME] {
+                reporter.clear_service_status(service).await;
+            }
+            return;
+        }
+        if standing.changed().await.is_err() {
+            return;
+        }
+    }
+}
