@@ -87,6 +87,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: its serving thread takes {{ $value | humanizeDuration }} a turn"
           action: "It lacks processor time, or does something that takes too long. Every request waits that long."
+      - alert: PaycoreThreadSaturated
+        expr: rate(paycore_thread_cpu_seconds_total{thread!="other"}[5m]) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: thread {{ $labels.thread }} uses a whole core"
+          action: "If all workers are busy, add threads or machines. Otherwise a gateway needs more client connections, and a node more groups."
       - alert: PaycoreRestarting
         expr: changes(paycore_process_start_timestamp_seconds[30m]) > 3
         labels: {severity: warning}

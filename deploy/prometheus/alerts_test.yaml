@@ -180,3 +180,15 @@ tests:
         eval_time: 1h
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreScrubFound",alertstate="firing",instance="n1",job="paycore",severity="critical"}', value: 1}
+
+  - name: one saturated worker warns, and the sum of the other threads does not
+    interval: 1m
+    input_series:
+      - {series: 'paycore_thread_cpu_seconds_total{job="paycore",instance="g1",thread="worker-0"}', values: '0+58x20'}
+      - {series: 'paycore_thread_cpu_seconds_total{job="paycore",instance="g1",thread="worker-1"}', values: '0+30x20'}
+      - {series: 'paycore_thread_cpu_seconds_total{job="paycore",instance="g1",thread="other"}', values: '0+90x20'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PaycoreThreadSaturated",alertstate="firing",instance="g1",job="paycore",severity="warning",thread="worker-0"}', value: 1}
