@@ -30,6 +30,10 @@ pub struct NodeConfig {
     pub products: &'static dyn Products,
     /// Replicas of each group in a new cluster, as far as there are nodes.
     pub replicas: usize,
+    /// The zone of each node that has one.
+    pub zones: BTreeMap<u64, String>,
+    /// How long a group and its nodes must have been stable before its lead moves to a less busy node. `None`: it never does.
+    pub spread_leaders_after: Option<Duration>,
     /// The cluster exists, and the node joins it: it keeps nothing before a leader sends it something, and makes no group.
     pub joins: bool,
     /// The cluster has a test clock. In a new cluster it starts at this time.
@@ -72,6 +76,8 @@ impl NodeConfig {
             groups: None,
             products,
             replicas: REPLICAS,
+            zones: BTreeMap::new(),
+            spread_leaders_after: None,
             joins: false,
             test_clock: None,
             store: StoreKind::default(),

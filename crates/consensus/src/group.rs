@@ -28,7 +28,7 @@ pub(crate) mod state;
 pub(crate) mod status;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::future::BoxFuture;
 use ledger::GroupId;
@@ -60,6 +60,8 @@ pub struct Group {
     pub(crate) receiver: tokio::sync::Mutex<Receiver>,
     /// Held while this node changes the membership or seals the group.
     pub(crate) change: Arc<tokio::sync::Mutex<()>>,
+    /// The term in which an operator made this node the leader, or 0. The pin ends with that term.
+    pub(crate) pinned_term: AtomicU64,
     /// Set by the one task that ends the group here, because the node leaves it or its shards go to successors.
     pub(crate) is_ending: AtomicBool,
     /// Turns true when the group's tasks are to end.
@@ -155,6 +157,12 @@ impl Group {
         if let Err(error) = self.raft.shutdown().await {
             tracing::error!(group = %self.id(), %error, "a group did not end well");
         }
+    }
+
+    /// Keeps this node's present lead from being spread to another node, or allows that again.
+    pub(crate) fn set_pinned(&self, is_pinned: bool) {
+        let term = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
+        self.pinned_term.store(if is_pinned { term } else { 0 }, Ordering::Release);
     }
 
     /// Whether the node is giving up the group. From then on, a successor on another thread may change its ledgers.

@@ -17,6 +17,7 @@ mod rebuild;
 mod regroup;
 mod scrub;
 pub(crate) mod shard_count;
+mod spread;
 mod start;
 mod tenancy;
 

@@ -2,7 +2,9 @@
 
 pub(crate) mod failover;
 pub(crate) mod heartbeat;
+pub(crate) mod lead_offer;
 pub(crate) mod messages;
+pub(crate) mod proximity;
 pub(crate) mod register;
 pub(crate) mod responder;
 pub(crate) mod roster;

@@ -1,24 +1,86 @@
 //! Which nodes vote in which group of a new cluster.
 //!
-//! The groups are dealt to the nodes in turn, so that replicas and first leaders spread evenly. All nodes compute
-//! the same from the same topology. Once a group exists, its membership says who votes, and this does not.
+//! All nodes compute the same from the same topology. Once a group exists, its membership says who votes, and this does not.
+
+use std::collections::BTreeMap;
 
 use ledger::GroupId;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::config::NodeConfig;
+use crate::raft::codec;
+
+/// The most nodes that releases before 0.3.0 allow.
+const RELEASED_NODES_MAX: usize = 9;
+
+/// The voters of each group. The first of them creates the group, and is its first leader.
+type Placement = BTreeMap<GroupId, Vec<u64>>;
 
 /// The voters of a group in a new cluster. The first of them makes the group.
 pub(crate) fn voters(group: GroupId, config: &NodeConfig) -> Vec<u64> {
-    let nodes: Vec<u64> = config.peers.keys().copied().collect();
-    let groups = config.shards.first_groups(config.groups);
-    let first = groups
-        .iter()
-        .position(|first| *first == group)
-        .unwrap_or(0)
-        .checked_rem(nodes.len())
-        .unwrap_or(0);
-    let count = config.replicas.clamp(1, nodes.len().max(1));
-    nodes.iter().cycle().skip(first).take(count).copied().collect()
+    let mut placement = if is_released(config) { in_turn(config) } else { by_load(config) };
+    placement.remove(&group).unwrap_or_default()
+}
+
+/// Nodes create a cluster only if they agree on this. Otherwise two of them could each create the same group.
+pub(crate) fn fingerprint(config: &NodeConfig) -> u64 {
+    if is_released(config) { 0 } else { xxh3_64(&codec::encode(&by_load(config))) }
+}
+
+/// Whether an older release can run this topology. It must then compute the same placement.
+fn is_released(config: &NodeConfig) -> bool {
+    config.zones.is_empty()
+        && config.peers.len() <= RELEASED_NODES_MAX
+        && config.groups.is_none_or(|groups| groups >= config.shards.count())
+}
+
+fn in_turn(config: &NodeConfig) -> Placement {
+    let count = config.replicas.max(1).min(config.peers.len());
+    let from = |first| config.peers.keys().cycle().skip(first).take(count).copied().collect();
+    let groups = config.shards.first_groups(config.groups).into_iter().enumerate();
+    groups.map(|(rank, group)| (group, from(rank))).collect()
+}
+
+/// A node, and what it has been given so far.
+#[derive(Clone, Copy)]
+struct Load<'a> {
+    node: u64,
+    zone: Option<&'a String>,
+    replicas: usize,
+    leads: usize,
+}
+
+/// Gives each replica to the least loaded node of the zones that have least of the group.
+fn by_load(config: &NodeConfig) -> Placement {
+    let idle =
+        |node: &u64| Load { node: *node, zone: config.zones.get(node), replicas: 0, leads: 0 };
+    let mut loads: Vec<Load<'_>> = config.peers.keys().map(idle).collect();
+    let mut groups = config.shards.first_groups(config.groups);
+    // The meta group gets the lowest ids. Until the directory is filled, nodes search for it in that order.
+    groups.rotate_right(1);
+    let meta = GroupId::single(config.shards.meta());
+    let mut placement = Placement::new();
+    for group in groups {
+        let mut chosen: Vec<Load<'_>> = Vec::new();
+        while chosen.len() < config.replicas.max(1) {
+            let leads = chosen.is_empty() && group != meta;
+            let free =
+                loads.iter_mut().filter(|load| chosen.iter().all(|voter| voter.node != load.node));
+            let best = free.min_by_key(|load| {
+                let in_zone =
+                    chosen.iter().filter(|voter| load.zone.is_some() && voter.zone == load.zone);
+                (if leads { load.leads } else { in_zone.count() }, load.replicas)
+            });
+            let Some(best) = best else { break };
+            best.replicas = best.replicas.saturating_add(1);
+            best.leads = best.leads.saturating_add(usize::from(leads));
+            chosen.push(*best);
+        }
+        placement.insert(group, chosen.iter().map(|voter| voter.node).collect());
+    }
+    let leads = |node: &u64| loads.iter().find(|load| load.node == *node).map(|load| load.leads);
+    placement.entry(meta).or_default().sort_by_key(leads);
+    placement
 }
 
 #[cfg(test)]
@@ -35,6 +97,49 @@ mod tests {
 
     fn voters(shard: u16, config: &NodeConfig) -> Vec<u64> {
         super::voters(GroupId::single(shard), config)
+    }
+
+    /// One node for each letter, which names its zone.
+    fn zoned(zones: &str, replicas: usize, groups: u16) -> NodeConfig {
+        let config = config(u64::try_from(zones.len()).unwrap(), replicas);
+        let zones = (1..).zip(zones.chars().map(String::from)).collect();
+        NodeConfig { zones, groups: Some(groups), shards: Shards::new(64).unwrap(), ..config }
+    }
+
+    #[test]
+    fn no_zone_gets_a_majority() {
+        for (zones, replicas) in [("aaabbbccc", 3), ("aaaaabc", 3), ("aabbccd", 3), ("aaaabbc", 5)]
+        {
+            for groups in [1, 5, 64] {
+                let config = zoned(zones, replicas, groups);
+                for group in config.shards.first_groups(config.groups) {
+                    let voters = super::voters(group, &config);
+                    assert_eq!(voters.len(), replicas);
+                    for zone in config.zones.values() {
+                        let held = voters.iter().filter(|node| config.zones[*node] == *zone);
+                        assert!(held.count() <= replicas / 2, "{zones}: {voters:?}");
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn replicas_and_leaders_spread_over_many_nodes() {
+        let placement = by_load(&zoned(&"abc".repeat(9), 3, 27));
+        for node in 1..=27 {
+            let replicas = placement.values().filter(|voters| voters.contains(&node)).count();
+            assert!((3..=4).contains(&replicas), "{placement:?}");
+            assert!(placement.values().any(|voters| voters[0] == node), "{placement:?}");
+        }
+        let few = by_load(&NodeConfig { groups: Some(2), ..config(9, 3) });
+        assert_eq!(Vec::from_iter(few.into_values().flatten()), Vec::from_iter(1..=9_u64));
+    }
+
+    #[test]
+    fn other_zones_give_another_fingerprint() {
+        assert_eq!(fingerprint(&config(9, 3)), 0);
+        assert_ne!(fingerprint(&zoned("aabbcc", 3, 2)), fingerprint(&zoned("abcabc", 3, 2)));
     }
 
     #[test]

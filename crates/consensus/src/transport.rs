@@ -1,4 +1,4 @@
-//! How nodes talk: four lanes from every node to every other one, each a bidirectional stream of parcels.
+//! How nodes talk: up to four lanes from every node to every other one, each a bidirectional stream of parcels.
 //!
 //! - **bulk** carries entries of all groups, pipelined; **control** carries votes, heartbeats and beats, which must not
 //!   wait behind entries; **snapshot** carries pages and volumes, which must not hold up either.
@@ -102,10 +102,10 @@ impl Lane {
     }
 
     /// How often whoever dialled probes it while it is silent.
-    const fn probe_every(self) -> Duration {
+    const fn probe_every(self, is_near: bool) -> Duration {
         match self {
-            Self::Bulk | Self::Control | Self::CrossShard => PROBE_EVERY,
-            Self::Snapshot => PROBE_SELDOM,
+            Self::Bulk | Self::Control | Self::CrossShard if is_near => PROBE_EVERY,
+            _ => PROBE_SELDOM,
         }
     }
 
@@ -145,10 +145,14 @@ pub(crate) enum Kind {
     CrossShard,
     /// A replica whose state is lost wants a checkpoint that reaches to where its log begins.
     Want,
+    /// Groups that the sender leads, and would hand to a less busy node.
+    OfferLead,
+    /// An operator chose the receiver as the leader.
+    PinLead,
 }
 
 impl Kind {
-    const ALL: [Self; 14] = [
+    const ALL: [Self; 16] = [
         Self::Answer,
         Self::Refusal,
         Self::Append,
@@ -163,6 +167,8 @@ impl Kind {
         Self::Install,
         Self::CrossShard,
         Self::Want,
+        Self::OfferLead,
+        Self::PinLead,
     ];
 
     const fn number(self) -> u32 {
@@ -181,6 +187,8 @@ impl Kind {
             Self::Install => 12,
             Self::CrossShard => 13,
             Self::Want => 14,
+            Self::OfferLead => 15,
+            Self::PinLead => 16,
         }
     }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use ledger::Shards;
 
-/// Replicas of one shard at the most: more than anybody runs, and each is asked when a leader is looked for.
-const REPLICAS_MAX: usize = 16;
+/// Nodes that may have a replica of one shard: all nodes of the largest cluster.
+const REPLICAS_MAX: usize = 128;
 
 /// Where the shards and the meta group are: for each its replicas, by node id, each with the `host:port` of its gRPC door.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -161,7 +161,7 @@ pub enum ConfigError {
         /// How many are placed.
         placed: usize,
     },
-    /// Give the shard 1 to 16 replicas.
+    /// Give the shard 1 to 128 nodes.
     #[error("shard {shard} has {replicas} replicas; 1 to {REPLICAS_MAX} are possible")]
     Replicas {
         /// The shard.

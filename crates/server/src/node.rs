@@ -145,6 +145,8 @@ impl Plan {
         );
         config.groups = self.topology.groups;
         config.replicas = self.topology.replication();
+        config.zones = self.topology.zones();
+        config.spread_leaders_after = self.topology.spread_leaders_after();
         config.joins = self.joins;
         config.test_clock = self.topology.test_clock_start();
         let (consensus, store) = (self.topology.consensus, self.topology.store);

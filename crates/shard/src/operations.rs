@@ -192,8 +192,11 @@ impl ClusterRpc for Operations {
         request: Request<TransferLeaderRequest>,
     ) -> Result<Response<ChangeReply>, Status> {
         let by = attribution(&request)?;
-        let TransferLeaderRequest { shard, node_id } = request.into_inner();
-        self.change(shard, Change::Lead { node: node(node_id)? }, by).await
+        let TransferLeaderRequest { shard, node_id, is_unpinned } = request.into_inner();
+        let node = node(node_id)?;
+        let change =
+            if is_unpinned { Change::LeadUnpinned { node } } else { Change::Lead { node } };
+        self.change(shard, change, by).await
     }
 
     async fn regroup(
@@ -466,7 +469,9 @@ fn describe(change: &Change) -> String {
             promoted.chain(demoted).collect::<Vec<_>>().join(" and ")
         }
         Change::Remove { node } => format!("removed node {node}"),
-        Change::Lead { node } => format!("moved leadership to node {node}"),
+        Change::Lead { node } | Change::LeadUnpinned { node } => {
+            format!("moved leadership to node {node}")
+        }
     }
 }
 
@@ -479,15 +484,18 @@ fn wrong(field: &'static str, description: impl Into<String>) -> Status {
 }
 
 fn node_status(overview: Overview) -> NodeStatus {
-    let peers = overview.peers.into_iter().map(|PeerOverview { node, address, is_up }| PeerState {
-        node_id: node,
-        address: address.unwrap_or_default(),
-        is_up,
-    });
+    let peers =
+        overview.peers.into_iter().map(|PeerOverview { node, address, is_up, zone }| PeerState {
+            node_id: node,
+            address: address.unwrap_or_default(),
+            is_up,
+            zone: zone.unwrap_or_default(),
+        });
     NodeStatus {
         node_id: overview.node,
         address: overview.address.unwrap_or_default(),
         disk: overview.disk.to_vec().into(),
+        zone: overview.zone.unwrap_or_default(),
         is_drained: overview.is_drained,
         is_restarting: overview.is_restarting,
         clock_ms: overview.clock_ms,
@@ -525,6 +533,7 @@ fn replica_state(replica: &Replica) -> ReplicaState {
         term: status.term,
         leader: status.leader.unwrap_or(0),
         members: members.collect(),
+        is_pinned: status.is_pinned,
         is_changing: status.is_changing,
         last_log_index: status.last_log.unwrap_or(0),
         committed_index: status.committed.unwrap_or(0),

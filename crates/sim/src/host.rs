@@ -65,6 +65,8 @@ impl Plan {
         config.groups = self.groups;
         config.joins = id > self.nodes;
         config.replicas = usize::try_from(self.replicas).unwrap_or(usize::MAX);
+        // Short enough for leaders to move between the faults of a run.
+        config.spread_leaders_after = Some(std::time::Duration::from_secs(2));
         config.log.segment_bytes = SEGMENT_BYTES;
         config.log.cache_bytes = SEGMENT_BYTES;
         config.checkpoint.log_bytes_min = CHECKPOINT_BYTES;

@@ -3,10 +3,12 @@
 //! The same file lies on every machine. A process is told which of the nodes it is, and finds everybody else here.
 
 mod fixed;
+mod zones;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use access::Callbacks;
 use figment::Figment;
@@ -26,8 +28,16 @@ use super::test_clock::TestClockSpec;
 use super::tls::Tls;
 use crate::exit::Failure;
 
-/// Nodes of one cluster at the most: past nine voters every write waits for five of them, and gains no safety worth it.
-const NODES_MAX: usize = 9;
+/// Every node keeps connections to every other one, and hears its clock.
+const NODES_MAX: usize = 128;
+
+/// Past nine voters every write waits for more than five of them, and gains no safety worth it.
+const REPLICAS_MAX: usize = 9;
+
+/// Longer than a node takes that crashes soon after each start.
+const fn default_spread_delay_s() -> u32 {
+    15
+}
 
 /// Gateways of one cluster at the most; each keeps a stream to every node.
 const GATEWAYS_MAX: usize = 64;
@@ -56,7 +66,11 @@ pub struct Topology {
     #[serde(default = "three")]
     #[schema(default = three)]
     pub replicas: usize,
-    /// The nodes, which store the ledger. A cluster has 1 to 9.
+    /// Seconds that a group and its nodes must have been stable before its leader moves to a less busy node. 0 turns that off.
+    #[serde(default = "default_spread_delay_s")]
+    #[schema(default = default_spread_delay_s)]
+    spread_leaders_after_s: u32,
+    /// The nodes, which store the ledger. A cluster has 1 to 128.
     pub nodes: Vec<NodeSpec>,
     /// The stateless gateways, which serve the APIs. A cluster has 1 to 64.
     pub gateways: Vec<GatewaySpec>,
@@ -108,6 +122,10 @@ pub struct NodeSpec {
     /// TLS or authentication, so keep it on loopback or a monitoring network.
     #[serde(default)]
     pub admin: Option<String>,
+    /// The data centre or rack that it can fail with. No zone gets a majority of a group's replicas. A node without one
+    /// counts as a zone of its own.
+    #[serde(default)]
+    pub zone: Option<String>,
 }
 
 /// One gateway.
@@ -316,6 +334,13 @@ impl Topology {
         self.replicas.min(self.nodes.len())
     }
 
+    /// How long things must be stable before leaders spread by themselves; `None` if they never do.
+    #[must_use]
+    pub fn spread_leaders_after(&self) -> Option<Duration> {
+        let seconds = u64::from(self.spread_leaders_after_s);
+        (seconds > 0).then(|| Duration::from_secs(seconds))
+    }
+
     /// How many nodes may die without a write being refused for longer than an election.
     pub fn spare_nodes(&self) -> usize {
         self.replication().saturating_sub(1) / 2
@@ -335,8 +360,8 @@ impl Topology {
         if Shards::new(self.shards).is_none() {
             wrong.push(format!("`shards` is {}; use 1 to {SHARDS_MAX}", self.shards));
         }
-        if !(1..=NODES_MAX).contains(&self.replicas) {
-            wrong.push(format!("`replicas` is {}; use 1 to {NODES_MAX}", self.replicas));
+        if !(1..=REPLICAS_MAX).contains(&self.replicas) {
+            wrong.push(format!("`replicas` is {}; use 1 to {REPLICAS_MAX}", self.replicas));
         }
         if let Some(groups) = self.groups.filter(|groups| !(1..=self.shards).contains(groups)) {
             wrong.push(format!("`groups` is {groups}; use 1 to `shards` ({})", self.shards));
@@ -345,6 +370,7 @@ impl Topology {
         wrong.extend(self.callbacks.as_ref().and_then(CallbackSpec::wrong));
         wrong.extend(self.test_clock.as_ref().and_then(|spec| spec.start().err()));
         wrong.extend(self.wrong_members());
+        wrong.extend(self.wrong_zones());
         wrong.extend(self.wrong_accepted_changes());
         wrong.extend(self.consensus.wrong());
         wrong.extend(self.tls.wrong());

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::sync::atomic::Ordering;
 
 use ledger::GroupId;
 use openraft::ServerState;
@@ -24,6 +25,8 @@ pub struct ReplicaStatus {
     pub leader: Option<u64>,
     /// This node is the leader.
     pub is_leader: bool,
+    /// This node leads because an operator chose it.
+    pub is_pinned: bool,
     /// The voters; of both sets, while they change.
     pub voters: Vec<u64>,
     /// The voters are changing, and the change is not complete.
@@ -88,6 +91,8 @@ impl Group {
             term: metrics.vote.leader_id.term,
             leader: metrics.current_leader,
             is_leader: metrics.state == ServerState::Leader,
+            is_pinned: metrics.state == ServerState::Leader
+                && self.pinned_term.load(Ordering::Acquire) == metrics.vote.leader_id.term,
             voters: metrics.membership_config.voter_ids().collect(),
             membership: metrics.membership_config.log_id().as_ref().map(|at| at.index),
             is_changing: metrics.membership_config.get_joint_config().len() > 1,

@@ -25,7 +25,7 @@ use crate::group::Group;
 use crate::peers::roster::TurnedAway;
 use crate::raft::{DiskId, Member};
 use crate::runtime;
-use crate::transport::Lane;
+use crate::transport::{CallError, Kind, Lane, Message, Refusal};
 
 /// How long a change may take before its asker is told that nobody knows yet. Two commits, each a round trip and a sync.
 pub(super) const CHANGE_MAX: Duration = Duration::from_secs(10);
@@ -63,7 +63,12 @@ pub enum Change {
         /// The node.
         node: u64,
     },
-    /// A voter is to lead.
+    /// A voter is to lead, and the cluster may move the lead again by itself.
+    LeadUnpinned {
+        /// The node.
+        node: u64,
+    },
+    /// A voter is to lead. The lead is pinned to it until the next election.
     Lead {
         /// The node.
         node: u64,
@@ -145,6 +150,7 @@ impl Node {
             let site = Arc::clone(&self.0);
             let replica = self.replica(shard).ok_or(ChangeError::NotLeader { leader: None })?;
             let host = Arc::clone(replica.group());
+            site.pause_spreading();
             // Take the turn here and not in the task: tasks start in any order, so a later call could overtake this one.
             let turn =
                 Arc::clone(&host.change).try_lock_owned().map_err(|_| ChangeError::UnderWay)?;
@@ -204,7 +210,7 @@ impl Now {
 }
 
 impl Site {
-    async fn change(
+    pub(super) async fn change(
         &self,
         host: &Group,
         shard: u16,
@@ -225,7 +231,8 @@ impl Site {
             }
             Change::Voters { add, remove } => self.change_voters(host, &now, add, remove).await,
             Change::Remove { node } => remove(host, &now, node).await,
-            Change::Lead { node } => self.lead(host, &now, node).await,
+            Change::Lead { node } => self.lead(host, &now, node, true).await,
+            Change::LeadUnpinned { node } => self.lead(host, &now, node, false).await,
         }
     }
 
@@ -325,8 +332,15 @@ impl Site {
     }
 
     /// Hands the lead to a voter, and waits until it has it.
-    async fn lead(&self, host: &Group, now: &Now, node: u64) -> Result<Changed, ChangeError> {
+    async fn lead(
+        &self,
+        host: &Group,
+        now: &Now,
+        node: u64,
+        pins: bool,
+    ) -> Result<Changed, ChangeError> {
         if node == self.config.node_id {
+            host.set_pinned(pins);
             return Ok(WAS_SO);
         }
         if !now.targets.contains(&node) {
@@ -346,7 +360,19 @@ impl Site {
         let led = runtime::timeout(LEAD_MAX, led_by(host, node)).await;
         let led = led.unwrap_or(Err(ChangeError::Unknown))?;
         Operation::LeadSeen.reached();
+        if pins {
+            self.pin(host, node).await?;
+        }
         Ok(led)
+    }
+
+    async fn pin(&self, host: &Group, leader: u64) -> Result<(), ChangeError> {
+        let question = Message::question(host.id(), Kind::PinLead, bytes::Bytes::new());
+        match self.peers.link(leader).call(Lane::Control, question, LEAD_MAX).await {
+            // An older release does not know the question, and never gives a lead away.
+            Ok(_) | Err(CallError::Refused(Refusal::Unreadable)) => Ok(()),
+            Err(_) => Err(ChangeError::Unknown),
+        }
     }
 }
 

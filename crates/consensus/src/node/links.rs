@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use super::Site;
 use crate::peers::failover;
 use crate::peers::heartbeat;
+use crate::peers::proximity;
 use crate::runtime;
 use crate::stop::StopReason;
 use crate::transport::Lane;
@@ -34,6 +35,7 @@ pub(super) async fn follow(site: Arc<Site>, mut going_down: watch::Receiver<bool
             let _stopped = site.refuse(StopReason::DiskReplaced);
             break;
         }
+        proximity::update(&site.responder, &site.peers);
         for peer in peers {
             running.entry(peer).or_insert_with(|| begin(&site, peer));
         }

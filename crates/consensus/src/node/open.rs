@@ -19,7 +19,7 @@ use crate::peers::register::Register;
 use crate::peers::responder::Responder;
 use crate::peers::roster::{Known, Roster};
 use crate::peers::witness::Witness;
-use crate::placement::voters;
+use crate::placement::{fingerprint, voters};
 use crate::raft::log_store::LogStore;
 use crate::shard::cold;
 use crate::stop::{StopReason, StopSwitch};
@@ -94,7 +94,10 @@ impl Node {
         let configured = (config.shards, config.peers.clone());
         let roster = Roster::new(config.node_id, disk_id, configured, known);
         let roster = Arc::new(
-            roster.with_test_clock(config.test_clock.is_some()).with_first_groups(config.groups),
+            roster
+                .with_test_clock(config.test_clock.is_some())
+                .with_first_groups(config.groups)
+                .with_placement(fingerprint(&config), config.zones.clone()),
         );
         if config.joins {
             roster.settle();

@@ -15,6 +15,8 @@ pub struct Overview {
     pub node: u64,
     /// Where it listens, as it was told.
     pub address: Option<String>,
+    /// Its zone, if it has one.
+    pub zone: Option<String>,
     /// What its data directory was born with.
     pub disk: DiskId,
     /// Nothing is led from here, by an operator's wish or for a restart.
@@ -44,6 +46,8 @@ pub struct PeerOverview {
     pub address: Option<String>,
     /// Whether it can be asked.
     pub is_up: bool,
+    /// Its zone, if that is known.
+    pub zone: Option<String>,
 }
 
 impl Node {
@@ -57,11 +61,13 @@ impl Node {
             let peers = roster.peers().into_iter().map(|node| PeerOverview {
                 node,
                 address: roster.address(node),
+                zone: roster.zone(node),
                 is_up: site.peers.link(node).is_up(Lane::Control),
             });
             Overview {
                 node: roster.node,
                 address: roster.address(roster.node),
+                zone: roster.zone(roster.node),
                 disk: roster.disk,
                 is_drained: self.is_drained(),
                 is_restarting: self.is_restarting(),

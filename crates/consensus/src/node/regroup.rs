@@ -74,6 +74,7 @@ impl Node {
     ) -> BoxFuture<'_, Result<(), RegroupError>> {
         Box::pin(async move {
             let site = &self.0;
+            site.pause_spreading();
             let group =
                 site.responder.host(group).ok_or(RegroupError::NotLeader { leader: None })?;
             let Leadership { leads, leader, .. } = *group.leadership.borrow();

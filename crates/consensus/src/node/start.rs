@@ -1,7 +1,7 @@
 //! Taking part: recollect what was promised, start the groups, make a new cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use openraft::error::{InitializeError, RaftError};
 use openraft::{Config, SnapshotPolicy};
 use tokio::sync::{Notify, watch};
 
-use super::{Node, Site, hand_over, links, tenancy};
+use super::{Node, Site, hand_over, links, spread, tenancy};
 use crate::config::NodeConfig;
 use crate::failpoint::Operation;
 use crate::group::Group;
@@ -96,6 +96,9 @@ impl Node {
             let (responder, peers) = (Arc::clone(&site.responder), Arc::clone(&site.peers));
             runtime::spawn(heartbeat::tend(responder, peers, site.going_down.subscribe()));
             runtime::spawn(hand_over::run(Arc::clone(site)));
+            if let Some(delay) = site.config.spread_leaders_after {
+                runtime::spawn(spread::run(Arc::clone(site), delay));
+            }
             site.begin_scrub();
             let calls = site.calls.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(calls) = calls {
@@ -285,6 +288,7 @@ impl Site {
             clock: Arc::clone(&self.clock),
             receiver: tokio::sync::Mutex::default(),
             change: Arc::default(),
+            pinned_term: AtomicU64::new(0),
             is_ending: AtomicBool::new(false),
             ends: watch::Sender::new(false),
         });
@@ -336,7 +340,7 @@ impl Site {
                 {
                     tracing::error!(
                         node,
-                        "the cluster is not created: this node and the other differ in `groups`; give all nodes the same topology and release"
+                        "the cluster is not created: this node and the other differ in `groups`, nodes or zones; give all nodes the same topology and release"
                     );
                 }
                 runtime::sleep(ASK_EVERY).await;

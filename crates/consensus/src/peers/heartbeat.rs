@@ -1,10 +1,11 @@
-//! Beats: what every node tells every other one several times a second.
+//! Beats: what every node tells every other one: several times a second, or less often if that is [far](super::proximity).
 //!
 //! A beat carries what this node has seen others promise, its newest digests, and which nodes there are; its answer carries
 //! a wall clock. The
 //! same rhythm acts on what the clocks say: a node whose own clock is wrong does not stand for election, and hands over
 //! what it leads; so does one whose disk is nearly full, to somebody who has room.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use tokio::sync::watch;
 use crate::clock::ClockAlarm;
 use crate::group::Group;
 use crate::peers::messages::{HeartbeatAnswer, NodeHeartbeat};
+use crate::peers::proximity;
 use crate::peers::responder::Responder;
 use crate::peers::witness::Promise;
 use crate::raft::codec;
@@ -24,6 +26,9 @@ use crate::transport::{Kind, Lane, Link, Message, Peers};
 
 /// Between two beats to the same peer.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_millis(200);
+
+/// The same for a far peer. Even the slowest answer then comes within the three seconds for which a clock counts.
+const FAR_HEARTBEAT_EVERY: Duration = Duration::from_millis(1_800);
 
 /// An answer that comes later than this says nothing about a clock.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
@@ -37,22 +42,20 @@ pub(crate) async fn send(
     link: Arc<Link>,
     mut stop: watch::Receiver<bool>,
 ) {
+    // How many nodes the peer has been told of since it last failed to answer.
+    let mut nodes_told = 0;
     while !*stop.borrow() {
-        let sent = responder.clock.reading();
-        let beat = NodeHeartbeat {
-            wall_ms: sent.wall_ms,
-            promises: responder.witness.all(),
-            digests: responder
-                .hosts()
-                .iter()
-                .filter(|host| host.is_established())
-                .map(|host| (host.id(), host.state.digests().newest()))
-                .collect(),
-            foreign: responder.foreign_to(link.peer),
-            nodes: responder.roster.nodes(),
-        };
+        let (sent, nodes_known) = (responder.clock.reading(), responder.roster.node_count());
+        if !link.is_up(Lane::Control) {
+            nodes_told = 0;
+            pause(&mut stop, HEARTBEAT_EVERY).await;
+            continue;
+        }
+        let beat = compose(&responder, &link, sent.wall_ms, nodes_told < nodes_known);
         let question = Message::question(NO_GROUP, Kind::NodeHeartbeat, codec::encode(&beat));
         let answer = link.call(Lane::Control, question, ANSWER_TIMEOUT).await;
+        nodes_told = if answer.is_ok() { nodes_known } else { 0 };
+        let is_slow = answer.is_ok() && !link.is_near();
         match answer.map(|answer| codec::decode::<HeartbeatAnswer>(&answer)) {
             Ok(Ok(answer)) => {
                 responder.clock.heard(link.peer, answer.wall_ms, sent);
@@ -64,7 +67,21 @@ pub(crate) async fn send(
             }
             Err(error) => tracing::trace!(peer = link.peer, %error, "no answer to a beat"),
         }
-        pause(&mut stop).await;
+        pause(&mut stop, if is_slow { FAR_HEARTBEAT_EVERY } else { HEARTBEAT_EVERY }).await;
+    }
+}
+
+fn compose(responder: &Responder, link: &Link, wall_ms: u64, has_new_nodes: bool) -> NodeHeartbeat {
+    let (hosts, is_near) = (responder.hosts(), link.is_near());
+    let mut promises = responder.witness.all();
+    promises.retain(|(group, ..)| is_near || hosts.iter().any(|host| host.id() == *group));
+    let established = hosts.iter().filter(|host| host.is_established());
+    NodeHeartbeat {
+        wall_ms,
+        promises,
+        digests: established.map(|host| (host.id(), host.state.digests().newest())).collect(),
+        foreign: responder.foreign_to(link.peer),
+        nodes: if is_near || has_new_nodes { responder.roster.nodes() } else { BTreeMap::new() },
     }
 }
 
@@ -107,15 +124,16 @@ pub(crate) async fn tend(
                 hand_over(&peers, &host).await;
             }
         }
-        pause(&mut stop).await;
+        proximity::update(&responder, &peers);
+        pause(&mut stop, HEARTBEAT_EVERY).await;
     }
 }
 
-async fn pause(stop: &mut watch::Receiver<bool>) {
+async fn pause(stop: &mut watch::Receiver<bool>, time: Duration) {
     tokio::select! {
         biased;
         _ = stop.changed() => {}
-        () = runtime::sleep(HEARTBEAT_EVERY) => {}
+        () = runtime::sleep(time) => {}
     }
 }
 

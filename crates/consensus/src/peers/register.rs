@@ -24,7 +24,7 @@ const MAGIC: [u8; 7] = *b"PAYROST";
 /// The form of feature level 3, which adds the shards' epochs. It is used once there are any.
 const MAGIC_WITH_EPOCHS: [u8; 7] = *b"PAYEPOC";
 
-/// The longest file that is read: nine nodes and sixty-four groups take a few kilobytes.
+/// The longest file that is read: 128 nodes and 64 groups take at most 50 kB.
 const LEN_MAX: u64 = 1 << 20;
 
 /// Writes the roster down.

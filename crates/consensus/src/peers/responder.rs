@@ -18,6 +18,7 @@ use crate::group::rebuild::Rebuilds;
 use crate::group::snapshot::InstallRequest;
 use crate::group::state::GroupState;
 use crate::group::{Group, digest};
+use crate::peers::lead_offer::{LeadOffer, SpreadPause};
 use crate::peers::messages::{
     Acked, AppendAnswer, AppendRequest, Foreign, HeartbeatAnswer, NodeHeartbeat, Recalled, Wanting,
 };
@@ -72,6 +73,7 @@ pub(crate) struct Responder {
     /// Groups that have had a leader, and whose predecessors this node has not retired yet. At most one for each shard.
     established: RwLock<BTreeSet<GroupId>>,
     calls: mpsc::Sender<Call>,
+    pub(crate) spread_pause: SpreadPause,
     /// Nothing is to be led from here, by an operator's wish or for a restart.
     pub(crate) is_drained: watch::Sender<bool>,
     /// It is for a restart.
@@ -107,6 +109,7 @@ impl Responder {
             established: RwLock::default(),
             handler: shard_lane::Slot::new(),
             calls,
+            spread_pause: SpreadPause::default(),
             is_drained: watch::Sender::new(false),
             is_restarting: watch::Sender::new(false),
             has_room,
@@ -219,6 +222,14 @@ impl Responder {
             Kind::Offer | Kind::Piece | Kind::Install if self.rebuilds.get(group).is_some() => {
                 let rebuild = self.rebuilds.get(group).ok_or(Refusal::NotRunning)?;
                 rebuild.answer(asker.node, kind, (&head, bodies.first())).await
+            }
+            Kind::OfferLead => {
+                let offers: Vec<LeadOffer> = read(&head)?;
+                Ok(codec::encode(&self.accept_lead(&offers)))
+            }
+            Kind::PinLead => {
+                self.running(group)?.set_pinned(true);
+                Ok(Bytes::new())
             }
             Kind::Want => self.want(asker, group, &head),
             Kind::Offer => {

@@ -94,6 +94,10 @@ pub(crate) struct Roster {
     has_test_clock: bool,
     /// How many groups a new cluster has; 0 for one for each shard.
     first_groups: u32,
+    /// The fingerprint of a new cluster's placement.
+    first_placement: u64,
+    /// Each node's zone: as configured here, until the node itself names one.
+    zones: RwLock<BTreeMap<u64, String>>,
     configured: BTreeMap<u64, String>,
     /// Addresses that an operator named, of nodes that no membership names yet.
     introduced: RwLock<BTreeMap<u64, String>>,
@@ -121,6 +125,8 @@ impl Roster {
             shards,
             has_test_clock: false,
             first_groups: 0,
+            first_placement: 0,
+            zones: RwLock::default(),
             configured,
             introduced,
             edited: RwLock::default(),
@@ -139,6 +145,28 @@ impl Roster {
         let first_groups =
             groups.filter(|groups| *groups < self.shards.count()).map_or(0, u32::from);
         Self { first_groups, ..self }
+    }
+
+    pub(crate) fn with_placement(self, first_placement: u64, zones: BTreeMap<u64, String>) -> Self {
+        Self { first_placement, zones: RwLock::new(zones), ..self }
+    }
+
+    pub(crate) fn zone(&self, node: u64) -> Option<String> {
+        self.zones.read().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
+    }
+
+    pub(crate) fn is_meta(&self, group: GroupId) -> bool {
+        group.first() == self.shards.meta()
+    }
+
+    /// The members of this node's groups.
+    pub(crate) fn partners(&self) -> BTreeSet<u64> {
+        self.read().members()
+    }
+
+    /// How many nodes [`Self::nodes`] has. It only grows.
+    pub(crate) fn node_count(&self) -> usize {
+        self.read().nodes.len()
     }
 
     /// Tells of every change of what is known.
@@ -263,12 +291,15 @@ impl Roster {
         self.read().left.clone()
     }
 
-    /// A configured node that would create other groups than this one, by its last greeting.
+    /// A configured node that would create or place the groups otherwise than this one, by its last greeting.
     pub(crate) fn disagrees_on_groups(&self) -> Option<u64> {
         let greetings = self.greetings.read().unwrap_or_else(PoisonError::into_inner);
         greetings
             .values()
-            .find(|greeting| greeting.first_groups != self.first_groups)
+            .find(|greeting| {
+                greeting.first_groups != self.first_groups
+                    || greeting.first_placement != self.first_placement
+            })
             .map(|greeting| greeting.node)
     }
 
@@ -377,6 +408,8 @@ impl Roster {
             level_max: LEVEL_MAX,
             has_test_clock: self.has_test_clock,
             first_groups: self.first_groups,
+            first_placement: self.first_placement,
+            zone: self.zone(self.node).unwrap_or_default(),
         }
     }
 
@@ -420,6 +453,10 @@ impl Roster {
         }
         if !self.is_welcome(node, disk) {
             return Err(TurnedAway::OtherDisk(node));
+        }
+        if !greeting.zone.is_empty() && self.address(node).is_some() {
+            let mut zones = self.zones.write().unwrap_or_else(PoisonError::into_inner);
+            zones.insert(node, greeting.zone.clone());
         }
         if self.configured.contains_key(&node) {
             let mut greetings = self.greetings.write().unwrap_or_else(PoisonError::into_inner);

@@ -134,8 +134,8 @@ async fn run(link: &Link, lane: Lane, way: &Way) -> Result<(), DialError> {
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES)
         .max_frame_size(FRAME_BYTES)
-        .http2_keep_alive_interval(lane.probe_every())
-        .keep_alive_timeout(lane.probe_every())
+        .http2_keep_alive_interval(lane.probe_every(link.is_near()))
+        .keep_alive_timeout(lane.probe_every(link.is_near()))
         .keep_alive_while_idle(true)
         .connect()
         .await?;

@@ -53,6 +53,8 @@ pub(crate) struct Link {
     may_lead: AtomicBool,
     /// The peer's machine has refused a connection since a lane was last opened.
     is_refused: watch::Sender<bool>,
+    /// See [`crate::peers::proximity`].
+    is_near: watch::Sender<bool>,
 }
 
 /// One lane while it is up.
@@ -140,6 +142,7 @@ impl Link {
             found: Mutex::new(None),
             may_lead: AtomicBool::new(true),
             is_refused: watch::Sender::new(false),
+            is_near: watch::Sender::new(true),
         }
     }
 
@@ -173,6 +176,18 @@ impl Link {
 
     pub(super) fn set_refused(&self, is_refused: bool) {
         self.is_refused.send_if_modified(|was| std::mem::replace(was, is_refused) != is_refused);
+    }
+
+    pub(crate) fn is_near(&self) -> bool {
+        *self.is_near.borrow()
+    }
+
+    pub(super) fn watch_near(&self) -> watch::Receiver<bool> {
+        self.is_near.subscribe()
+    }
+
+    pub(crate) fn set_near(&self, is_near: bool) {
+        self.is_near.send_if_modified(|was| std::mem::replace(was, is_near) != is_near);
     }
 
     /// The peer knows this node with another data directory.

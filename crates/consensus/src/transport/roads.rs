@@ -11,6 +11,7 @@ use super::dial::{Way, dial};
 use super::{Lane, Link};
 use crate::peers::responder::Responder;
 use crate::peers::roster::Roster;
+use crate::runtime;
 
 /// A network between nodes.
 pub(crate) trait Network: Send + Sync {
@@ -54,13 +55,35 @@ impl Roads {
         self.0.lead_to(responder);
     }
 
+    /// Keeps a lane up while the peer is near enough to need it. A connection's probes are fixed, so it is made again when that changes.
     pub(crate) fn keep_up(
         &self,
-        lane: (Arc<Link>, Lane),
+        (link, lane): (Arc<Link>, Lane),
         roster: Arc<Roster>,
-        stop: watch::Receiver<bool>,
+        mut stop: watch::Receiver<bool>,
     ) -> BoxFuture<'static, ()> {
-        self.0.keep_up(lane, roster, stop)
+        let network = Arc::clone(&self.0);
+        Box::pin(async move {
+            let mut is_near = link.watch_near();
+            let mut is_stopped = *stop.borrow();
+            while !is_stopped {
+                let is_needed = *is_near.borrow_and_update()
+                    || matches!(lane, Lane::Control | Lane::CrossShard);
+                let (end, ended) = watch::channel(!is_needed);
+                let carrying = runtime::spawn(network.keep_up(
+                    (Arc::clone(&link), lane),
+                    Arc::clone(&roster),
+                    ended,
+                ));
+                tokio::select! {
+                    biased;
+                    _ = stop.changed() => is_stopped = true,
+                    _ = is_near.changed() => {}
+                }
+                end.send_replace(true);
+                let _ended = carrying.await;
+            }
+        })
     }
 }
 

@@ -9,6 +9,7 @@
 
 mod cluster;
 mod groups;
+mod leaders;
 mod membership;
 mod recovery;
 mod support;

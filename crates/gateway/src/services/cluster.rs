@@ -75,7 +75,8 @@ impl Cluster for ClusterApi {
         self.check_known(node_id)?;
         let leader = shard(number, meta, &self.statuses(deadline).await).leader;
         let leader = leader.ok_or_else(|| status::failure(Failure::NoLeader, None))?;
-        let request = attributed(TransferLeaderRequest { shard: number, node_id }, &grant)?;
+        let request = TransferLeaderRequest { shard: number, node_id, is_unpinned: false };
+        let request = attributed(request, &grant)?;
         let mut client = self.client(leader)?;
         changed(leader, deadline, client.transfer_leader(request)).await
     }

@@ -182,6 +182,10 @@ impl Builder {
         if let Some(groups) = self.groups {
             text.insert_str(0, &format!("groups = {groups}\n"));
         }
+        // Many tests look up a leader and then rely on it. Released builds do not know the key.
+        if self.program == Path::new(BINARY) {
+            text.insert_str(0, "spread_leaders_after_s = 0\n");
+        }
         if let Some(clients) = self.tls_clients {
             let files =
                 "ca = \"certs/ca.pem\"\ncert = \"certs/{id}.pem\"\nkey = \"certs/{id}.key\"";

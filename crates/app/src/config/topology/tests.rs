@@ -54,7 +54,7 @@ fn a_misspelt_key_is_refused_with_its_line_and_the_key_that_was_meant() {
     );
     assert_eq!(
         read(&GOOD.replace("id = 1", "id = 1\nweb = \"127.0.0.1:7201\"")).unwrap_err(),
-        "t.toml:6: column 1: unknown key `nodes.0.web`; valid keys: id, grpc, admin"
+        "t.toml:6: column 1: unknown key `nodes.0.web`; valid keys: id, grpc, admin, zone"
     );
     let text = format!("{GOOD}\n[store]\nkind = \"sleds\"\n");
     assert_eq!(
@@ -150,4 +150,33 @@ fn a_shard_has_three_replicas_unless_the_file_says_otherwise() {
     assert_eq!(replication(&all), Ok((5, 2)));
     let none = GOOD.replace("shards = 1", "shards = 1\nreplicas = 0");
     assert_eq!(read(&none).unwrap_err(), "t.toml: `replicas` is 0; use 1 to 9");
+}
+
+/// One node for each letter, which names its zone. A space is a node without one.
+fn with_zones(replicas: usize, zones: &str) -> Result<Topology, String> {
+    let head =
+        format!("name = 't'\nshards = 1\nreplicas = {replicas}\n[[gateways]]\ngrpc = 'g:1'\n");
+    read(&(1..).zip(zones.chars()).fold(head, |text, (id, zone): (u64, char)| {
+        let zone = if zone == ' ' { String::new() } else { format!("zone = '{zone}'\n") };
+        format!("{text}[[nodes]]\nid = {id}\ngrpc = 'host-{id}:1'\n{zone}")
+    }))
+}
+
+#[test]
+fn too_few_zones_are_refused() {
+    for (replicas, zones) in [(3, "abc"), (3, "aaab "), (5, "aabbc"), (1, "aa"), (3, "a")] {
+        assert_eq!(with_zones(replicas, zones).err(), None, "{zones}");
+    }
+    for (replicas, zones) in [(3, "aaa"), (3, "aabb"), (3, "aa "), (5, "aaabc")] {
+        let wrong = with_zones(replicas, zones).unwrap_err();
+        assert!(wrong.starts_with("t.toml: too few zones (a"), "{wrong}");
+    }
+    assert!(with_zones(3, "ab!").unwrap_err().contains("node 3's `zone` is \"!\""));
+}
+
+#[test]
+fn a_cluster_has_up_to_128_nodes() {
+    assert_eq!(with_zones(3, &"abcd".repeat(32)).unwrap().zones().len(), 128);
+    let wrong = with_zones(3, &" ".repeat(129)).unwrap_err();
+    assert_eq!(wrong, "t.toml: `nodes` has 129 entries; list 1 to 128");
 }

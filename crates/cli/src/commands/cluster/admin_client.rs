@@ -137,10 +137,25 @@ impl AdminClient {
                 client.remove_learner(RemoveLearnerRequest { shard, node_id: *node }).await
             }
             Ask::Lead(node) => {
-                client.transfer_leader(TransferLeaderRequest { shard, node_id: *node }).await
+                let request = TransferLeaderRequest { shard, node_id: *node, is_unpinned: true };
+                client.transfer_leader(request).await
             }
         };
         said(answered)
+    }
+
+    /// Pins the lead of a shard's group to the node that has it, or clears the pin.
+    pub(super) async fn set_pinned(
+        &self,
+        address: &str,
+        shard: u16,
+        node_id: u64,
+        is_pinned: bool,
+    ) -> Result<bool, Failure> {
+        let mut client = self.connect(address, CHANGE_MAX).await?;
+        let request =
+            TransferLeaderRequest { shard: shard.into(), node_id, is_unpinned: !is_pinned };
+        said(client.transfer_leader(request).await)
     }
 
     /// Begins a state cut on the first shard, as a gateway would ask for it.

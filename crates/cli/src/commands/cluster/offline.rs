@@ -174,6 +174,7 @@ fn config(order: &RestoreRequest<'_>, topology: &Topology) -> Result<NodeConfig,
         NodeConfig::new(order.node, order.data.to_path_buf(), peers, shards, &products::Business);
     config.groups = topology.groups;
     config.replicas = topology.replication();
+    config.zones = topology.zones();
     config.test_clock = topology.test_clock_start();
     Ok(config)
 }

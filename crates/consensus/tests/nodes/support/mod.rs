@@ -56,6 +56,7 @@ pub(crate) struct Cluster {
     pub(crate) groups: Option<u16>,
     pub(crate) checkpoint: CheckpointOptions,
     pub(crate) timing: Timing,
+    pub(crate) spread_leaders_after: Option<Duration>,
     pub(crate) nodes: BTreeMap<u64, Running>,
     /// Ports that no other test shall get before the node opens.
     held: Mutex<BTreeMap<u64, TcpListener>>,
@@ -85,6 +86,7 @@ impl Cluster {
                 heartbeat_ms: 100,
                 ..Timing::default()
             },
+            spread_leaders_after: None,
             nodes: BTreeMap::new(),
             held,
         }
@@ -128,6 +130,7 @@ impl Cluster {
         config.checkpoint = self.checkpoint;
         config.log.segment_bytes = 4 << 20;
         config.timing = self.timing;
+        config.spread_leaders_after = self.spread_leaders_after;
         config
     }
 

@@ -1,0 +1,83 @@
+//! The receiver's part of spreading leaders: it decides whether to take a lead that is offered.
+//!
+//! Releases before 0.3.0 refuse the question, so they are never given a lead in this way.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use ledger::GroupId;
+use serde::{Deserialize, Serialize};
+
+use crate::group::Group;
+use crate::peers::responder::Responder;
+use crate::runtime;
+
+/// After accepting an offer, a node accepts no other until that lead shows in its count.
+const ARRIVAL: Duration = Duration::from_millis(900);
+
+/// Committed entries that a new leader may still have to apply. Payments wait for them.
+const UNAPPLIED_MAX: u64 = 64;
+
+/// A group whose lead the sender would give away.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct LeadOffer {
+    pub(crate) group: GroupId,
+    /// The sender's load without this group. Only a node with a lower load accepts.
+    pub(crate) load_left: usize,
+}
+
+/// The time until which this node neither offers nor accepts a lead.
+#[derive(Debug, Default)]
+pub(crate) struct SpreadPause(Mutex<Option<runtime::Instant>>);
+
+impl SpreadPause {
+    /// Lets the pause last at least so long from now.
+    pub(crate) fn extend(&self, by: Duration) {
+        let mut until = self.lock();
+        *until = (*until).max(Some(runtime::instant_in(by)));
+    }
+
+    /// False for ever on a node that does not spread leaders.
+    pub(crate) fn is_over(&self) -> bool {
+        self.lock().is_some_and(runtime::is_past)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<runtime::Instant>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Responder {
+    /// How many other groups this node leads. The meta group carries no payments, and does not count.
+    pub(crate) fn load_without(&self, group: GroupId) -> usize {
+        let mut led = self.hosts();
+        led.retain(|host| {
+            host.id() != group
+                && !self.roster.is_meta(host.id())
+                && !host.state.is_sealed()
+                && host.leadership.borrow().leader == Some(self.roster.node)
+        });
+        led.len()
+    }
+
+    /// The offered group that this node is willing to lead, if there is one.
+    pub(crate) fn accept_lead(&self, offers: &[LeadOffer]) -> Option<GroupId> {
+        if !self.spread_pause.is_over() || !self.may_campaign() || !self.has_room() {
+            return None;
+        }
+        let offer = offers.iter().find(|offer| {
+            self.load_without(offer.group) < offer.load_left
+                && self.host(offer.group).is_some_and(|host| is_ready_to_lead(&host))
+        })?;
+        self.spread_pause.extend(ARRIVAL);
+        Some(offer.group)
+    }
+}
+
+fn is_ready_to_lead(group: &Group) -> bool {
+    let status = group.status();
+    let committed = status.cluster_committed.max(status.committed).unwrap_or(0);
+    !status.is_sealed
+        && !status.is_settling
+        && committed.saturating_sub(status.applied) <= UNAPPLIED_MAX
+}
