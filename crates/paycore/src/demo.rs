@@ -294,6 +294,7 @@ fn start(
             hands_over,
             files,
             partition,
+            threads: std::num::NonZeroUsize::MIN,
         };
         let thread = name(&format!("n{id}")).spawn(move || node::run(&plan, is_stopped, stopping));
         threads.push(thread.map_err(|why| Failure::io("a thread", &why))?);

@@ -91,7 +91,7 @@ impl Cluster {
             if !self.processes.contains_key(&name) {
                 self.spawn(
                     &name,
-                    &format!("node --topology cluster.toml --id {id} --data {name}"),
+                    &format!("node --topology cluster.toml --id {id} --data {name} --threads 1"),
                 )?;
             }
         }

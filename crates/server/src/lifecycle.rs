@@ -39,10 +39,11 @@ impl Lifecycle {
         ports: &Ports,
         metrics: &Metrics,
         supervisor: &Supervisor,
+        workers: Vec<tokio::runtime::Handle>,
     ) -> Result<Admin, Failure> {
         let (pulse, asked) = LivenessProbe::new();
         let life = Arc::clone(self);
-        tokio::spawn(admin::answer(asked, move || life.sample()));
+        tokio::spawn(admin::answer(asked, workers, move || life.sample()));
         Admin::open(ports, metrics.clone(), pulse, supervisor.share())
     }
 

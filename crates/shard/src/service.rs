@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 use wire::Failure;
+use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::shard_server::{Shard as ShardRpc, ShardServer};
 use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
 
@@ -91,13 +92,27 @@ impl ShardRpc for ShardService {
         let leader = || self.leader(&handles.replica);
         let failed = |failure| wire::status::failure(failure, leader().as_ref());
         let limit = std::time::Duration::from_millis(u64::from(question.timeout_ms.max(1)));
-        let read = reads::answer((self.node_id, leader()), &handles.replica, question);
+        let read = read_on_worker(self.node_id, leader(), Arc::clone(&handles.replica), question);
+        let read = handles.replica.group().worker().run(Box::pin(read));
         match tokio::time::timeout(limit, read).await {
             Ok(Ok(reply)) => Ok(Response::new(reply)),
             Ok(Err(failure)) => Err(failed(failure)),
             Err(_) => Err(failed(Failure::DeadlinePassed)),
         }
     }
+}
+
+/// A read looks at the ledger several times, and relies on no step falling between two looks unless it awaits. That holds on the
+/// group's thread, until a successor takes the ledger to another.
+async fn read_on_worker(
+    node_id: u64,
+    leader: Option<Leader>,
+    replica: Arc<Replica>,
+    request: ReadRequest,
+) -> Result<ReadReply, Failure> {
+    let is_status = matches!(request.question, Some(Question::Status(_)));
+    let reply = reads::answer((node_id, leader), &replica, request).await;
+    if is_status || !replica.group().is_ending() { reply } else { Err(Failure::NoLeader) }
 }
 
 impl ShardService {

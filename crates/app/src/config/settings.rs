@@ -216,11 +216,13 @@ pub struct Node {
     /// Directory for the log and checkpoints.
     #[schema(value_type = String)]
     pub data_dir: PathBuf,
+    /// Worker threads that run the groups, 1 to 64. Default: the cores available.
+    pub threads: Option<usize>,
 }
 
 impl Default for Node {
     fn default() -> Self {
-        Self { id: None, data_dir: PathBuf::from("/var/lib/paycore") }
+        Self { id: None, data_dir: PathBuf::from("/var/lib/paycore"), threads: None }
     }
 }
 
@@ -310,6 +312,9 @@ impl Settings {
         if !(0.0..=1.0).contains(&self.trace.sample_ratio) {
             let what = format!("{} is out of range; use 0 to 1", self.trace.sample_ratio);
             return Err(("trace.sample_ratio", Problem::new("trace.sample_ratio", what)));
+        }
+        if let Some(Err(what)) = self.node.threads.map(super::threads::check) {
+            return Err(("node.threads", Problem::new("node.threads", what)));
         }
         if self.node.id == Some(0) {
             return Err(("node.id", Problem::new("node.id", "0 is invalid; node ids start at 1")));

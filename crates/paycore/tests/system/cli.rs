@@ -178,6 +178,8 @@ fn values_that_cannot_work_are_refused() {
         ("PAYCORE__CLIENT__TIMEOUT_MS", "0"),
         ("PAYCORE__CLIENT__TIMEOUT_MS", "60001"),
         ("PAYCORE__NODE__ID", "0"),
+        ("PAYCORE__NODE__THREADS", "0"),
+        ("PAYCORE__NODE__THREADS", "5000"),
         ("PAYCORE__OUTPUT__FORMAT", "yaml"),
     ] {
         let (code, _, err) = ran(shell.paycore("config show").env(name, value));

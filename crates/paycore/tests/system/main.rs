@@ -32,6 +32,7 @@ mod http;
 mod listeners;
 mod lists;
 mod manual;
+mod node_threads;
 mod onboarding;
 mod operations;
 mod operator_slips;

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use futures::future::join_all;
+use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 
 /// How long the serving thread may take to answer: its turns last less than a millisecond, so one that takes this long
@@ -66,9 +68,11 @@ impl LivenessProbe {
     }
 }
 
-/// Answers, on the serving thread, until nobody can ask any more.
-pub(crate) async fn answer(mut asked: Asked, sample: impl Fn() -> Sample) {
+/// Answers, on the serving thread, until nobody can ask any more. Each answer waits until every worker has run a task.
+pub(crate) async fn answer(mut asked: Asked, workers: Vec<Handle>, sample: impl Fn() -> Sample) {
     while let Some(to) = asked.recv().await {
+        let pings: Vec<_> = workers.iter().map(|worker| worker.spawn(async {})).collect();
+        join_all(pings).await;
         // Whoever asked may have given up.
         let _ = to.send(sample());
     }
@@ -83,11 +87,21 @@ mod tests {
         let (pulse, asked) = LivenessProbe::new();
         assert!(pulse.ask().await.is_none(), "nobody answers");
         let sample = || Sample { ready: Ok(()), readings: vec![Reading::new("x", 1.0)] };
-        let answering = tokio::spawn(answer(asked, sample));
+        let answering = tokio::spawn(answer(asked, Vec::new(), sample));
         let (said, _) = pulse.ask().await.expect("it answers");
         assert_eq!(said.readings, [Reading::new("x", 1.0)]);
         answering.abort();
         let _ = answering.await;
         assert!(pulse.ask().await.is_none(), "it has ended");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_stuck_worker_is_enough() {
+        let stuck = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        let (pulse, asked) = LivenessProbe::new();
+        let sample = || Sample { ready: Ok(()), readings: Vec::new() };
+        tokio::spawn(answer(asked, vec![Handle::current(), stuck.handle().clone()], sample));
+        assert!(pulse.ask().await.is_none());
+        stuck.shutdown_background();
     }
 }

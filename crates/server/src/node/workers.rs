@@ -1,0 +1,113 @@
+//! The node's worker threads, each an actix arbiter with a single-threaded runtime.
+
+use std::io;
+use std::num::NonZeroUsize;
+use std::sync::Once;
+use std::thread::{self, JoinHandle};
+
+use actix::{Arbiter, ArbiterHandle, System};
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+
+const NAME_PREFIX: &str = "worker-";
+
+/// As much as the main thread usually has, on which a single worker runs.
+const STACK_BYTES: usize = 8 << 20;
+
+/// The threads. Dropping this ends them, and waits for that.
+pub(super) struct Workers(Vec<Thread>);
+
+struct Thread {
+    arbiter: ArbiterHandle,
+    runtime: Handle,
+    /// The thread runs until this is dropped.
+    _running: oneshot::Sender<()>,
+    joined: JoinHandle<()>,
+}
+
+impl Workers {
+    /// Starts the threads. A node with one worker needs none.
+    pub(super) fn start(count: NonZeroUsize) -> io::Result<Self> {
+        if count == NonZeroUsize::MIN {
+            return Ok(Self(Vec::new()));
+        }
+        abort_on_panic();
+        (0..count.get()).map(Thread::start).collect::<io::Result<_>>().map(Self)
+    }
+
+    /// The runtimes of the threads that were started.
+    pub(super) fn runtimes(&self) -> Vec<Handle> {
+        self.0.iter().map(|thread| thread.runtime.clone()).collect()
+    }
+
+    /// One arbiter for each worker, even if that is the calling thread.
+    pub(super) fn arbiters(&self) -> Vec<ArbiterHandle> {
+        if self.0.is_empty() {
+            return vec![Arbiter::current()];
+        }
+        self.0.iter().map(|thread| thread.arbiter.clone()).collect()
+    }
+}
+
+impl Drop for Workers {
+    fn drop(&mut self) {
+        // All are told to end before the first is waited for.
+        let ending: Vec<_> = self.0.drain(..).map(|thread| thread.joined).collect();
+        for thread in ending {
+            drop(thread.join());
+        }
+    }
+}
+
+impl Thread {
+    fn start(number: usize) -> io::Result<Self> {
+        let (report, started) = std::sync::mpsc::sync_channel(1);
+        let (running, ended) = oneshot::channel::<()>();
+        let builder = thread::Builder::new().name(format!("{NAME_PREFIX}{number}"));
+        // `Arbiter::new` cannot name its thread, so each worker is the only arbiter of a system.
+        let joined = builder.stack_size(STACK_BYTES).spawn(move || {
+            System::new().block_on(async move {
+                drop(report.send((Arbiter::current(), Handle::current())));
+                let _dropped = ended.await;
+            });
+        })?;
+        let (arbiter, runtime) = started.recv().map_err(io::Error::other)?;
+        Ok(Self { arbiter, runtime, _running: running, joined })
+    }
+}
+
+/// A release build aborts by itself. In others tokio would catch the panic, and leave a group without one of its tasks.
+fn abort_on_panic() {
+    static HOOK: Once = Once::new();
+    HOOK.call_once(|| {
+        let report = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |panic| {
+            report(panic);
+            if thread::current().name().is_some_and(|name| name.starts_with(NAME_PREFIX)) {
+                std::process::abort();
+            }
+        }));
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::ExitStatusExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_panic_on_a_worker_ends_the_process() {
+        const IS_CHILD: &str = "PAYCORE_TEST_WORKER_PANICS";
+        if std::env::var_os(IS_CHILD).is_some() {
+            let workers = Workers::start(NonZeroUsize::new(2).unwrap()).unwrap();
+            let _caught: Result<(), _> =
+                workers.runtimes()[1].spawn(async { panic!("a bug") }).await;
+            return;
+        }
+        let home = tempfile::tempdir().unwrap();
+        let mut child = std::process::Command::new(std::env::current_exe().unwrap());
+        child.arg("a_panic_on_a_worker").env(IS_CHILD, "1").current_dir(home.path());
+        assert_eq!(child.output().unwrap().status.signal(), Some(6), "SIGABRT");
+    }
+}
