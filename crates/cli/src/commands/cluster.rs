@@ -14,6 +14,7 @@ mod offline;
 mod plan;
 mod replace;
 mod roll;
+mod scale;
 mod seals;
 mod show;
 mod turn;
@@ -96,7 +97,7 @@ impl Rolling {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show the status of every node and shard
+    /// Show the status of every node and Raft group
     #[command(
         after_help = "Example:\n  paycore cluster status --topology cluster-config/dev-3.toml"
     )]
@@ -128,7 +129,23 @@ enum Command {
         #[command(flatten)]
         change: Change,
     },
-    /// Move one shard's replica to another node
+    /// Split or merge Raft groups while payments go on
+    ///
+    /// Divides the shards evenly among the groups. Then spreads replicas and leaders over the running nodes, including
+    /// those of the topology that have no replica yet. Needs feature level 3, and every replica up. If it is interrupted,
+    /// run it again.
+    #[command(after_help = "Example:\n  paycore cluster scale --groups 8 --yes")]
+    Scale {
+        /// Number of groups, from 1 to the number of shards; the meta group does not count
+        #[arg(long, value_name = "N")]
+        groups: u16,
+        /// Print the plan and change nothing
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        change: Change,
+    },
+    /// Move a replica of a shard's group to another node
     #[command(after_help = "Example:\n  paycore cluster move-replica 0 1 4 --yes")]
     MoveReplica {
         /// Shard number
@@ -143,7 +160,7 @@ enum Command {
         #[command(flatten)]
         change: Change,
     },
-    /// Transfer a shard's leadership to another node
+    /// Transfer the leadership of a shard's group to another node
     #[command(after_help = "Example:\n  paycore cluster transfer-leader 0 2 --yes")]
     TransferLeader {
         /// Shard number
@@ -316,7 +333,7 @@ enum Command {
         /// Backup directory
         #[arg(value_name = "DIR")]
         dir: PathBuf,
-        /// Topology file of the new cluster; the shard count must match the backup, but the nodes may differ
+        /// Topology file of the new cluster; the shard count must match the backup, but nodes and groups may differ
         #[arg(long, value_name = "FILE")]
         topology: Option<PathBuf>,
         /// Id of the node to restore
@@ -343,6 +360,7 @@ impl Command {
             Self::ExtendHold { around, .. } => around,
             Self::Restart { rolling, .. } | Self::Upgrade { rolling, .. } => &rolling.change.around,
             Self::AddNode { change, .. }
+            | Self::Scale { change, .. }
             | Self::MoveReplica { change, .. }
             | Self::TransferLeader { change, .. }
             | Self::Rebalance { change, .. }
@@ -389,6 +407,7 @@ fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
         | Command::Seals { .. }
         | Command::Backup { .. }
         | Command::AddNode { .. }
+        | Command::Scale { .. }
         | Command::MoveReplica { .. }
         | Command::TransferLeader { .. }
         | Command::Rebalance { .. }
@@ -415,6 +434,11 @@ async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> R
         }
         Command::AddNode { node, address, change } => {
             operator.add_node(*node, address, change.yes).await
+        }
+        Command::Scale { groups, dry_run: true, .. } => operator.show_scale_plan(*groups).await,
+        Command::Scale { groups, change, .. } => {
+            let steps = operator.scale(*groups, change.yes).await?;
+            operator.finish(&steps)
         }
         Command::MoveReplica { shard, from, to, change } => {
             operator.move_replica(*shard, (*from, *to), change.yes).await

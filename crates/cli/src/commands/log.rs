@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
+use ledger::GroupId;
 use serde::Serialize;
 use storage::log::{Finding, RealDisk, has_log, inspect};
 
@@ -66,7 +67,7 @@ fn walk(directory: &Path, brief: bool, screen: &Screen) -> Result<(), Failure> {
         let damage = is_damage(&finding);
         damages = damages.saturating_add(u64::from(damage));
         if shown.is_ok() && (damage || !(brief && is_detail(&finding))) {
-            let found = finding.to_string();
+            let found = describe(&finding);
             let found = if screen.format() == Format::Jsonl {
                 found.trim_start().to_owned()
             } else {
@@ -83,6 +84,20 @@ fn walk(directory: &Path, brief: bool, screen: &Screen) -> Result<(), Failure> {
         return Err(Failure::new(app::exit::IO, what));
     }
     Ok(())
+}
+
+/// The log knows a group only as a number, which is its shard's in epoch 0.
+fn describe(finding: &Finding) -> String {
+    if let Finding::Record { offset, what, group, index, bytes } = finding
+        && let group = GroupId::from_bits(*group)
+        && group.epoch() > 0
+    {
+        let epoch = group.epoch();
+        return format!(
+            "    {what} group {group} epoch {epoch} index {index}: offset {offset}, {bytes} bytes"
+        );
+    }
+    finding.to_string()
 }
 
 fn find_log(directory: &Path) -> Result<RealDisk, Failure> {

@@ -95,7 +95,7 @@ fn the_data_directory_opens_in_five_years() {
 }
 
 #[test]
-fn the_level_2_data_directory_opens_on_its_own_day() {
+fn the_level_2_data_directory_opens_on_its_own_day_and_is_merged_and_split() {
     continue_on_the_same_day(Release::V0_2, Source::DataDirectory);
 }
 
@@ -160,8 +160,20 @@ fn continue_on_the_same_day(release: Release, source: Source) {
         assert_checkpoints_loaded(&deployment, &fixture);
     }
     assert_unchanged(&deployment, &fixture);
+    let is_scaled = release.level == 2 && source == Source::DataDirectory;
+    if is_scaled {
+        let (_, _, err) =
+            deployment.cluster.run("cluster scale --groups 1 --topology cluster.toml --yes");
+        assert!(err.contains("the cluster is at level 2"), "{err}");
+    }
     deployment.raise_to_newest_level();
     assert_unchanged(&deployment, &fixture);
+    if is_scaled {
+        for groups in [1, 2] {
+            deployment.scale(groups);
+            assert_unchanged(&deployment, &fixture);
+        }
+    }
 
     // An open payment is sent to its bank again within the hour.
     start_offline_banks(&mut deployment, &fixture);

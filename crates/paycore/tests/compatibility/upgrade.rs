@@ -1,4 +1,4 @@
-//! A cluster that a released binary filled is upgraded node by node under load.
+//! A cluster that a released binary filled is upgraded node by node under load, raised, merged into one group and split again.
 
 mod imports;
 mod load;
@@ -52,6 +52,11 @@ fn a_released_cluster_is_upgraded_node_by_node_under_load() {
     deployment.raise_to_newest_level();
     load.await_progress();
     assert_unchanged(&deployment, &recording);
+    for groups in [1, 2] {
+        deployment.scale(groups);
+        load.await_progress();
+        assert_unchanged(&deployment, &recording);
+    }
 
     let outcome = load.stop();
     assert_replayed(&deployment.api, &outcome.transfers);

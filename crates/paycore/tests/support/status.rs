@@ -47,6 +47,13 @@ impl Cluster {
         })
     }
 
+    /// The shards of each group but the meta group, as in `0-7`.
+    pub(crate) fn groups(&self) -> Vec<String> {
+        let status = self.json("cluster status --topology cluster.toml");
+        let groups = status["groups"].as_array().unwrap().iter().filter(|it| it["meta"] == false);
+        groups.map(|group| group["shards"].as_str().unwrap().to_owned()).collect()
+    }
+
     /// Who leads, once somebody does.
     pub(crate) fn leader(&self) -> u64 {
         self.leader_of(0)

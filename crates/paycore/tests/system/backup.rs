@@ -35,7 +35,8 @@ impl Old {
         let mut root = String::new();
         // Frequent checkpoints, so that there are volumes.
         let store = format!("[store]\ncheckpoint_log_bytes = {}\n", sample::size(50_000, 150_000));
-        let builder = Cluster::builder().nodes(3).shards(SHARDS).config(&store).api_keys();
+        let builder =
+            Cluster::builder().nodes(3).shards(SHARDS).groups(3).config(&store).api_keys();
         let cluster = builder.start_after(|cluster| root = first_key(cluster.home.path()));
         let run = |words: &str| json(&cluster, words, &root);
         let shop = cluster
@@ -117,14 +118,15 @@ fn a_backup_under_load_is_sound_and_begins_clusters_of_other_sizes() {
         eprintln!("under way at the cut: {}", sum("under_way"));
     }
     // While the old cluster goes on: nobody of it is reached, and nobody of it reaches anybody.
-    for nodes in [1, 5] {
-        restored(&old, dir, &last["manifest"], nodes);
+    for (nodes, groups) in [(1, 1), (5, SHARDS)] {
+        restored(&old, dir, &last["manifest"], nodes, groups);
     }
 }
 
 /// Restores, and looks at everything.
-fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64) {
-    let new = Cluster::builder().nodes(nodes).shards(SHARDS).api_keys().start_after(|new| {
+fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64, groups: u16) {
+    let builder = Cluster::builder().nodes(nodes).shards(SHARDS).groups(groups);
+    let new = builder.api_keys().start_after(|new| {
         std::fs::copy(old.cluster.home.path().join("keys.toml"), new.home.path().join("keys.toml"))
             .unwrap();
         let mut birth = String::new();
@@ -149,6 +151,7 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64) {
         let sums = found["sums"].as_array()?;
         sums.iter().all(|sum| is_zero(&sum["under_way"])).then_some(())
     });
+    assert_eq!(new.groups().len(), usize::from(groups));
     let all = json(&new, "read-all --timeout 60s", root);
     let wanted = &manifest["sums"][0];
     let money: i64 = all["accounts"].as_array().unwrap().iter().map(customers).sum();

@@ -13,7 +13,7 @@
 #[allow(dead_code, reason = "this test uses a part of it")]
 use crate::failpoints::bank;
 mod cases;
-mod load;
+pub(crate) mod load;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::process::ExitStatusExt as _;
@@ -143,8 +143,11 @@ impl Scene {
                 assert!(!plot.order.exists(), "the command died of something else");
             }
         }
-        if case.operation != Operation::Lead {
-            self.finish(&plot.words);
+        match case.operation {
+            Operation::Lead => {}
+            // After an election, a further run would move a leader again.
+            Operation::Merge | Operation::Split => _ = self.say(&plot.words),
+            _ => self.finish(&plot.words),
         }
         self.check(case, &plot);
     }
@@ -223,6 +226,8 @@ impl Scene {
                 (format!("remove-node {guest}"), guest, Some(guest))
             }
             Operation::Lead => (format!("transfer-leader {shard} {follower}"), follower, None),
+            Operation::Merge => ("scale --groups 1".to_owned(), leader, None),
+            Operation::Split => (format!("scale --groups {SHARDS}"), leader, None),
             Operation::Drain => (format!("drain {leader}"), leader, None),
             Operation::Undrain => {
                 let drained = self.drained()[0];
@@ -255,13 +260,17 @@ impl Scene {
         Plot { words, order, shard, node, from, kept }
     }
 
-    /// Has as many guests, and as many drained nodes, as a case begins with.
+    /// Has as many guests, drained nodes and groups as a case begins with.
     fn welcome(&mut self, operation: Operation) {
         // In a sample, the case that ends a drain may be missing.
         if operation != Operation::Undrain {
             for node in self.drained() {
                 self.finish(&format!("undrain {node}"));
             }
+        }
+        let groups = if operation == Operation::Split { 1 } else { usize::from(SHARDS) };
+        if self.cluster.groups().len() != groups {
+            self.say(&format!("scale --groups {groups}"));
         }
         if operation == Operation::Add {
             self.purged();
@@ -380,6 +389,8 @@ impl Scene {
                     (self.drained() == [plot.node]).then_some(())
                 });
             }
+            Operation::Merge => assert_eq!(self.cluster.groups(), ["0-1"]),
+            Operation::Split => assert_eq!(self.cluster.groups(), ["0", "1"]),
             Operation::Undrain => assert_eq!(self.drained(), [0; 0]),
         }
         let quiet = self.load.rest();

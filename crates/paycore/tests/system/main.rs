@@ -47,6 +47,7 @@ mod replays;
 mod report;
 mod risk;
 mod sandbox;
+mod scaling;
 mod scores;
 mod service_orders;
 mod settled_charges;

@@ -16,8 +16,8 @@ use wire::proto::cluster::shard_client::ShardClient;
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHash, Frame,
     GetNodeRequest, ListDayHashesRequest, NodeStatus, ReadStateRequest, RecordRaiseRequest,
-    RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest, SetDrainedRequest, StatePiece,
-    TransferLeaderRequest,
+    RegroupRequest, RemoveLearnerRequest, RestartNodeRequest, RetireNodeRequest, SetDrainedRequest,
+    StatePiece, TransferLeaderRequest,
 };
 use wire::status::Said;
 
@@ -156,6 +156,16 @@ impl AdminClient {
         let request =
             TransferLeaderRequest { shard: shard.into(), node_id, is_unpinned: !is_pinned };
         said(client.transfer_leader(request).await)
+    }
+
+    /// Begins a split or a merge.
+    pub(super) async fn regroup(
+        &self,
+        leader: &str,
+        request: RegroupRequest,
+    ) -> Result<bool, Failure> {
+        let mut client = self.connect(leader, CHANGE_MAX).await?;
+        said(client.regroup(request).await)
     }
 
     /// Begins a state cut on the first shard, as a gateway would ask for it.

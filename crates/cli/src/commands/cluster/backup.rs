@@ -47,7 +47,7 @@ impl Show for Made {
     fn text(&self, paint: Paint) -> String {
         let Self { folder, cut, groups, bytes, took_ms, .. } = self;
         format!(
-            "{} {} · cut {cut} · {groups} groups · {bytes} bytes · verified · {took_ms} ms",
+            "{} {} · cut {cut} · {groups} ledgers · {bytes} bytes · verified · {took_ms} ms",
             paint.good("backup"),
             folder.display(),
         )
@@ -93,7 +93,7 @@ impl Operator {
         let streams = join_all(asked).await;
         for (group, stream) in shards.groups().zip(streams) {
             let folder = dir.join(group_folder(group, shards.count()));
-            self.screen.say(format_args!("group {group} of {}", shards.meta()));
+            self.screen.say(format_args!("shard {group} of {}", shards.meta()));
             receive(stream?, folder).await?;
         }
         let written = dir.to_path_buf();
@@ -125,7 +125,7 @@ impl Operator {
     ) -> Result<Streaming<StatePiece>, Failure> {
         let mut why = Failure::coded(
             "NO_LEADER",
-            format!("no reachable node has a replica of group {group}"),
+            format!("no reachable node has a replica of shard {group}"),
         );
         for node in sources(view, group) {
             let Some(seen) = view.nodes.get(&node) else { continue };
@@ -141,7 +141,7 @@ impl Operator {
 /// Whom to ask for a group's state: its followers that answer, the least behind first among those of equal load; its
 /// leader last.
 fn sources(view: &View, group: u16) -> Vec<u64> {
-    let Some(shard) = view.shards.get(&group) else { return Vec::new() };
+    let Some(shard) = view.group_of(group) else { return Vec::new() };
     let mut nodes: Vec<u64> =
         shard.voters.iter().copied().filter(|node| view.is_up(*node)).collect();
     // Groups begin at different nodes, so that no node sends everything.

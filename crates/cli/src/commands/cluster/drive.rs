@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 
 use consensus::failpoint::Operation;
 use serde::Serialize;
+use wire::Obstacle;
 
 use super::admin_client::{AdminClient, Ask};
 use super::confirm::confirm;
 use super::plan::{self, Next, Step};
 use super::show::Status;
-use super::view::View;
+use super::view::{ShardView, View};
 use app::exit::Failure;
 use app::output::{Paint, Screen, Show};
 
@@ -23,8 +24,8 @@ const NOT_NOW: [&str; 5] =
     ["NO_LEADER", "CHANGE_UNDER_WAY", "REPLICA_BEHIND", "OUTCOME_UNKNOWN", "NODE_MUST_NOT_LEAD"];
 
 /// Codes that say "not now" of what may also be wrong for good: connections between busy nodes break and come back.
-const PERHAPS_LATER: [&str; 4] =
-    ["NODE_UNREACHABLE", "QUORUM_AT_RISK", "NO_HEIR", "LEVEL_NOT_READY"];
+const PERHAPS_LATER: [&str; 5] =
+    ["NODE_UNREACHABLE", "QUORUM_AT_RISK", "NO_HEIR", "LEVEL_NOT_READY", "LEVEL_TOO_LOW"];
 
 /// How long such a thing is waited for within one step.
 pub(super) const PERHAPS_MAX: Duration = Duration::from_secs(20);
@@ -81,12 +82,23 @@ impl Operator {
     ) -> Result<(), Failure> {
         self.meet(node, address).await?;
         let view = self.look().await?;
+        if view.is_retired(node) {
+            let retired = Obstacle::NodeRetired { node };
+            return Err(Failure::coded(retired.code(), retired.to_string()));
+        }
         let mut nodes = view.members();
         nodes.retain(|member| view.is_up(*member));
         nodes.insert(node);
         let steps = plan::spread(&view, &nodes);
         self.agree(&steps, &format!("add node {node}"), yes)?;
-        self.take(steps).await
+        self.take_all(&steps).await?;
+        if self.look().await?.load(node) == 0 {
+            self.screen.warn(format_args!(
+                "there are too few groups to give node {node} a replica. Keep it in the topology, \
+                 and `paycore cluster scale` will use it"
+            ));
+        }
+        self.finish(&steps)
     }
 
     /// Makes the acquaintance of a node that is to get something. Its process may have been started just now, and asks what
@@ -123,11 +135,8 @@ impl Operator {
         yes: bool,
     ) -> Result<(), Failure> {
         let view = self.once_up(to).await?;
-        let Some(at) = view.shards.get(&shard) else {
-            return Err(Failure::usage(format!(
-                "there is no shard {shard}; see `paycore cluster status`"
-            )));
-        };
+        let at = group_of(&view, shard)?;
+        let shard = at.id.first();
         if from == to || !view.is_up(to) {
             let what = format!("destination node {to} is unreachable, or is also the source");
             return Err(Failure::coded("NODE_UNREACHABLE", what));
@@ -151,11 +160,8 @@ impl Operator {
         yes: bool,
     ) -> Result<(), Failure> {
         let view = self.look().await?;
-        let Some(at) = view.shards.get(&shard) else {
-            return Err(Failure::usage(format!(
-                "there is no shard {shard}; see `paycore cluster status`"
-            )));
-        };
+        let at = group_of(&view, shard)?;
+        let shard = at.id.first();
         if !at.voters.contains(&node) {
             let what = format!("node {node} does not vote in shard {shard}");
             return Err(Failure::coded("REPLICA_ROLE", what));
@@ -229,7 +235,9 @@ impl Operator {
     pub(super) async fn retire(&self, node: u64) -> Result<(), Failure> {
         loop {
             let view = self.look().await?;
-            let others = view.nodes.iter().filter(|(other, _)| **other != node);
+            // A node without replicas has no directory.
+            let others =
+                view.nodes.iter().filter(|(other, _)| **other != node && view.load(**other) > 0);
             let up = others.filter(|(other, _)| view.is_up(**other)).map(|(_, seen)| &seen.address);
             for address in up {
                 if self.admin.retire(address, node).await.is_ok() {
@@ -329,22 +337,45 @@ impl Operator {
             // Whatever the nodes answer: this ends.
             self.in_time(&step.to_string())?;
             let view = self.look_around().await?;
-            match plan::next(&view, step) {
-                Next::Done => return Ok(()),
-                Next::Wait => self.pause(&step.to_string()).await?,
-                Next::NoHeir => {
-                    let what = format!("{step}: no other node is eligible to lead");
-                    return Err(Failure::coded("NO_HEIR", what));
-                }
-                Next::Ask(ask) => self.ask(&view, step, &ask, &mut perhaps_until).await?,
+            if !view.shards.contains_key(&step.shard()) {
+                let what = format!("{step}: the group was merged meanwhile");
+                return Err(
+                    Failure::coded("CHANGE_UNDER_WAY", what).with_hint("run the command again")
+                );
+            }
+            let next = plan::next(&view, step);
+            if self.advance(&view, &step, step.shard(), next, &mut perhaps_until).await? {
+                return Ok(());
             }
         }
+    }
+
+    /// Does what a step needs next from a group. Returns whether the step is complete.
+    pub(super) async fn advance(
+        &self,
+        view: &View,
+        step: &impl Display,
+        group: u16,
+        next: Next,
+        perhaps_until: &mut Option<Instant>,
+    ) -> Result<bool, Failure> {
+        match next {
+            Next::Done => return Ok(true),
+            Next::Wait => self.pause(&step.to_string()).await?,
+            Next::NoHeir => {
+                let what = format!("{step}: no other node is eligible to lead");
+                return Err(Failure::coded("NO_HEIR", what));
+            }
+            Next::Ask(ask) => self.ask(view, step, group, &ask, perhaps_until).await?,
+        }
+        Ok(false)
     }
 
     async fn ask(
         &self,
         view: &View,
-        step: Step,
+        step: &impl Display,
+        group: u16,
         ask: &Ask,
         perhaps_until: &mut Option<Instant>,
     ) -> Result<(), Failure> {
@@ -356,16 +387,16 @@ impl Operator {
                     "start it with the cluster's topology and secrets, and an empty data directory",
                 ));
         }
-        let leader = view.shards.get(&step.shard()).and_then(|shard| shard.leader);
+        let leader = view.shards.get(&group).and_then(|shard| shard.leader);
         let seen = leader.and_then(|leader| view.nodes.get(&leader));
         let Some(seen) = seen else { return self.pause("a shard has no leader").await };
-        let answered = self.admin.change(&seen.address, step.shard(), ask).await;
+        let answered = self.admin.change(&seen.address, group, ask).await;
         Operation::CommandAnswered.reached();
         let Err(failure) = answered else {
             *perhaps_until = None;
             return Ok(());
         };
-        self.later(&step, failure, perhaps_until).await
+        self.later(step, failure, perhaps_until).await
     }
 
     /// Waits a little after a "not now", and after what may be wrong for good only for a while.
@@ -406,6 +437,13 @@ impl Operator {
         Err(Failure::coded("OUTCOME_UNKNOWN", what)
             .with_hint("run the command again to resume; --timeout allows more time"))
     }
+}
+
+/// The group of a shard that the operator named.
+fn group_of(view: &View, shard: u16) -> Result<&ShardView, Failure> {
+    view.group_of(shard).ok_or_else(|| {
+        Failure::usage(format!("there is no shard {shard}; see `paycore cluster status`"))
+    })
 }
 
 /// What somebody has said; nobody may have.

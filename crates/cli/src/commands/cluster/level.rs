@@ -103,7 +103,7 @@ impl Operator {
 }
 
 /// The greatest level that a node has heard of.
-fn in_force(view: &View) -> u32 {
+pub(super) fn in_force(view: &View) -> u32 {
     let levels = view.nodes.values().filter_map(|seen| Some(seen.status.as_ref()?.level));
     levels.max().unwrap_or(0)
 }
@@ -137,7 +137,7 @@ impl Operator {
         let view = self.led().await?;
         let count = view.meta.and_then(ledger::Shards::new);
         let shard = count.map(|shards| shards.shard(hold.slot())).unwrap_or_default();
-        let leader = view.shards.get(&shard).and_then(|at| at.leader);
+        let leader = view.group_of(shard).and_then(|at| at.leader);
         let leader = leader.and_then(|leader| view.nodes.get(&leader));
         let Some(leader) = leader else { return self.pause("a shard has no leader").await };
         let timeout_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);

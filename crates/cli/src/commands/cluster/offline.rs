@@ -39,7 +39,7 @@ impl Show for Checked {
             let bytes = self.manifest.bytes();
             let groups = groups.len();
             return format!(
-                "{} {} · of {taken_at} · cut {cut} · {groups} groups · {bytes} bytes",
+                "{} {} · of {taken_at} · cut {cut} · {groups} ledgers · {bytes} bytes",
                 paint.good("SOUND"),
                 self.folder.display(),
             );
@@ -95,7 +95,7 @@ impl Show for Ready {
     fn text(&self, paint: Paint) -> String {
         let Self { node, data, birth, cut, groups } = self;
         format!(
-            "{} node {node} in {} · cut {cut} · {} groups\nevery other node of this cluster: --birth {birth}",
+            "{} node {node} in {} · cut {cut} · {} ledgers\nevery other node of this cluster: --birth {birth}",
             paint.good("restored"),
             data.display(),
             groups.len(),

@@ -5,13 +5,14 @@ use std::fmt::Write as _;
 use serde::Serialize;
 use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
 
-use super::view::{Seen, View};
+use super::view::{Seen, ShardView, View};
 use app::output::{Paint, Show};
 
 /// Everything that the nodes said.
 #[derive(Debug, Serialize)]
 pub(super) struct Status {
     nodes: Vec<NodeLine>,
+    groups: Vec<GroupLine>,
     shards: Vec<ShardLine>,
     /// What to do about a jump of the clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -42,8 +43,24 @@ struct NodeLine {
 }
 
 #[derive(Debug, Serialize)]
+struct GroupLine {
+    /// Its first shard.
+    group: u16,
+    /// As in `0-7`.
+    shards: String,
+    epoch: u16,
+    meta: bool,
+    leader: Option<u64>,
+    voters: Vec<u64>,
+    /// A split or a merge is not complete on all its replicas.
+    regrouping: bool,
+}
+
+/// The shards of a group have the same leader, term and replicas.
+#[derive(Debug, Serialize)]
 struct ShardLine {
     shard: u16,
+    group: u16,
     /// It is the meta group.
     meta: bool,
     leader: Option<u64>,
@@ -69,10 +86,11 @@ struct ReplicaLine {
 impl Status {
     pub(super) fn of(view: &View) -> Self {
         let nodes = view.nodes.iter().map(|(node, seen)| NodeLine::of(view, *node, seen));
-        let shards = view.shards.keys().map(|shard| ShardLine::of(view, *shard));
+        let shards = view.shards.values().flat_map(|group| group.id.shards());
         Self {
             nodes: nodes.collect(),
-            shards: shards.collect(),
+            groups: view.shards.values().map(|group| GroupLine::of(view, group)).collect(),
+            shards: shards.map(|shard| ShardLine::of(view, shard)).collect(),
             clock_advice: super::clock::advice(view),
         }
     }
@@ -126,9 +144,23 @@ fn warnings(view: &View, status: &NodeStatus) -> Vec<String> {
     links.chain(view.changed_setting(*node_id).map(|changed| changed.to_string())).collect()
 }
 
+impl GroupLine {
+    fn of(view: &View, group: &ShardView) -> Self {
+        Self {
+            group: group.id.first(),
+            shards: group.id.to_string(),
+            epoch: group.id.epoch(),
+            meta: view.meta == Some(group.id.first()),
+            leader: group.leader,
+            voters: group.voters.iter().copied().collect(),
+            regrouping: view.is_regrouping(group),
+        }
+    }
+}
+
 impl ShardLine {
     fn of(view: &View, shard: u16) -> Self {
-        let at = view.shards.get(&shard).cloned().unwrap_or_default();
+        let at = view.group_of(shard).cloned().unwrap_or_default();
         let members = at.voters.iter().chain(&at.learners);
         let replicas = members.map(|node| {
             let state = view.replica(shard, *node);
@@ -153,6 +185,7 @@ impl ShardLine {
         });
         Self {
             shard,
+            group: at.id.first(),
             meta: view.meta == Some(shard),
             leader: at.leader,
             term: at.term,
@@ -178,12 +211,15 @@ impl Show for Status {
                 free(node),
             ]);
         }
-        let mut shards =
-            vec![row(["SHARD", "NODE", "ROLE", "TERM", "LAG", "APPLIED", "LOG", "CHECKPOINT"])];
-        for shard in &self.shards {
+        let heads =
+            ["GROUP", "SHARDS", "NODE", "ROLE", "TERM", "LAG", "APPLIED", "LOG", "CHECKPOINT"];
+        let mut shards = vec![row(heads)];
+        let firsts = || self.shards.iter().filter(|shard| shard.shard == shard.group);
+        for (group, shard) in self.groups.iter().zip(firsts()) {
             shards.extend(shard.replicas.iter().map(|replica| {
                 vec![
                     if shard.meta { "meta".to_owned() } else { shard.shard.to_string() },
+                    if shard.meta { "-".to_owned() } else { group.shards.clone() },
                     replica.node.to_string(),
                     replica.role.to_owned(),
                     shard.term.to_string(),
@@ -198,8 +234,11 @@ impl Show for Status {
         if let Some(meta) = self.shards.iter().find(|shard| shard.meta) {
             let _ = write!(text, "\n\nmeta is shard {} to the other commands", meta.shard);
         }
-        for shard in self.shards.iter().filter(|shard| shard.changing) {
-            let _ = write!(text, "\nshard {}: a change of voters is not complete", shard.shard);
+        for shard in firsts().filter(|shard| shard.changing) {
+            let _ = write!(text, "\ngroup {}: a change of voters is not complete", shard.group);
+        }
+        for group in self.groups.iter().filter(|group| group.regrouping) {
+            let _ = write!(text, "\ngroup {}: a split or a merge is not complete", group.group);
         }
         for node in &self.nodes {
             for warning in &node.warnings {

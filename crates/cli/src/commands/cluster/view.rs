@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
+use ledger::GroupId;
 use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
 use wire::{ChangedSetting, FixedSettings};
 
@@ -16,7 +17,7 @@ const ROUNDS: usize = 3;
 pub(super) struct View {
     /// Every node that is known, by its id.
     pub(super) nodes: BTreeMap<u64, Seen>,
-    /// Every shard, and the meta group, whose number comes after theirs.
+    /// Every Raft group, by its first shard. The meta group's number follows the last shard's.
     pub(super) shards: BTreeMap<u16, ShardView>,
     /// The meta group's number, once a node has said how many shards there are.
     pub(super) meta: Option<u16>,
@@ -33,9 +34,13 @@ pub(super) struct Seen {
     pub(super) status: Option<NodeStatus>,
 }
 
-/// A shard, as its leader shows it; without a leader, as whoever has the latest term does.
+/// A group, as its leader shows it; without a leader, as whoever has the latest term does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ShardView {
+    /// Its shards and its epoch.
+    pub(super) id: GroupId,
+    /// It has ended in a split or a merge, and no node runs its successor yet.
+    pub(super) is_sealed: bool,
     /// Who leads.
     pub(super) leader: Option<u64>,
     /// The term.
@@ -87,16 +92,17 @@ impl View {
         let count = statuses().map(|status| status.shards).max();
         let meta = count.and_then(|count| u16::try_from(count).ok());
         let replication = statuses().map(|status| status.replication).max().unwrap_or(0);
+        let reports = current_reports(statuses());
         let mut shards = BTreeMap::new();
         for shard in meta.into_iter().flat_map(|meta| 0..=meta) {
-            let said = statuses().flat_map(|status| {
-                let its = status.replicas.iter().filter(|at| at.shard == u32::from(shard));
-                its.map(|at| (status.node_id, at))
-            });
+            let said = reports.iter().filter(|(_, at)| at.shard == u32::from(shard));
+            let is_sealed = said.clone().any(|(_, at)| at.is_sealed);
             // A leader's word counts more than a follower's of the same term.
-            let best = said.max_by_key(|(_, at)| (at.term, at.role() == Role::Leader));
-            shards
-                .insert(shard, best.map(|(node, at)| ShardView::of(node, at)).unwrap_or_default());
+            let group = match said.max_by_key(|(_, at)| (at.term, at.role() == Role::Leader)) {
+                Some((node, at)) => ShardView { is_sealed, ..ShardView::of(*node, at) },
+                None => ShardView { id: GroupId::single(shard), ..ShardView::default() },
+            };
+            shards.entry(group.id.first()).or_insert(group);
         }
         Self { nodes, shards, meta, replication: usize::try_from(replication).unwrap_or(0) }
     }
@@ -147,9 +153,32 @@ impl View {
         self.fixed_settings().merged(&its, &FixedSettings::default()).err()
     }
 
-    /// What a node says of its replica of a shard.
+    /// The group that carries a shard.
+    pub(super) fn group_of(&self, shard: u16) -> Option<&ShardView> {
+        self.shards.values().find(|group| group.id.has(shard))
+    }
+
+    /// Whether a reachable member of a group has not completed a split or a merge.
+    pub(super) fn is_regrouping(&self, group: &ShardView) -> bool {
+        let members = group.voters.iter().chain(&group.learners);
+        let mut replicas =
+            members.filter_map(|node| self.status(*node)).flat_map(|it| &it.replicas);
+        replicas.any(|at| {
+            let id = group_id(at);
+            group.id.supersedes(id) || (id == group.id && (at.is_sealed || at.is_settling))
+        })
+    }
+
+    /// Whether a node has left the cluster permanently. Its process may still run.
+    pub(super) fn is_retired(&self, node: u64) -> bool {
+        let mut statuses = self.nodes.values().filter_map(|seen| seen.status.as_ref());
+        statuses.any(|status| status.retired_nodes.contains(&node))
+    }
+
+    /// What a node says of its replica of a shard, unless it belongs to a superseded group.
     pub(super) fn replica(&self, shard: u16, node: u64) -> Option<&ReplicaState> {
-        self.status(node)?.replicas.iter().find(|state| state.shard == u32::from(shard))
+        let state = self.status(node)?.replicas.iter().find(|at| at.shard == u32::from(shard))?;
+        (self.group_of(shard)?.id == group_id(state)).then_some(state)
     }
 
     /// Whether a node may be asked to lead.
@@ -162,12 +191,12 @@ impl View {
         self.shards.values().flat_map(|shard| shard.voters.iter().copied()).collect()
     }
 
-    /// How many shards a node has a voting replica of.
+    /// How many groups a node has a voting replica of.
     pub(super) fn load(&self, node: u64) -> usize {
         self.shards.values().filter(|shard| shard.voters.contains(&node)).count()
     }
 
-    /// How many shards a node leads.
+    /// How many groups a node leads.
     pub(super) fn leads(&self, node: u64) -> usize {
         self.shards.values().filter(|shard| shard.leader == Some(node)).count()
     }
@@ -185,6 +214,8 @@ impl ShardView {
             (member.node_id, if member.node_id == node { 0 } else { lag })
         });
         Self {
+            id: group_id(at),
+            is_sealed: at.is_sealed,
             leader: if is_leader { Some(node) } else { None },
             term: at.term,
             voters: of_role(true),
@@ -200,10 +231,66 @@ impl ShardView {
     }
 }
 
+/// Older releases report no group: each of their shards is one.
+fn group_id(replica: &ReplicaState) -> GroupId {
+    GroupId::from_bits(replica.group_id.unwrap_or(replica.shard))
+}
+
+/// Each replica with its node, except those of superseded groups: a lagging node still reports them, and their terms do not
+/// compare with a successor's. A replica without members has not heard from its group yet.
+fn current_reports<'a>(
+    statuses: impl Iterator<Item = &'a NodeStatus>,
+) -> Vec<(u64, &'a ReplicaState)> {
+    let reports = statuses.flat_map(|it| it.replicas.iter().map(move |at| (it.node_id, at)));
+    let mut reports: Vec<_> = reports.filter(|(_, at)| !at.members.is_empty()).collect();
+    let groups: BTreeSet<GroupId> = reports.iter().map(|(_, at)| group_id(at)).collect();
+    reports.retain(|(_, at)| !groups.iter().any(|other| other.supersedes(group_id(at))));
+    reports
+}
+
 /// The nodes that a node names, and where they listen.
 fn named(status: &NodeStatus) -> Vec<(u64, String)> {
     let members = status.replicas.iter().flat_map(|at| &at.members);
     let members = members.map(|member| (member.node_id, member.address.clone()));
     let peers = status.peers.iter().map(|peer| (peer.node_id, peer.address.clone()));
     peers.chain(members).filter(|(_, address)| !address.is_empty()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::proto::cluster::MemberState;
+
+    use super::*;
+
+    /// One of two nodes with four shards. It believes that it leads these groups.
+    fn node(node_id: u64, term: u64, groups: &[GroupId]) -> (u64, Seen) {
+        let member = |node_id| MemberState { node_id, is_voter: true, ..MemberState::default() };
+        let mut status = NodeStatus { node_id, shards: 4, ..NodeStatus::default() };
+        for group in groups {
+            status.replicas.extend(group.shards().map(|shard| ReplicaState {
+                shard: shard.into(),
+                group_id: Some(group.to_bits()),
+                role: Role::Leader.into(),
+                term,
+                members: (1..=2).map(member).collect(),
+                ..ReplicaState::default()
+            }));
+        }
+        (node_id, Seen { status: Some(status), ..Seen::default() })
+    }
+
+    #[test]
+    fn a_superseded_group_does_not_count_whatever_its_term() {
+        let old = GroupId::new(0..=3, 1).unwrap();
+        let new = [0..=1, 2..=3].map(|shards| GroupId::new(shards, 2).unwrap());
+        let view = View::of(BTreeMap::from([node(1, 9, &[old]), node(2, 1, &new)]));
+        assert_eq!(view.shards.keys().copied().collect::<Vec<_>>(), [0, 2, 4]);
+        let group = view.group_of(3).unwrap();
+        assert_eq!((group.id, group.leader), (new[1], Some(2)));
+        assert!(view.is_regrouping(group) && view.replica(3, 1).is_none());
+        assert_eq!(view.group_of(5), None);
+
+        let view = View::of(BTreeMap::from([node(1, 1, &new), node(2, 2, &new)]));
+        assert!(!view.is_regrouping(view.group_of(3).unwrap()));
+    }
 }

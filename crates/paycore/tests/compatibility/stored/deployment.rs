@@ -175,6 +175,11 @@ impl Deployment {
         });
     }
 
+    pub(crate) fn scale(&self, groups: u16) {
+        self.operate(&format!("scale --groups {groups} --yes --timeout 2m"));
+        assert_eq!(self.cluster.groups().len(), usize::from(groups));
+    }
+
     /// Runs the audit, which fails unless the books balance, and returns its totals.
     pub(crate) fn audit(&self) -> Value {
         self.cli("audit")["sums"].take()

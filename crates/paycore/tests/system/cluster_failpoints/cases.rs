@@ -25,6 +25,10 @@ pub(crate) enum Operation {
     Restart,
     /// Replaces the newest node, which is dead, by one that is new.
     Replace,
+    /// Merges the shards into one group.
+    Merge,
+    /// Gives each shard its own group again.
+    Split,
 }
 
 /// Whom it strikes.
@@ -116,6 +120,18 @@ const RESTART: [Step; 3] = [Step::DrainWritten, Step::RestartAsked, Step::Restar
 /// What a node does that is to say that another one has left.
 const RETIRE: [Step; 2] = [Step::RetireAsked, Step::RetireHeard];
 
+/// What only a merge passes: here a split gives groups of one shard, whose checkpoints have one part.
+const MERGE: [Step; 3] = [Step::RegroupYielded, Step::RegroupFollowing, Step::RegroupCheckpointing];
+
+/// What every replica does in a split or a merge.
+const HAND_OVER: [Step; 5] = [
+    Step::RegroupSealed,
+    Step::RegroupBuilt,
+    Step::RegroupEstablished,
+    Step::RegroupCheckpointed,
+    Step::RegroupRetired,
+];
+
 const START: [Step; 2] = [Step::StartRecalled, Step::StartRunning];
 
 const COMMAND: [Step; 3] = [Step::CommandPlanned, Step::CommandAnswered, Step::CommandDone];
@@ -151,5 +167,12 @@ pub(crate) fn all() -> Vec<Case> {
     }
     cases.extend(removed);
     cases.extend(RETIRE.iter().chain(&COMMAND).map(of(Operation::Replace, Victim::Anybody)));
+    cases.extend(MERGE.iter().map(of(Operation::Merge, Victim::Anybody)));
+    for step in [Step::RegroupAsked].iter().chain(&HAND_OVER).chain(&COMMAND) {
+        // The leader tends to get there first, so the splits kill a follower.
+        let victim = if HAND_OVER.contains(step) { Victim::Follower } else { Victim::Anybody };
+        cases.push(of(Operation::Split, victim)(step));
+        cases.push(of(Operation::Merge, Victim::Anybody)(step));
+    }
     cases
 }
