@@ -38,7 +38,7 @@ const CHECKPOINT_BYTES: u64 = 64 << 10;
 /// On a small disk, segments of the log are small too.
 const SEGMENT_BYTES: u64 = 4 << 20;
 
-/// The most nodes that a topology names.
+/// The most nodes that a topology of every release can name.
 const TOPOLOGY_NODES_MAX: u64 = 9;
 
 /// What a cluster is made of.

@@ -11,6 +11,7 @@ mod drive;
 mod hook;
 mod level;
 mod offline;
+mod pins;
 mod plan;
 mod replace;
 mod roll;
@@ -19,6 +20,7 @@ mod seals;
 mod show;
 mod turn;
 mod view;
+mod zones;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -161,6 +163,9 @@ enum Command {
         change: Change,
     },
     /// Transfer the leadership of a shard's group to another node
+    ///
+    /// The leader is then pinned: the cluster does not move it by itself. The pin ends with the group's next election, or
+    /// with `rebalance` or `scale`.
     #[command(after_help = "Example:\n  paycore cluster transfer-leader 0 2 --yes")]
     TransferLeader {
         /// Shard number
@@ -172,7 +177,7 @@ enum Command {
         #[command(flatten)]
         change: Change,
     },
-    /// Spread leaders evenly across the nodes
+    /// Unpin all leaders, and spread them evenly across the nodes
     #[command(after_help = "Example:\n  paycore cluster rebalance --replicas --yes")]
     Rebalance {
         /// Rebalance replicas too

@@ -23,7 +23,7 @@ pub struct Args {
     /// Workload to run
     pub(super) workload: Workload,
     /// Number of local nodes to start, with one gateway; their data goes in the run directory [default: 3]
-    #[arg(long, value_name = "NODES", value_parser = clap::value_parser!(u8).range(1..=9))]
+    #[arg(long, value_name = "NODES", value_parser = clap::value_parser!(u8).range(1..=128))]
     pub(super) spawn: Option<u8>,
     /// gRPC address of an existing cluster's gateway. Uses the certificates and API key from the settings. Needs an
     /// operator key, to open funded accounts and audit the books

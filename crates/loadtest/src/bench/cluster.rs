@@ -38,7 +38,7 @@ const CODE_SECRET: &str = "passwords.secret";
 /// Where a run's processes listen.
 const PORTS: std::ops::Range<u16> = 2_048..7_040;
 
-/// A run has a block of them, enough for nine nodes. While any of its processes lives no other run takes the port of one that was killed.
+/// A run has one or more whole blocks of them. While any of its processes lives no other run takes the port of one that was killed.
 const PORTS_A_BLOCK: usize = 32;
 
 /// How often it is asked.
@@ -510,6 +510,7 @@ fn text(path: &Path) -> anyhow::Result<String> {
 pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
     let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
     let mut blocks: Vec<u16> = PORTS.step_by(PORTS_A_BLOCK).collect();
+    blocks.retain(|first| (*first..PORTS.end).len() >= count);
     blocks.shuffle(&mut rand::rng());
     let mut blocks = blocks.into_iter().map(|first| (first..).take(count).collect::<Vec<u16>>());
     blocks.find(|ports| ports.iter().all(is_free)).context("no ports are free")

@@ -63,6 +63,7 @@ mod watched;
 mod webhooks;
 mod wechatpay;
 mod writes;
+mod zones;
 
 #[expect(dead_code, reason = "tests read the table, not each name")]
 #[path = "../../../server/src/admin/series.rs"]

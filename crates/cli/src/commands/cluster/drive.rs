@@ -13,6 +13,7 @@ use super::confirm::confirm;
 use super::plan::{self, Next, Step};
 use super::show::Status;
 use super::view::{ShardView, View};
+use super::zones;
 use app::exit::Failure;
 use app::output::{Paint, Screen, Show};
 
@@ -90,6 +91,7 @@ impl Operator {
         nodes.retain(|member| view.is_up(*member));
         nodes.insert(node);
         let steps = plan::spread(&view, &nodes);
+        zones::check_no_worse(&view, &steps)?;
         self.agree(&steps, &format!("add node {node}"), yes)?;
         self.take_all(&steps).await?;
         if self.look().await?.load(node) == 0 {
@@ -148,6 +150,7 @@ impl Operator {
             return Err(Failure::coded("REPLICA_ROLE", what));
         }
         let steps = if is_moved { Vec::new() } else { vec![Step::Move { shard, from, to }] };
+        zones::check_no_worse(&view, &steps)?;
         self.agree(&steps, "move a replica", yes)?;
         self.take(steps).await
     }
@@ -173,25 +176,32 @@ impl Operator {
         let is_so = at.leader == Some(node);
         let steps = if is_so { Vec::new() } else { vec![Step::Lead { shard, node }] };
         self.agree(&steps, "transfer leadership", yes)?;
-        self.take(steps).await
+        self.take_all(&steps).await?;
+        self.set_pin(shard, Some(node)).await?;
+        self.screen.say(format_args!(
+            "  the leader is pinned until the next election, `rebalance` or `scale`"
+        ));
+        self.finish(&steps)
     }
 
     /// Spreads leaders, and perhaps replicas.
     pub(super) async fn rebalance(&mut self, replicas: bool, yes: bool) -> Result<(), Failure> {
         let view = self.look().await?;
-        let mut done = Vec::new();
+        let mut done: Vec<String> = Vec::new();
         if replicas {
-            let mut nodes = view.members();
-            nodes.retain(|member| view.is_up(*member));
-            done = plan::spread(&view, &nodes);
-            self.agree(&done, "move replicas and leaders", yes)?;
-            self.take_all(&done).await?;
+            let moves = plan::spread(&view, &zones::usable_nodes(&view));
+            zones::check_all(&view, &moves)?;
+            self.agree(&moves, "move replicas and leaders", yes)?;
+            self.take_all(&moves).await?;
+            done.extend(moves.iter().map(ToString::to_string));
         }
         // Where the leaders are after that is seen, not guessed.
-        let leads = plan::spread_leaders(&self.led().await?);
-        self.agree(&leads, "move leaders", yes || replicas)?;
+        let view = self.led().await?;
+        self.agree(&view.leader_outline(), "move leaders", yes || replicas)?;
+        done.extend(self.unpin_all().await?);
+        let leads = plan::spread_leaders(&view);
         self.take_all(&leads).await?;
-        done.extend(leads);
+        done.extend(leads.iter().map(ToString::to_string));
         self.finish(&done)
     }
 
@@ -224,6 +234,7 @@ impl Operator {
         let view = self.look().await?;
         let steps = plan::without(&view, node, None);
         let steps = steps.map_err(|shard| too_few(&view, shard, node))?;
+        zones::check_no_worse(&view, &steps)?;
         self.agree(&steps, &format!("remove node {node}"), yes)?;
         self.take_all(&steps).await?;
         self.retire(node).await?;

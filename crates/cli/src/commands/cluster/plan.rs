@@ -5,6 +5,7 @@ use std::fmt;
 
 use super::admin_client::Ask;
 use super::view::{ShardView, View};
+use super::zones::{Zones, usable_nodes};
 
 /// Entries that a learner may lack when it is made a voter. A leader sends as many in a moment.
 const LAG_MAX: u64 = 256;
@@ -108,29 +109,38 @@ fn towards(view: &View, shard: &ShardView, add: Option<u64>, remove: Option<u64>
     }
 }
 
-/// Replicas spread evenly over these nodes, each shard having as many as it should: what changes.
-pub(super) fn spread(view: &View, nodes: &BTreeSet<u64>) -> Vec<Step> {
-    let mut voters: BTreeMap<u16, BTreeSet<u64>> =
+/// The voters of each group.
+type Voters = BTreeMap<u16, BTreeSet<u64>>;
+
+/// The voters once these steps are taken.
+pub(super) fn voters_after(view: &View, steps: &[Step]) -> Voters {
+    let mut voters: Voters =
         view.shards.iter().map(|(shard, at)| (*shard, at.voters.clone())).collect();
-    let mut steps = Vec::new();
-    let wanted = view.replication.min(nodes.len());
-    for (shard, at) in &view.shards {
-        while let Some(replicas) = voters.get(shard).filter(|now| now.len() < wanted) {
-            let lacks = nodes.iter().filter(|node| !replicas.contains(node));
-            // A learner that an earlier command left behind has most of it already.
-            let best =
-                lacks.min_by_key(|node| (!at.learners.contains(node), load(&voters, **node)));
-            let Some(to) = best.copied() else { break };
-            steps.push(Step::Add { shard: *shard, to });
-            voters.entry(*shard).or_default().insert(to);
-        }
+    for step in steps {
+        apply(&mut voters, *step);
     }
-    while let Some(step) = evened(view, nodes, &voters) {
-        if let Step::Move { shard, from, to } = step {
-            let replicas = voters.entry(shard).or_default();
-            replicas.remove(&from);
-            replicas.insert(to);
-        }
+    voters
+}
+
+fn apply(voters: &mut Voters, step: Step) {
+    let Some(voters) = voters.get_mut(&step.shard()) else { return };
+    if let Step::Move { from, .. } | Step::Drop { from, .. } = step {
+        voters.remove(&from);
+    }
+    if let Step::Move { to, .. } | Step::Add { to, .. } = step {
+        voters.insert(to);
+    }
+}
+
+/// Gives each group as many replicas as it should have, spread over the zones, and then as evenly as possible over these nodes.
+pub(super) fn spread(view: &View, nodes: &BTreeSet<u64>) -> Vec<Step> {
+    let (zones, mut voters) = (Zones::of(view), voters_after(view, &[]));
+    let mut steps = Vec::new();
+    while let Some(step) = completed(view, &zones, nodes, &voters)
+        .or_else(|| rezoned(view, &zones, nodes, &voters))
+        .or_else(|| evened(view, &zones, nodes, &voters))
+    {
+        apply(&mut voters, step);
         steps.push(step);
     }
     for (shard, at) in &view.shards {
@@ -141,47 +151,92 @@ pub(super) fn spread(view: &View, nodes: &BTreeSet<u64>) -> Vec<Step> {
     steps
 }
 
-fn load(voters: &BTreeMap<u16, BTreeSet<u64>>, node: u64) -> usize {
+fn load(voters: &Voters, node: u64) -> usize {
     voters.values().filter(|voters| voters.contains(&node)).count()
 }
 
-/// One move from a node that has most to one that has least, if that makes them more even.
-fn evened(
-    view: &View,
-    nodes: &BTreeSet<u64>,
-    voters: &BTreeMap<u16, BTreeSet<u64>>,
-) -> Option<Step> {
-    let from = *nodes.iter().max_by_key(|node| load(voters, **node))?;
-    let to = *nodes.iter().min_by_key(|node| load(voters, **node))?;
-    if load(voters, from) <= load(voters, to).saturating_add(1) {
-        return None;
-    }
-    let movable =
-        voters.iter().filter(|(_, voters)| voters.contains(&from) && !voters.contains(&to));
-    // First what is half done, and rather a follower than a leader.
-    let (shard, _) = movable.min_by_key(|(shard, _)| {
-        let at = view.shards.get(*shard);
-        let is_begun = at.is_some_and(|at| at.learners.contains(&to));
-        (!is_begun, at.is_some_and(|at| at.leader == Some(from)))
-    })?;
-    Some(Step::Move { shard: *shard, from, to })
+/// A learner that an earlier command left behind has most of the data already.
+fn is_learner(view: &View, shard: u16, node: u64) -> bool {
+    view.shards.get(&shard).is_some_and(|at| at.learners.contains(&node))
 }
 
-/// Leaders spread evenly over the nodes that may lead: what changes.
+/// One more replica for a group that has too few.
+fn completed(
+    view: &View,
+    zones: &Zones<'_>,
+    nodes: &BTreeSet<u64>,
+    voters: &Voters,
+) -> Option<Step> {
+    let (shard, now) =
+        voters.iter().find(|(_, now)| now.len() < view.replication.min(nodes.len()))?;
+    let to = nodes.difference(now).copied().min_by_key(|to| {
+        (zones.sharing(now, *to, None), !is_learner(view, *shard, *to), load(voters, *to))
+    })?;
+    Some(Step::Add { shard: *shard, to })
+}
+
+/// One move out of a zone that holds a majority.
+fn rezoned(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voters) -> Option<Step> {
+    voters.iter().find_map(|(shard, now)| {
+        let (zone, held) = zones.majority(now)?;
+        let inside = now.iter().copied().filter(|node| zones.get(*node) == Some(zone));
+        let from = inside.max_by_key(|node| (!view.is_up(*node), load(voters, *node)))?;
+        let to = nodes.difference(now).copied().min_by_key(|to| {
+            (zones.sharing(now, *to, None), !is_learner(view, *shard, *to), load(voters, *to))
+        })?;
+        let helps = zones.sharing(now, to, None).saturating_add(1) < held;
+        helps.then_some(Step::Move { shard: *shard, from, to })
+    })
+}
+
+/// One move from a busy node to one with at least two replicas less, which crowds no zone.
+fn evened(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voters) -> Option<Step> {
+    let mut loads: Vec<(usize, u64)> =
+        nodes.iter().map(|node| (load(voters, *node), *node)).collect();
+    loads.sort_unstable();
+    let between = |from: u64, to: u64| {
+        let movable = voters.iter().filter(|(_, now)| {
+            now.contains(&from)
+                && !now.contains(&to)
+                && zones.sharing(now, to, Some(from)) <= zones.sharing(now, from, Some(from))
+        });
+        // First what is half done, and rather a follower than a leader.
+        let shard = movable.map(|(shard, _)| *shard).min_by_key(|shard| {
+            let leads = view.shards.get(shard).is_some_and(|at| at.leader == Some(from));
+            (!is_learner(view, *shard, to), leads)
+        })?;
+        Some(Step::Move { shard, from, to })
+    };
+    loads.iter().rev().find_map(|(most, from)| {
+        let mut lighter = loads.iter().take_while(|(least, _)| least.saturating_add(1) < *most);
+        lighter.find_map(|(_, to)| between(*from, *to))
+    })
+}
+
+/// Spreads all leaders evenly over the nodes that may lead.
 pub(super) fn spread_leaders(view: &View) -> Vec<Step> {
-    let nodes: Vec<u64> = view.members().into_iter().filter(|node| view.may_lead(*node)).collect();
+    spread_leaders_of(view, |_| true)
+}
+
+/// The same for the groups that may move. The meta group is no load and moves last, as when the nodes spread leaders themselves.
+pub(super) fn spread_leaders_of(view: &View, may_move: impl Fn(u16) -> bool) -> Vec<Step> {
     let mut leaders: BTreeMap<u16, u64> =
         view.shards.iter().filter_map(|(shard, at)| Some((*shard, at.leader?))).collect();
+    let has_payments = |shard: u16| view.meta != Some(shard);
     let mut steps = Vec::new();
     loop {
-        let count = |node: u64| leaders.values().filter(|leader| **leader == node).count();
         let gain = |shard: u16, to: u64| {
-            let from = leaders.get(&shard).copied()?;
-            let votes = view.shards.get(&shard).is_some_and(|at| at.voters.contains(&to));
-            let gain = count(from).checked_sub(count(to).saturating_add(1))?;
-            (votes && gain > 0).then_some(gain)
+            let others =
+                leaders.iter().filter(|(other, _)| **other != shard && has_payments(**other));
+            let count = |node: u64| others.clone().filter(|(_, leader)| **leader == node).count();
+            let gain = count(*leaders.get(&shard)?).checked_sub(count(to))?;
+            (gain > 0 && view.may_lead(to) && may_move(shard))
+                .then_some((has_payments(shard), gain))
         };
-        let moves = leaders.keys().flat_map(|shard| nodes.iter().map(|node| (*shard, *node)));
+        let moves = view
+            .shards
+            .iter()
+            .flat_map(|(shard, at)| at.voters.iter().map(move |to| (*shard, *to)));
         let best = moves.filter_map(|(shard, to)| Some((gain(shard, to)?, shard, to))).max();
         let Some((_, shard, node)) = best else { return steps };
         leaders.insert(shard, node);
@@ -189,34 +244,25 @@ pub(super) fn spread_leaders(view: &View) -> Vec<Step> {
     }
 }
 
-/// Everything away from a node, to an heir where there is one and he has no replica of the shard yet; or a shard that would
-/// be left with too few replicas.
+/// Moves everything away from a node, to the heir where the zones allow it. Fails with a group that would have too few replicas.
 pub(super) fn without(view: &View, node: u64, heir: Option<u64>) -> Result<Vec<Step>, u16> {
-    let others = view.members().into_iter().chain(heir);
+    let others = usable_nodes(view).into_iter().chain(heir);
     let others: BTreeSet<u64> =
         others.filter(|other| *other != node && view.is_up(*other)).collect();
-    let mut voters: BTreeMap<u16, BTreeSet<u64>> =
-        view.shards.iter().map(|(shard, at)| (*shard, at.voters.clone())).collect();
+    let (zones, mut voters) = (Zones::of(view), voters_after(view, &[]));
     let mut steps = Vec::new();
     for (shard, at) in view.shards.iter().filter(|(_, at)| at.has(node)) {
-        let Some(replicas) = voters.get(shard).filter(|now| now.contains(&node)) else {
-            steps.push(Step::Drop { shard: *shard, from: node });
-            continue;
+        let step = if !at.voters.contains(&node) || at.voters.len() > view.replication {
+            Step::Drop { shard: *shard, from: node }
+        } else {
+            let best = others.difference(&at.voters).copied().min_by_key(|to| {
+                let sharing = zones.sharing(&at.voters, *to, Some(node));
+                (sharing, heir != Some(*to), !at.learners.contains(to), load(&voters, *to))
+            });
+            Step::Move { shard: *shard, from: node, to: best.ok_or(*shard)? }
         };
-        let enough = replicas.len() > view.replication;
-        let lacks = others.iter().filter(|other| !replicas.contains(other));
-        let best = lacks.min_by_key(|other| {
-            (heir != Some(**other), !at.learners.contains(other), load(&voters, **other))
-        });
-        match best.copied() {
-            _ if enough => steps.push(Step::Drop { shard: *shard, from: node }),
-            Some(to) => {
-                steps.push(Step::Move { shard: *shard, from: node, to });
-                voters.entry(*shard).or_default().insert(to);
-            }
-            None => return Err(*shard),
-        }
-        voters.entry(*shard).or_default().remove(&node);
+        apply(&mut voters, step);
+        steps.push(step);
     }
     Ok(steps)
 }

@@ -3,6 +3,7 @@
 use super::drive::{Operator, PERHAPS_MAX, after, too_few};
 use super::plan;
 use super::view::View;
+use super::zones;
 use app::exit::Failure;
 
 impl Operator {
@@ -23,6 +24,7 @@ impl Operator {
         has_majorities(&view, dead)?;
         let steps = plan::without(&view, dead, Some(heir));
         let steps = steps.map_err(|shard| too_few(&view, shard, dead))?;
+        zones::check_no_worse(&view, &steps)?;
         self.agree(&steps, &format!("replace node {dead} permanently"), yes)?;
         self.take_all(&steps).await?;
         self.retire(dead).await?;

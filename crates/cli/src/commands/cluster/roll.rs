@@ -94,7 +94,8 @@ impl Operator {
         }
         if !nodes.is_empty() {
             // Whoever came last leads nothing.
-            let leads = plan::spread_leaders(&self.led().await?);
+            let view = self.led().await?;
+            let leads = plan::spread_leaders_of(&view, |group| !view.is_pinned(group));
             self.take_all(&leads).await?;
             done.extend(leads.iter().map(ToString::to_string));
         }

@@ -71,6 +71,7 @@ impl Operator {
             self.pause(&what).await?;
             steps = self.plan_scale(groups).await?.1;
         }
+        done.extend(self.unpin_all().await?);
         let leads = spread_leaders(&self.led().await?);
         self.take_all(&leads).await?;
         done.extend(leads.iter().map(ToString::to_string));
@@ -142,7 +143,7 @@ fn may_pass(refusal: &Failure) -> bool {
 /// The plan as the operator sees it. The leaders of new groups are not known in advance.
 fn outline(view: &View, steps: &[ScaleStep]) -> Vec<String> {
     if steps.is_empty() {
-        return spread_leaders(view).iter().map(ToString::to_string).collect();
+        return view.leader_outline();
     }
     steps.iter().map(ToString::to_string).chain(["spread the leaders".to_owned()]).collect()
 }

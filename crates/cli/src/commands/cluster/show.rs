@@ -6,6 +6,7 @@ use serde::Serialize;
 use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
 
 use super::view::{Seen, ShardView, View};
+use super::zones::{self, Zones};
 use app::output::{Paint, Show};
 
 /// Everything that the nodes said.
@@ -14,6 +15,8 @@ pub(super) struct Status {
     nodes: Vec<NodeLine>,
     groups: Vec<GroupLine>,
     shards: Vec<ShardLine>,
+    /// The groups of which one zone holds a majority.
+    zone_warnings: Vec<String>,
     /// What to do about a jump of the clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock_advice: Option<String>,
@@ -23,6 +26,7 @@ pub(super) struct Status {
 struct NodeLine {
     node: u64,
     address: String,
+    zone: Option<String>,
     up: bool,
     /// It answers this command, but no other node can connect to it.
     unreachable: bool,
@@ -51,6 +55,8 @@ struct GroupLine {
     epoch: u16,
     meta: bool,
     leader: Option<u64>,
+    /// An operator chose the leader.
+    pinned: bool,
     voters: Vec<u64>,
     /// A split or a merge is not complete on all its replicas.
     regrouping: bool,
@@ -85,19 +91,22 @@ struct ReplicaLine {
 
 impl Status {
     pub(super) fn of(view: &View) -> Self {
-        let nodes = view.nodes.iter().map(|(node, seen)| NodeLine::of(view, *node, seen));
+        let zones = Zones::of(view);
+        let nodes =
+            view.nodes.iter().map(|(node, seen)| NodeLine::of(view, *node, seen, zones.get(*node)));
         let shards = view.shards.values().flat_map(|group| group.id.shards());
         Self {
             nodes: nodes.collect(),
             groups: view.shards.values().map(|group| GroupLine::of(view, group)).collect(),
             shards: shards.map(|shard| ShardLine::of(view, shard)).collect(),
+            zone_warnings: zones::warnings(view),
             clock_advice: super::clock::advice(view),
         }
     }
 }
 
 impl NodeLine {
-    fn of(view: &View, node: u64, seen: &Seen) -> Self {
+    fn of(view: &View, node: u64, seen: &Seen, zone: Option<&str>) -> Self {
         let status: Option<&NodeStatus> = seen.status.as_ref();
         let bytes = |bytes: fn(&NodeStatus) -> u64| status.map(bytes).filter(|bytes| *bytes > 0);
         let alarm = status.map(|status| status.clock_alarm.clone());
@@ -110,6 +119,7 @@ impl NodeLine {
         Self {
             node,
             address: seen.address.clone(),
+            zone: zone.map(ToOwned::to_owned),
             up: view.is_up(node),
             unreachable: view.is_up(node)
                 && view.who_hears(node).is_none()
@@ -152,6 +162,7 @@ impl GroupLine {
             epoch: group.id.epoch(),
             meta: view.meta == Some(group.id.first()),
             leader: group.leader,
+            pinned: view.is_pinned(group.id.first()),
             voters: group.voters.iter().copied().collect(),
             regrouping: view.is_regrouping(group),
         }
@@ -197,20 +208,7 @@ impl ShardLine {
 
 impl Show for Status {
     fn text(&self, paint: Paint) -> String {
-        let heads = ["NODE", "ADDRESS", "STATE", "RELEASE", "LEVEL", "REPLICAS", "LEADS", "FREE"];
-        let mut nodes = vec![row(heads)];
-        for node in &self.nodes {
-            nodes.push(vec![
-                node.node.to_string(),
-                node.address.clone(),
-                state(node).to_owned(),
-                node.release.clone().unwrap_or_else(|| "-".to_owned()),
-                level(node),
-                node.replicas.to_string(),
-                node.leads.to_string(),
-                free(node),
-            ]);
-        }
+        let nodes = node_rows(&self.nodes);
         let heads =
             ["GROUP", "SHARDS", "NODE", "ROLE", "TERM", "LAG", "APPLIED", "LOG", "CHECKPOINT"];
         let mut shards = vec![row(heads)];
@@ -240,6 +238,12 @@ impl Show for Status {
         for group in self.groups.iter().filter(|group| group.regrouping) {
             let _ = write!(text, "\ngroup {}: a split or a merge is not complete", group.group);
         }
+        for group in self.groups.iter().filter(|group| group.pinned) {
+            let _ = write!(text, "\ngroup {}: the leader is pinned", group.group);
+        }
+        for warning in &self.zone_warnings {
+            let _ = write!(text, "\n{} {warning}", paint.warn("warning:"));
+        }
         for node in &self.nodes {
             for warning in &node.warnings {
                 let _ = write!(text, "\n{} node {}: {warning}", paint.warn("warning:"), node.node);
@@ -253,6 +257,30 @@ impl Show for Status {
         }
         text
     }
+}
+
+fn node_rows(lines: &[NodeLine]) -> Vec<Vec<String>> {
+    let heads = ["NODE", "ADDRESS", "STATE", "RELEASE", "LEVEL", "REPLICAS", "LEADS", "FREE"];
+    let mut rows = vec![row(heads)];
+    for node in lines {
+        rows.push(vec![
+            node.node.to_string(),
+            node.address.clone(),
+            state(node).to_owned(),
+            node.release.clone().unwrap_or_else(|| "-".to_owned()),
+            level(node),
+            node.replicas.to_string(),
+            node.leads.to_string(),
+            free(node),
+        ]);
+    }
+    if lines.iter().any(|node| node.zone.is_some()) {
+        let zones = lines.iter().map(|node| node.zone.as_deref().unwrap_or("-"));
+        for (row, zone) in rows.iter_mut().zip(std::iter::once("ZONE").chain(zones)) {
+            row.push(zone.to_owned());
+        }
+    }
+    rows
 }
 
 const fn state(node: &NodeLine) -> &'static str {

@@ -1,7 +1,8 @@
-use wire::proto::cluster::NodeStatus;
+use wire::proto::cluster::{NodeStatus, PeerState};
 
 use super::*;
 use crate::commands::cluster::view::Seen;
+use crate::commands::cluster::zones::{check_all, check_no_worse, warnings};
 
 /// A cluster in which these nodes are up; each shard by its leader and its voters.
 fn view(nodes: u64, replication: usize, shards: &[(u64, &[u64])]) -> View {
@@ -156,4 +157,55 @@ fn who_is_drained_is_given_no_lead() {
     assert!(
         !steps.is_empty() && steps.iter().all(|step| matches!(step, Step::Lead { node: 3, .. }))
     );
+}
+
+/// One node for each letter, which names its zone. All groups are on the first three nodes.
+fn zoned(zones: &str, groups: usize) -> View {
+    let group: (u64, &[u64]) = (1, &[1, 2, 3]);
+    let mut view = view(u64::try_from(zones.len()).unwrap(), 3, &vec![group; groups]);
+    for (seen, zone) in view.nodes.values_mut().zip(zones.chars()) {
+        seen.status.as_mut().unwrap().zone = zone.to_string();
+    }
+    view
+}
+
+#[test]
+fn a_cluster_that_gets_zones_is_repaired_and_even_within_each_zone() {
+    let mut view = zoned("aaabbc", 6);
+    assert_eq!(warnings(&view).len(), 6);
+    for step in spread(&view, &nodes(&view)) {
+        assert!(check_no_worse(&view, &[step]).is_ok(), "{step}");
+        carry_out(&mut view, &[step]);
+    }
+    assert!(warnings(&view).is_empty());
+    assert_eq!([1, 2, 3, 4, 5, 6].map(|node| view.load(node)), [2, 2, 2, 3, 3, 6]);
+    assert_eq!(spread(&view, &nodes(&view)), []);
+}
+
+#[test]
+fn a_plan_with_too_few_zones_is_refused() {
+    let view = zoned("aabb", 2);
+    let refused = check_all(&view, &spread(&view, &nodes(&view))).unwrap_err();
+    assert!(refused.message().contains("would hold 2 of the 3 replicas of group 0"));
+
+    let view = zoned("abcab", 2);
+    assert!(check_no_worse(&view, &without(&view, 3, None).unwrap()).is_err());
+    assert!(check_no_worse(&view, &[Step::Move { shard: 1, from: 2, to: 4 }]).is_err());
+}
+
+#[test]
+fn a_replica_stays_in_its_zone_also_while_another_voter_is_down() {
+    let mut view = zoned("abcab", 1);
+    view.nodes.get_mut(&1).unwrap().status = None;
+    let peer = PeerState { node_id: 1, zone: "a".to_owned(), ..PeerState::default() };
+    view.nodes.get_mut(&3).unwrap().status.as_mut().unwrap().peers.push(peer);
+    assert_eq!(without(&view, 2, Some(4)), Ok(vec![Step::Move { shard: 0, from: 2, to: 5 }]));
+}
+
+#[test]
+fn the_meta_group_is_no_load_for_a_leader() {
+    let all: &[u64] = &[1, 2, 3];
+    let view = View { meta: Some(3), ..view(3, 3, &[(1, all), (1, all), (2, all), (3, all)]) };
+    assert_eq!(spread_leaders(&view), [Step::Lead { shard: 1, node: 3 }]);
+    assert_eq!(spread_leaders_of(&view, |group| group != 1), [Step::Lead { shard: 0, node: 3 }]);
 }
