@@ -275,6 +275,12 @@ impl Cluster {
             Role::Gateway => vec!["gateway".into(), "--topology".into(), topology],
             Role::Bank => self.bank_command_line(None)?,
         };
+        let threads = match role {
+            Role::Node(_) => Some(self.threads.node),
+            Role::Gateway => Some(self.threads.gateway),
+            Role::Bank => None,
+        };
+        words.extend(threads.map(|threads| format!("--threads={threads}")));
         if let Some(admin) = self.admins.get(&role) {
             words.extend(["--admin".to_owned(), admin.clone()]);
         }
@@ -548,5 +554,9 @@ mod tests {
         let read = app::config::Topology::load(&cluster.topology()).unwrap();
         assert_eq!((&read.peers(), read.shards().count()), (cluster.addresses(), 16));
         assert_eq!((read.gateways.len(), read.banks.len()), (1, 1));
+        for (role, flag) in [(Role::Node(1), "--threads=4"), (Role::Gateway, "--threads=2")] {
+            let words = cluster.command_line(role, &cluster.topology()).unwrap();
+            assert!(words.iter().any(|word| word == flag), "{words:?}");
+        }
     }
 }
