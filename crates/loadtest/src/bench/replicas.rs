@@ -48,7 +48,8 @@ pub(super) async fn check(cluster: &Cluster, shards: u16) -> Check {
             said.extend(status::ask(address, &shards).await.unwrap_or_default());
         }
         let (check, places) = compare(&said);
-        if check.violations > 0 || places == shards.len() || began.elapsed() > LEVEL_MAX {
+        // A replica may answer between two steps of an entry, with a digest that is ahead of its index. A real difference lasts.
+        if (check.violations == 0 && places == shards.len()) || began.elapsed() > LEVEL_MAX {
             return check;
         }
         tokio::time::sleep(LOOK_EVERY).await;
