@@ -18,7 +18,7 @@ use crate::tenants::key;
 
 const TOPOLOGY: &str = "--topology cluster.toml";
 
-/// Waits until all three replicas of all three groups have hashed a date, and returns the groups' hashes.
+/// Waits until all three replicas of both shards and the meta group have hashed a date, and returns the hashes.
 fn agreed_hashes(cluster: &Cluster, date: &str) -> Vec<String> {
     let rows = until(&format!("every replica has hashed {date}"), || {
         let report = cluster.json(&format!("cluster seals {TOPOLOGY}"));
@@ -122,6 +122,7 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
     let mut cluster = Cluster::builder()
         .nodes(3)
         .shards(2)
+        .groups(1)
         .config("\n[test_clock]\nstart = \"2027-03-01\"\n")
         .start();
     let pay_around = |cluster: &Cluster| {
@@ -153,6 +154,7 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
     let trusted = agreed_hashes(&cluster, "2027-03-03").join(",");
     let (_, metrics) = cluster.ask(&format!("n{dead}"), "/metrics").unwrap();
     assert!(metrics.contains("paycore_seal_checks_total{result=\"mismatch\"} 0"), "{metrics}");
+    assert!(metrics.contains("paycore_shard_group_info{shard=\"1\",group=\"0\"} 1"), "{metrics}");
     assert_eq!(cluster.json("audit seals")["data"].as_array().unwrap().len(), 9);
 
     let whole = export(&cluster, "");

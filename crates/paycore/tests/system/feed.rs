@@ -25,7 +25,7 @@ const SHARDS: u16 = 3;
 type ByAccount = BTreeMap<String, Vec<String>>;
 
 fn cluster() -> Cluster {
-    let cluster = Cluster::builder().nodes(3).shards(SHARDS).webhooks().start();
+    let cluster = Cluster::builder().nodes(3).shards(SHARDS).groups(2).webhooks().start();
     cluster.introduced();
     cluster
 }

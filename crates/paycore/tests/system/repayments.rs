@@ -57,7 +57,8 @@ fn plan(number: u64) -> (AccountId, String, u64) {
 #[test]
 fn each_repayment_comes_to_one_end() {
     let address = free();
-    let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start_with_bank(&address, 20);
+    let mut cluster =
+        Cluster::builder().nodes(3).shards(SHARDS).groups(2).start_with_bank(&address, 20);
     let faults = "--drop 5 --slow 5 --later 20 --decline 10 --call-back 50";
     let sim = BankSim::start(&cluster, &address, faults);
     cluster.introduced();
