@@ -74,7 +74,8 @@ fn a_cluster_grows_and_shrinks_under_load() {
     bank.done(&early);
     assert_eq!(bank.account(payee).unwrap().posted, 1, "the old key is replayed");
     assert_eq!(bank.audit().discrepancies, [""; 0]);
-    let log = cluster.json("audit log --action membership").to_string();
+    let log =
+        cluster.json("audit log --action membership --actor anonymous --limit 100").to_string();
     assert!(log.contains("split shards 0-3 into 2") && log.contains("merge shards 0-3"), "{log}");
     cluster.stop_node(1);
     assert!(cluster.run("log inspect n1").1.contains("group 0-3 epoch 3 index"));

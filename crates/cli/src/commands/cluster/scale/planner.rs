@@ -10,6 +10,7 @@ use super::step::{Run, ScaleStep};
 use crate::commands::cluster::level::in_force;
 use crate::commands::cluster::plan::{self, Step};
 use crate::commands::cluster::view::{ShardView, View};
+use crate::commands::cluster::zones::Zones;
 use app::exit::Failure;
 
 /// The groups that a cluster is to have, and the nodes that are to share them.
@@ -167,31 +168,25 @@ fn common_voters(view: &View, sources: &[ShardView], nodes: &BTreeSet<u64>) -> B
         let learns = sources.iter().filter(|source| source.learners.contains(node)).count();
         (Reverse((votes, learns)), !view.may_lead(*node), view.load(*node))
     });
-    let mut voters = BTreeSet::new();
+    let (zones, mut voters) = (Zones::of(view), BTreeSet::new());
     for node in ranked {
-        let sharing = voters.iter().filter(|voter| share_a_zone(view, **voter, node)).count();
-        if voters.len() < wanted && sharing < (wanted / 2).max(1) {
+        if voters.len() < wanted && zones.sharing(&voters, node, None) < (wanted / 2).max(1) {
             voters.insert(node);
         }
     }
     voters
 }
 
-fn share_a_zone(view: &View, one: u64, other: u64) -> bool {
-    let zone = |node| view.status(node).map(|it| &it.zone).filter(|zone| !zone.is_empty());
-    zone(one).is_some() && zone(one) == zone(other)
-}
-
 /// What gives a group exactly these voters, and no learner.
 fn moves(view: &View, group: &ShardView, voters: &BTreeSet<u64>) -> Vec<Step> {
-    let shard = group.id.first();
+    let (shard, zones) = (group.id.first(), Zones::of(view));
     let drop = |from: &u64| Step::Drop { shard, from: *from };
     let mut steps: Vec<Step> = group.learners.difference(voters).map(drop).collect();
     let mut leaving = &group.voters - voters;
     let mut from_other_zones = Vec::new();
     // Moves within a zone come first, so that no zone has a majority in between.
     for to in voters - &group.voters {
-        let neighbour = leaving.iter().copied().find(|from| share_a_zone(view, *from, to));
+        let neighbour = leaving.iter().copied().find(|from| zones.get(*from) == zones.get(to));
         match neighbour.and_then(|from| leaving.take(&from)) {
             Some(from) => steps.push(Step::Move { shard, from, to }),
             None => from_other_zones.push(to),

@@ -1,5 +1,6 @@
 //! The steps of `cluster scale`, and what each needs next.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -84,11 +85,17 @@ fn name(run: &Run) -> String {
     if first == last { first.to_string() } else { format!("{first}-{last}") }
 }
 
-/// Whether a group has a leader, and has left its last split or merge behind on every reachable replica.
+/// Whether a group has a leader, and its reachable replicas have completed its last split or merge and know its voters.
+/// The node that begins a merge judges the other groups by its own replicas of them.
 pub(super) fn is_ready(view: &View, group: &ShardView) -> bool {
-    let lacks_it =
-        |node: &u64| view.is_up(*node) && view.replica(group.id.first(), *node).is_none();
-    group.leader.is_some() && !view.is_regrouping(group) && !group.voters.iter().any(lacks_it)
+    let knows_voters = |node: &u64| {
+        view.replica(group.id.first(), *node).is_some_and(|replica| {
+            let voters = replica.members.iter().filter(|member| member.is_voter);
+            voters.map(|member| member.node_id).collect::<BTreeSet<u64>>() == group.voters
+        })
+    };
+    let mut reachable = group.voters.iter().filter(|node| view.is_up(**node));
+    group.leader.is_some() && !view.is_regrouping(group) && reachable.all(knows_voters)
 }
 
 fn split(view: &View, group: &ShardView, shards: &Run, into: &[Run]) -> Action {

@@ -122,6 +122,9 @@ fn a_step_waits_until_every_replica_has_settled() {
     let mut view = cluster(3, &[[1, 2, 3]; 3]);
     let steps = [plan(&view, 1).remove(0), plan(&view, 4).remove(0)];
     assert!(steps.iter().all(|step| matches!(step.next(&view), Action::Regroup { .. })));
+    let mut behind = view.clone();
+    status(&mut behind, 3).replicas[0].members[2].is_voter = false;
+    assert_eq!(steps[0].next(&behind), Action::Advance(Next::Wait));
     status(&mut view, 3).replicas[0].is_settling = true;
     assert!(steps.iter().all(|step| step.next(&view) == Action::Advance(Next::Wait)));
     view.shards.get_mut(&0).unwrap().is_changing = true;
