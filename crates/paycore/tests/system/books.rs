@@ -18,17 +18,17 @@ use crate::tenants::key;
 
 const TOPOLOGY: &str = "--topology cluster.toml";
 
-/// Waits until all three replicas of both shards and the meta group have hashed a date, and returns the hashes.
-fn agreed_hashes(cluster: &Cluster, date: &str) -> Vec<String> {
+/// Waits until all three replicas of so many ledgers have hashed a date, and returns the ledgers' hashes.
+pub(crate) fn agreed_hashes(cluster: &Cluster, date: &str, ledgers: usize) -> Vec<String> {
     let rows = until(&format!("every replica has hashed {date}"), || {
         let report = cluster.json(&format!("cluster seals {TOPOLOGY}"));
         let mut rows = report["replicas"].as_array()?.clone();
         rows.retain(|row| row["date"] == date);
-        (rows.len() == 9).then_some(rows)
+        (rows.len() == 3 * ledgers).then_some(rows)
     });
     assert!(rows.iter().all(|row| row["own_hash"] == row["sealed_hash"]), "{rows:?}");
     let hashes: BTreeSet<_> = rows.iter().map(|row| row["own_hash"].as_str().unwrap()).collect();
-    assert_eq!(hashes.len(), 3, "{rows:?}");
+    assert_eq!(hashes.len(), ledgers, "{rows:?}");
     hashes.into_iter().map(str::to_owned).collect()
 }
 
@@ -105,7 +105,7 @@ fn assert_missing_days_are_found(cluster: &Cluster, whole: &str, later: &str) {
     }
 }
 
-fn export_over_http(cluster: &Cluster) -> String {
+pub(crate) fn export_over_http(cluster: &Cluster) -> String {
     let (mut text, mut query) = (String::new(), String::new());
     loop {
         let (_, body) = get(&cluster.http, &format!("/v1/audit/export{query}")).unwrap();
@@ -140,7 +140,7 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
     pay_around(&cluster);
     assert!(cluster.run("audit export --to 2027-03-01").2.contains("has not ended"));
     cluster.json("clock advance 1d");
-    agreed_hashes(&cluster, "2027-03-01");
+    agreed_hashes(&cluster, "2027-03-01", 3);
     let first_day = export(&cluster, "");
 
     // A leader dies during the second day, and returns after it and an idle day have been sealed.
@@ -151,7 +151,7 @@ fn replicas_agree_on_each_day_and_any_change_to_an_export_is_located() {
     cluster.json("clock advance 1d");
     cluster.json("clock advance 1000d");
     cluster.start_node(dead);
-    let trusted = agreed_hashes(&cluster, "2027-03-03").join(",");
+    let trusted = agreed_hashes(&cluster, "2027-03-03", 3).join(",");
     let (_, metrics) = cluster.ask(&format!("n{dead}"), "/metrics").unwrap();
     assert!(metrics.contains("paycore_seal_checks_total{result=\"mismatch\"} 0"), "{metrics}");
     assert!(metrics.contains("paycore_shard_group_info{shard=\"1\",group=\"0\"} 1"), "{metrics}");

@@ -9,7 +9,7 @@
 
 mod nats;
 mod restore;
-mod stream;
+pub(crate) mod stream;
 mod webhook;
 
 use std::collections::BTreeMap;

@@ -42,6 +42,7 @@ mod processes;
 mod read_all;
 mod reference;
 mod refunds;
+mod regrouping;
 mod repayments;
 mod replays;
 mod report;

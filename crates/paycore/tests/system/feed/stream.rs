@@ -10,7 +10,7 @@ use crate::support::bank::Bank;
 use crate::support::{Cluster, PATIENCE, get, until};
 
 /// Reads up to `count` events after a cursor, and moves the cursor. HTTP/1.0 has no chunks to decode.
-pub(super) fn read_events(cluster: &Cluster, cursor: &mut String, count: usize) -> Vec<Value> {
+pub(crate) fn read_events(cluster: &Cluster, cursor: &mut String, count: usize) -> Vec<Value> {
     let mut socket = TcpStream::connect(&cluster.http).unwrap();
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
     write!(socket, "GET /v1/feed HTTP/1.0\r\nHost: test\r\nLast-Event-ID: {cursor}\r\n\r\n")
