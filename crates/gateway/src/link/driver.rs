@@ -286,7 +286,11 @@ impl Driver {
         if heard.answered {
             self.failed = 0;
         }
-        if heard.not_leader {
+        let is_regrouped = answer.group_id.is_some_and(|bits| bits != self.group.to_bits());
+        if is_regrouped {
+            self.routes.learn(self.shard, answer.group_id);
+        }
+        if heard.not_leader || is_regrouped {
             self.leave(answer.leader.clone(), now);
         }
         if let Some(mut rest) = rest {

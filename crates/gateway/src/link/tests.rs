@@ -99,6 +99,7 @@ impl State {
         Ok(Some(FrameAnswer {
             id: frame.id,
             answers,
+            group_id: reported(group),
             ..Default::default()
         }))
     }
