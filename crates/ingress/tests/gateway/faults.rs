@@ -1,5 +1,6 @@
 //! What a gateway does when leaders change, streams break, queues are full and time runs out.
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use crate::support::{Cluster, Fault, Hints, code, said, transfer, wanted, within};
@@ -136,12 +137,14 @@ async fn without_a_hint_every_node_is_asked() {
 async fn nodes_that_name_one_another_are_not_asked_in_a_circle() {
     let (cluster, lin, wang) = rich(|_| ()).await;
     *cluster.shared.hints.lock().unwrap() = Hints::Wrong(2);
+    cluster.shared.statuses_read.store(0, Ordering::SeqCst);
     cluster.elect(0);
     let outcome = submit(&cluster, transfer("t", &lin, &wang, 1), 1_000).await;
     // The outcome is unknown if the deadline passes during an attempt.
     assert!(["NO_LEADER", "OUTCOME_UNKNOWN"].contains(&outcome.as_str()), "{outcome}");
-    let seen = cluster.seen("t");
-    assert!((2..=20).contains(&seen), "sent {seen} times in a second");
+    assert!(cluster.seen("t") <= 1, "it is resent only to a node that says it leads");
+    let asked = cluster.shared.statuses_read.load(Ordering::SeqCst);
+    assert!((3..=200).contains(&asked), "asked {asked} times in a second");
 }
 
 #[tokio::test]

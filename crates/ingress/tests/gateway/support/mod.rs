@@ -90,6 +90,8 @@ pub(crate) struct Shared {
     pub(crate) frames: AtomicU64,
     /// How many more pages of a whole cut there are before the nodes have lost it.
     pub(crate) pages_left: AtomicU64,
+    /// How often a node was asked for its status.
+    pub(crate) statuses_read: AtomicU64,
     /// How often a node was asked for an order.
     pub(crate) orders_read: AtomicU64,
 }
@@ -109,6 +111,7 @@ impl Shared {
             seen: Mutex::default(),
             frames: AtomicU64::new(0),
             pages_left: AtomicU64::new(u64::MAX),
+            statuses_read: AtomicU64::new(0),
             orders_read: AtomicU64::new(0),
         }
     }

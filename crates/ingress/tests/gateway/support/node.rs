@@ -82,6 +82,7 @@ impl Shard for FakeNode {
         }
         let question = asked.question.unwrap();
         let status = matches!(question, Question::Status(_));
+        self.shared.statuses_read.fetch_add(status.into(), Ordering::SeqCst);
         if !asked.stale_ok && !status && !self.shared.leads(self.id) {
             return Err(status::failure(Failure::NoLeader, self.shared.leader().as_ref()));
         }
