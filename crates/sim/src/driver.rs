@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use consensus::Leadership;
+use ledger::GroupId;
 use runtime::simulated;
-use shard::{Done, SessionId, GroupRuntime, Work};
+use shard::{Done, GroupRuntime, SessionId, Work};
 use tokio::sync::{mpsc, oneshot, watch};
 use wire::proto::cluster::{Frame, FrameAnswer};
 
@@ -39,7 +40,7 @@ pub(crate) type Inbox = mpsc::Sender<Ask>;
 pub(crate) fn drive(
     group_runtime: GroupRuntime,
     leadership: watch::Receiver<Leadership>,
-    place: (u64, u16),
+    place: (u64, GroupId),
     (trace, leader_terms): (Trace, LeaderTerms),
 ) -> Inbox {
     let (inbox, asks) = mpsc::channel(ASKS_MAX);
@@ -59,7 +60,7 @@ struct Driver {
     group_runtime: GroupRuntime,
     /// Bounded by the works under way, which the office bounds.
     ends: mpsc::UnboundedSender<Done>,
-    place: (u64, u16),
+    place: (u64, GroupId),
     trace: Trace,
     leader_terms: LeaderTerms,
 }
@@ -96,9 +97,12 @@ impl Driver {
 
     fn led_by(&mut self, leadership: Leadership) {
         if leadership.leads {
-            let ((node, shard), term) = (self.place, leadership.term);
-            self.trace.note(format_args!("node {node} leads shard {shard} in term {term}"));
-            self.leader_terms.begin(shard, term, node);
+            let ((node, group), term) = (self.place, leadership.term);
+            self.trace.note(format_args!(
+                "node {node} leads group {group} of epoch {} in term {term}",
+                group.epoch()
+            ));
+            self.leader_terms.begin(group, term, node);
         }
         let works = self.group_runtime.led_by(leadership);
         self.begin(works);

@@ -173,7 +173,7 @@ fn inbox(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::
     let group = Arc::clone(replica.group());
     let group_runtime = GroupRuntime::new(group, plan.shards, ways, shard::Meter::default());
     let witness = (plan.trace.clone(), plan.leader_terms.clone());
-    drive(group_runtime, replica.group().leadership(), (node.id(), replica.shard()), witness)
+    drive(group_runtime, replica.group().leadership(), (node.id(), replica.group().id()), witness)
 }
 
 /// Reads the node's mail: hands each letter to its shard.
