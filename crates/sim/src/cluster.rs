@@ -126,17 +126,10 @@ impl Cluster {
         Some((self.host(id)?, replica))
     }
 
-    /// Who keeps each shard to begin with: the groups are dealt out in turn, as the nodes do it.
-    pub(crate) fn first_keepers(&self) -> BTreeMap<u16, BTreeSet<u64>> {
-        let Plan { nodes, replicas, shards, groups, .. } = &self.plan;
-        let keepers = |place: u64| -> BTreeSet<u64> {
-            let of = (0..*replicas).map(|n| place.saturating_add(n));
-            of.map(|n| n.checked_rem(*nodes).unwrap_or(0).saturating_add(1)).collect()
-        };
-        let groups = shards.first_groups(*groups).into_iter().zip(0..);
-        let places =
-            groups.flat_map(|(group, place)| group.shards().map(move |shard| (shard, place)));
-        places.map(|(shard, place)| (shard, keepers(place))).collect()
+    /// The nodes that have a replica of each shard now.
+    pub(crate) fn keepers(&self) -> BTreeMap<u16, BTreeSet<u64>> {
+        let nodes = |shard| self.replicas(shard).into_iter().map(|(node, _)| node).collect();
+        self.plan.shards.groups().map(|shard| (shard, nodes(shard))).collect()
     }
 
     /// Starts a node where none runs.

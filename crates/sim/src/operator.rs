@@ -57,7 +57,7 @@ impl Plan {
 impl Operator {
     /// One who has nothing to do.
     pub(crate) fn new(cluster: Cluster, bites: Bites) -> Self {
-        let keepers = cluster.first_keepers();
+        let keepers = Keepers::new();
         let (leaving, under_way) = (BTreeSet::new(), Vec::new());
         let plan = Plan { keepers, leaving, under_way, is_done: true, may_align: true };
         Self { cluster, bites, plan: Arc::new(Mutex::new(plan)) }
@@ -114,8 +114,9 @@ impl Operator {
         self.plan().leaving.insert(node);
     }
 
-    /// Works until the run ends.
+    /// Takes a new cluster's placement as its plan, and works until the run ends.
     pub(crate) async fn work(self) {
+        self.plan().keepers = self.cluster.keepers();
         loop {
             if !self.is_done() {
                 let keepers = self.group_keepers();
