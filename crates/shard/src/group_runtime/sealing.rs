@@ -71,6 +71,10 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 
     pub(super) fn hashed(&mut self, shard: u16, sealer: Box<Sealer>, step: Stepped) {
+        // A successor may have changed the ledger from another thread during the step. It has its own sealer.
+        if self.group.is_ending() {
+            return;
+        }
         match step {
             Ok(Step::Propose(request)) if self.leader_state.is_some() && !self.draining => {
                 let batch = cross_shard_batch::audit(&self.shards[shard].replica, *request);
