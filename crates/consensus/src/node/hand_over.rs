@@ -36,6 +36,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// How long a merge waits for all of its groups to yield. After that it takes those that have.
 const DONORS_WAIT: Duration = Duration::from_secs(1);
 
+/// How often a follower claims the lead for a merge that waits: long enough for an election and a seal.
+const CLAIM_EVERY: Duration = Duration::from_secs(3);
+
 /// How long sealed groups run on at least, so that a slow replica still gets the seals and needs no snapshot.
 const RETIRE_AFTER: Duration = Duration::from_secs(1);
 
@@ -48,7 +51,7 @@ type Lagging = BTreeMap<GroupId, (u64, runtime::Instant)>;
 /// Runs until the node goes down. An error has stopped the node.
 pub(super) async fn run(site: Arc<Site>) -> Result<(), StopReason> {
     let mut going_down = site.going_down.subscribe();
-    let (mut donors_until, mut lagging) = (None, Lagging::new());
+    let (mut donors_until, mut claim_at, mut lagging) = (None, None, Lagging::new());
     site.purge_retired().await?;
     while !*going_down.borrow() {
         for group in site.groups() {
@@ -57,8 +60,12 @@ pub(super) async fn run(site: Arc<Site>) -> Result<(), StopReason> {
         if site.groups().iter().any(|group| group.state.is_sealed()) {
             let until = donors_until.get_or_insert_with(|| runtime::instant_in(DONORS_WAIT));
             site.answer_donors(runtime::is_past(*until));
+            if runtime::is_past(*claim_at.get_or_insert_with(|| runtime::instant_in(CLAIM_EVERY))) {
+                claim_at = None;
+                site.claim_for_donors().await;
+            }
         } else {
-            donors_until = None;
+            (donors_until, claim_at) = (None, None);
         }
         site.retire_stalled(&mut lagging).await?;
         tokio::select! {

@@ -19,6 +19,7 @@ use crate::group::Group;
 use crate::group::leadership::Leadership;
 use crate::group::propose::ProposeError;
 use crate::group::seal::{self, Donor, Seal, Sealed};
+use crate::peers::failover;
 use crate::runtime;
 
 /// What is to become of a group.
@@ -176,6 +177,27 @@ impl Site {
         };
         let donors: Vec<Donor> = self.groups().iter().filter_map(donor).collect();
         seal::answer_donors(group.id(), group.state.boundary(), &donors, is_overdue)
+    }
+
+    /// Replaces a leader that owes a seal and cannot know it: its replica moved to a node without the donor while the yield was in flight.
+    pub(super) async fn claim_for_donors(&self) {
+        let groups = self.groups();
+        for group in &groups {
+            let status = group.status();
+            let lacks_donor = |leader: u64| {
+                let mut others = groups.iter().map(|other| other.status());
+                others.any(|other| other.is_sealed && !other.members.contains_key(&leader))
+            };
+            if !status.is_sealed
+                && !status.is_leader
+                && status.leader.is_some_and(lacks_donor)
+                && status.voters.contains(&self.config.node_id)
+                && self.responder.may_campaign()
+                && self.owed_seal(group, true).is_some()
+            {
+                failover::claim_lead(group).await;
+            }
+        }
     }
 
     /// Logs the seals that the groups led from here owe.

@@ -72,6 +72,12 @@ pub(crate) async fn elect_first(responder: &Responder, host: &Group, rank: usize
     }
 }
 
+/// Stands for election although the group has a leader. If this node loses, the voters elect anew.
+pub(crate) async fn claim_lead(host: &Group) {
+    let request = TransferRequest::new(vote(host), host.node(), None);
+    let _stopped = host.raft.handle_transfer_leader(request).await;
+}
+
 /// Takes turns with the other voters until the vote `old` has given way to a leader.
 async fn campaign(responder: &Responder, host: &Group, old: Vote, gone: Option<u64>, rank: usize) {
     let mut voters: Vec<u64> =
