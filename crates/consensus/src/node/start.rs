@@ -161,17 +161,14 @@ impl Site {
     /// Waits for a majority's memory, or whose it can have when nobody may know this node yet, and compares it with the disk.
     async fn recollect(&self, is_new: bool) -> Result<(), StopReason> {
         let others = self.peers.roster.peers();
-        let members = self.peers.roster.members();
-        let own = usize::from(members.contains(&self.config.node_id));
-        let mut answers = BTreeMap::new();
+        let mut answers: BTreeMap<u64, Recalled> = BTreeMap::new();
         let mut others_until = None;
         loop {
             answers.extend(self.ask_all().await);
             if others.iter().any(|peer| self.peers.link(*peer).is_turned_away()) {
                 return Err(self.refuse(StopReason::DiskReplaced));
             }
-            let heard = answers.keys().filter(|node| members.contains(*node)).count();
-            if is_new || heard.saturating_add(own) > members.len() / 2 {
+            if is_new || self.peers.roster.is_majority(|node| answers.contains_key(&node)) {
                 let until = *others_until.get_or_insert_with(|| runtime::instant_in(OTHERS_MAX));
                 let is_complete = others.iter().all(|peer| answers.contains_key(peer));
                 if is_complete || runtime::is_past(until) {

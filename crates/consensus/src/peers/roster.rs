@@ -164,6 +164,19 @@ impl Roster {
         self.read().members()
     }
 
+    /// Whether these nodes and this one are a majority of its partners, or of each of its groups. The second matters when a zone is
+    /// down: it may hold most of the partners, but never most of a group.
+    pub(crate) fn is_majority(&self, has_answered: impl Fn(u64) -> bool) -> bool {
+        let is_most = |nodes: &BTreeSet<u64>| {
+            let heard = nodes.iter().filter(|node| **node == self.node || has_answered(**node));
+            heard.count() > nodes.len() / 2
+        };
+        let members = self.members();
+        let known = self.read();
+        is_most(&members)
+            || (!known.groups.is_empty() && known.groups.values().all(|(_, nodes)| is_most(nodes)))
+    }
+
     /// How many nodes [`Self::nodes`] has. It only grows.
     pub(crate) fn node_count(&self) -> usize {
         self.read().nodes.len()
@@ -478,6 +491,19 @@ mod tests {
         let disk = [u8::try_from(node).unwrap(); 16];
         let configured = (Shards::new(4).unwrap(), configured);
         Roster::new(node, disk, configured, Known::default())
+    }
+
+    #[test]
+    fn a_node_may_start_while_a_zone_with_most_of_its_partners_is_down() {
+        let own = roster(1);
+        assert!(!own.is_majority(|_| false));
+        for (shard, third) in [(0, 7), (1, 8), (2, 9)] {
+            own.change(|known| {
+                known.groups.insert(GroupId::single(shard), (1, BTreeSet::from([1, 2, third])));
+            });
+        }
+        assert!(own.is_majority(|node| node == 2));
+        assert!(!own.is_majority(|node| node == 7));
     }
 
     #[test]
