@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use futures::future::{self, BoxFuture, FutureExt as _};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -19,6 +20,10 @@ const CHUNK_BYTES: usize = 16 << 10;
 
 /// From whom, to whom.
 type Way = (Role, Role);
+
+/// A way whose caller is still being looked up. That is slow, and every thread of a process has its own connections, so
+/// traffic waits for the result only during a cut.
+type PendingWay = future::Shared<BoxFuture<'static, Option<Way>>>;
 
 /// The proxies before all nodes of a run. They end with the runtime.
 #[derive(Clone, Debug)]
@@ -96,22 +101,22 @@ impl Shared {
         (node, behind): (Role, SocketAddr),
     ) {
         let port = caller.local_addr().map_or(0, |address| address.port());
-        let who = self.who((from.port(), port));
-        if let Some(who) = who {
-            // Whoever begins while he is cut off waits like everybody else.
-            self.until_whole((who, node), 0).await;
-            self.until_whole((node, who), 0).await;
-        }
+        let shared = Arc::clone(&self);
+        let search = tokio::task::spawn_blocking(move || shared.who((from.port(), port)));
+        let who = search.map(|found| found.ok().flatten()).shared();
+        let there: PendingWay = who.clone().map(move |who| Some((who?, node))).boxed().shared();
+        let back: PendingWay = who.map(move |who| Some((node, who?))).boxed().shared();
+        // A connection that is opened during a cut waits too.
+        self.until_whole(&there, 0).await;
+        self.until_whole(&back, 0).await;
         let Ok(callee) = TcpStream::connect(behind).await else { return };
         let _ = (caller.set_nodelay(true), callee.set_nodelay(true));
         let (mut from_caller, mut to_caller) = caller.into_split();
         let (mut from_callee, mut to_callee) = callee.into_split();
-        let there = who.map(|who| (who, node));
-        let back = who.map(|who| (node, who));
         // When one direction ends, the other has nobody to talk to.
         tokio::select! {
-            () = self.pump(&mut from_caller, &mut to_callee, there) => {}
-            () = self.pump(&mut from_callee, &mut to_caller, back) => {}
+            () = self.pump(&mut from_caller, &mut to_callee, &there) => {}
+            () = self.pump(&mut from_callee, &mut to_caller, &back) => {}
         }
     }
 
@@ -119,13 +124,11 @@ impl Shared {
         &self,
         from: &mut tokio::net::tcp::OwnedReadHalf,
         to: &mut tokio::net::tcp::OwnedWriteHalf,
-        way: Option<Way>,
+        way: &PendingWay,
     ) {
         let mut chunk = vec![0_u8; CHUNK_BYTES];
         while let Ok(read @ 1..) = from.read(&mut chunk).await {
-            if let Some(way) = way {
-                self.until_whole(way, u64::try_from(read).unwrap_or(0)).await;
-            }
+            self.until_whole(way, u64::try_from(read).unwrap_or(0)).await;
             let Some(bytes) = chunk.get(..read) else { return };
             if to.write_all(bytes).await.is_err() {
                 return;
@@ -134,7 +137,11 @@ impl Shared {
     }
 
     /// Waits as long as a way is cut.
-    async fn until_whole(&self, way: Way, bytes: u64) {
+    async fn until_whole(&self, way: &PendingWay, bytes: u64) {
+        if self.cuts.borrow().is_empty() {
+            return;
+        }
+        let Some(way) = way.clone().await else { return };
         let mut cuts = self.cuts.subscribe();
         if !cuts.borrow().contains(&way) {
             return;
