@@ -33,7 +33,7 @@ impl Promise {
     }
 
     /// Whether its answer need not be written down: who comes too late for an envelope or an offer hears the same for ever, and so
-    /// does who releases what has left suspense, or is unclaimed no more. So does a request to a service order that has ended.
+    /// does who releases what has left suspense, or is unclaimed no more. So does a request to a service order or a charge that has ended.
     fn may_be_unwritten(&self) -> bool {
         let late = [Rejection::EnvelopeEmpty, Rejection::EnvelopeExpired, Rejection::OfferEnded];
         let is_repayment = |order: &OrderId| order.kind() == Some(AccountKind::Repayment);
@@ -42,7 +42,10 @@ impl Promise {
         let is_unclaimed = |order: &OrderId| order.kind() == Some(AccountKind::Unclaimed);
         let is_gone = self.outcome == Some(Err(Rejection::OrderNotFound))
             && matches!(&self.request.command, Command::Act { order, .. } if is_unclaimed(order));
-        let is_over = matches!(self.outcome, Some(Err(Rejection::ServiceOrderState { .. })));
+        let is_over = matches!(
+            self.outcome,
+            Some(Err(Rejection::ServiceOrderState { .. } | Rejection::ChargeUnpaid))
+        );
         is_over
             || is_released
             || is_gone
