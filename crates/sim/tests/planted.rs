@@ -49,7 +49,7 @@ const CAUGHT: [(Plant, u64); 39] = [
     (Plant::LeaveChargeOpen, 1),
     (Plant::ServeSealed, 1),
     (Plant::MixCheckpoints, 1),
-    (Plant::ForgetChannels, 1),
+    (Plant::ForgetChannels, 3),
     (Plant::RetireEarly, 1),
 ];
 
@@ -72,9 +72,13 @@ const CREDIT: &str = "nodes=3 shards=2 replicas=3 clients=40 harm=25000 work=cre
 /// The same for the bug in the gateway's charge-and-pay flow.
 const CODES: &str = "nodes=3 shards=2 replicas=3 clients=8 gateways=2 harm=5000 work=payment-code:1 faults=kill,gateway-kill";
 
-/// The same for the bugs of groups. With few clients, no later payment wakes a channel that was forgotten.
+/// The same for the bugs of groups.
 const GROUPS: &str = "nodes=3 shards=4 replicas=3 clients=3 groups=2 harm=12000 work=transfer:1 \
                       faults=regroup,regroup-crash,torn-checkpoint,blackout";
+
+/// The same for [`Plant::ForgetChannels`]: the work must end with a merge, because any later payment wakes its channel.
+const LAST_MERGE: &str =
+    "nodes=3 shards=8 replicas=3 clients=40 harm=300 work=transfer:1 faults=regroup";
 
 /// A bug that so many seeds do not notice is missed.
 const SEEDS_MAX: u64 = 100;
@@ -121,9 +125,8 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         Plant::PlainRead => Some(READS),
         Plant::LateAcknowledgement => Some(SLOW_LINKS),
         Plant::LeaveChargeOpen => Some(CODES),
-        Plant::ServeSealed | Plant::MixCheckpoints | Plant::ForgetChannels | Plant::RetireEarly => {
-            Some(GROUPS)
-        }
+        Plant::ServeSealed | Plant::MixCheckpoints | Plant::RetireEarly => Some(GROUPS),
+        Plant::ForgetChannels => Some(LAST_MERGE),
         _ => None,
     }
 }
