@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
 
 use futures::future::{self, BoxFuture, FutureExt as _};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -18,11 +19,13 @@ use super::Role;
 /// Bytes that are passed on at a time.
 const CHUNK_BYTES: usize = 16 << 10;
 
+/// A socket's own port, and its peer's.
+type Ports = (u16, u16);
+
 /// From whom, to whom.
 type Way = (Role, Role);
 
-/// A way whose caller is still being looked up. That is slow, and every thread of a process has its own connections, so
-/// traffic waits for the result only during a cut.
+/// A way whose caller is looked up when a cut first needs it.
 type PendingWay = future::Shared<BoxFuture<'static, Option<Way>>>;
 
 /// The proxies before all nodes of a run. They end with the runtime.
@@ -38,13 +41,15 @@ struct Shared {
     held: Mutex<BTreeMap<Role, u64>>,
     /// Which process is who.
     pids: Mutex<BTreeMap<u32, Role>>,
+    owners: tokio::sync::Mutex<Owners>,
 }
 
 impl Proxies {
     /// None yet.
     pub(crate) fn new() -> Self {
         let (held, pids) = (Mutex::default(), Mutex::default());
-        Self { shared: Arc::new(Shared { cuts: watch::Sender::default(), held, pids }) }
+        let owners = tokio::sync::Mutex::default();
+        Self { shared: Arc::new(Shared { cuts: watch::Sender::default(), held, pids, owners }) }
     }
 
     /// Passes on, from now on, what comes to a node to where it listens.
@@ -101,9 +106,7 @@ impl Shared {
         (node, behind): (Role, SocketAddr),
     ) {
         let port = caller.local_addr().map_or(0, |address| address.port());
-        let shared = Arc::clone(&self);
-        let search = tokio::task::spawn_blocking(move || shared.who((from.port(), port)));
-        let who = search.map(|found| found.ok().flatten()).shared();
+        let who = Arc::clone(&self).who((from.port(), port), Instant::now()).boxed().shared();
         let there: PendingWay = who.clone().map(move |who| Some((who?, node))).boxed().shared();
         let back: PendingWay = who.map(move |who| Some((node, who?))).boxed().shared();
         // A connection that is opened during a cut waits too.
@@ -155,17 +158,14 @@ impl Shared {
         let _ = cuts.wait_for(|cuts| !cuts.contains(&way)).await;
     }
 
-    /// Whose socket goes from one of these ports to the other.
-    fn who(&self, ports: (u16, u16)) -> Option<Role> {
-        let inode = inode(&std::fs::read_to_string("/proc/net/tcp").ok()?, ports)?;
-        let socket = format!("socket:[{inode}]");
-        let pids = self.pids().clone();
-        let has = |pid: &u32| {
-            let Ok(files) = std::fs::read_dir(format!("/proc/{pid}/fd")) else { return false };
-            let mut links = files.flatten().filter_map(|file| std::fs::read_link(file.path()).ok());
-            links.any(|link| link.to_string_lossy() == socket)
-        };
-        pids.into_iter().find(|(pid, _)| has(pid)).map(|(_, role)| role)
+    /// Whose connection this is. Reading `/proc` is slow, so one reading serves all connections that were accepted before it.
+    async fn who(self: Arc<Self>, ports: Ports, accepted: Instant) -> Option<Role> {
+        let mut owners = self.owners.lock().await;
+        if owners.read_at < Some(accepted) {
+            let pids = self.pids().clone();
+            *owners = tokio::task::spawn_blocking(move || Owners::read(&pids)).await.ok()?;
+        }
+        owners.roles.get(&ports).copied()
     }
 
     fn held(&self) -> std::sync::MutexGuard<'_, BTreeMap<Role, u64>> {
@@ -177,15 +177,38 @@ impl Shared {
     }
 }
 
-/// The inode of the socket with these ports, its own and the other one's, from what `/proc/net/tcp` says. Another one to
-/// somebody else may have the same port of its own, and one that has ended has no inode any more.
-fn inode(table: &str, (local, remote): (u16, u16)) -> Option<u64> {
-    let (local, remote) = (format!(":{local:04X}"), format!(":{remote:04X}"));
-    table.lines().find_map(|line| {
-        let mut words = line.split_whitespace().skip(1);
-        let ends = words.next()?.ends_with(&local) && words.next()?.ends_with(&remote);
-        words.nth(6).filter(|_| ends)?.parse().ok().filter(|inode| *inode != 0)
-    })
+/// Which process had which connection.
+#[derive(Debug, Default)]
+struct Owners {
+    read_at: Option<Instant>,
+    roles: BTreeMap<Ports, Role>,
+}
+
+impl Owners {
+    fn read(pids: &BTreeMap<u32, Role>) -> Self {
+        let read_at = Some(Instant::now());
+        let table = std::fs::read_to_string("/proc/net/tcp").unwrap_or_default();
+        let sockets: BTreeMap<String, Ports> = table.lines().filter_map(socket).collect();
+        let mut roles = BTreeMap::new();
+        for (pid, role) in pids {
+            let Ok(files) = std::fs::read_dir(format!("/proc/{pid}/fd")) else { continue };
+            for link in files.flatten().filter_map(|file| std::fs::read_link(file.path()).ok()) {
+                if let Some(ports) = link.to_str().and_then(|name| sockets.get(name)) {
+                    roles.insert(*ports, *role);
+                }
+            }
+        }
+        Self { read_at, roles }
+    }
+}
+
+/// A line of `/proc/net/tcp`: the socket as a file descriptor's link names it, and its ports. One that has ended has no inode.
+fn socket(line: &str) -> Option<(String, Ports)> {
+    let port = |address: &str| u16::from_str_radix(address.split_once(':')?.1, 16).ok();
+    let mut words = line.split_whitespace().skip(1);
+    let ports = (port(words.next()?)?, port(words.next()?)?);
+    let inode = words.nth(6).filter(|inode| *inode != "0")?;
+    Some((format!("socket:[{inode}]"), ports))
 }
 
 #[cfg(test)]
@@ -200,8 +223,9 @@ mod tests {
                      0: 0100007F:1F90 0100007F:9C41 01 00000000:00000000 00:00000000 00000000     0        0 4710 1 x\n   \
                      1: 0100007F:1F90 0100007F:9C40 06 00000000:00000000 00:00000000 00000000     0        0 0 1 x\n   \
                      2: 0100007F:1F90 0100007F:9C40 01 00000000:00000000 00:00000000 00000000     0        0 4711 1 x\n";
-        assert_eq!(inode(table, (0x1F90, 0x9C40)), Some(4_711));
-        assert_eq!(inode(table, (0x9C40, 0x1F90)), None);
+        let found: Vec<_> = table.lines().filter_map(socket).collect();
+        let open = [("socket:[4710]", 0x9C41), ("socket:[4711]", 0x9C40)];
+        assert_eq!(found, open.map(|(name, remote)| (name.to_owned(), (0x1F90_u16, remote))));
     }
 
     /// What one says to the other passes, is held back while they are cut, in that direction alone, and arrives after.
