@@ -26,7 +26,7 @@ use ledger::{
     Order, OrderId, Rejection, ScopedKey, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
-use runtime::{Instant, sleep, timeout, timeout_at};
+use runtime::{Instant, random_between, sleep, timeout, timeout_at};
 use tonic::{Code, Status};
 use wire::convert::{
     self, Annotations, Banks, EventPage, Page, PageToken, Refusal, TenantContext, WantedPostings,
@@ -683,9 +683,11 @@ enum Miss {
     Final(Box<Status>),
 }
 
+/// A random replica. The draw comes from the runtime, so that a simulator seed repeats it.
 fn any(replicas: &[u64]) -> Option<u64> {
-    let last = replicas.len().checked_sub(1)?;
-    replicas.get(rand::random_range(0..=last)).copied()
+    let last = Duration::from_nanos(replicas.len().checked_sub(1)? as u64);
+    let drawn = random_between(Duration::ZERO..=last).as_nanos();
+    replicas.get(usize::try_from(drawn).ok()?).copied()
 }
 
 fn show(
