@@ -160,20 +160,28 @@ impl Site {
     /// The seal that a group owes to the donors on this node.
     pub(super) fn owed_seal(&self, group: &Group, is_overdue: bool) -> Option<Seal> {
         let voters = group.status().voters;
+        // The voters that have every donor above this group so far. A donor that would leave too few waits for the next merge.
+        let mut complete = voters.clone();
         let donor = |other: &Arc<Group>| {
             let sealed = other.state.sealed.borrow();
             let Some(Sealed { seal: Seal::Yield { towards }, index, membership }) = &*sealed else {
                 return None;
             };
             // The successor has this group's voters, and only those with all the shards can elect its first leader.
-            let shared = voters.iter().filter(|voter| membership.get_node(voter).is_some()).count();
-            let donor = Donor {
+            let mut shared = complete.clone();
+            shared.retain(|voter| membership.get_node(voter).is_some());
+            if shared.len() <= voters.len() / 2 {
+                return None;
+            }
+            if other.id().first() > group.id().last() {
+                complete = shared;
+            }
+            Some(Donor {
                 id: other.id(),
                 towards: *towards,
                 index: *index,
                 boundary: other.state.boundary(),
-            };
-            (shared > voters.len() / 2).then_some(donor)
+            })
         };
         let donors: Vec<Donor> = self.groups().iter().filter_map(donor).collect();
         seal::answer_donors(group.id(), group.state.boundary(), &donors, is_overdue)
