@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use consensus::{Change, ReplicaStatus};
 use futures::future::join_all;
+use ledger::GroupId;
 use runtime::simulated;
 
 use crate::cluster::Cluster;
@@ -22,6 +23,9 @@ const STEP_MAX: Duration = Duration::from_secs(4);
 
 /// Between two looks.
 const LOOK_EVERY: Duration = Duration::from_millis(150);
+
+/// A group that stays sealed for so long has too few nodes in common with the group that is to absorb it.
+const STRANDED_AFTER: Duration = Duration::from_secs(8);
 
 /// An operator. Clones are the same one.
 #[derive(Clone)]
@@ -117,8 +121,12 @@ impl Operator {
     /// Takes a new cluster's placement as its plan, and works until the run ends.
     pub(crate) async fn work(self) {
         self.plan().keepers = self.cluster.keepers();
+        let mut sealed_since = BTreeMap::new();
         loop {
-            if !self.is_done() {
+            if let Some((shard, keepers)) = self.rescue(&mut sealed_since) {
+                self.plan().is_done = false;
+                self.step(shard, &keepers).await;
+            } else if !self.is_done() {
                 let keepers = self.group_keepers();
                 let steps = keepers.iter().map(|(shard, keepers)| self.step(*shard, keepers));
                 let done = join_all(steps).await;
@@ -128,6 +136,26 @@ impl Operator {
             }
             simulated::sleep(LOOK_EVERY).await;
         }
+    }
+
+    /// A group that must move to the nodes of a stranded donor before the plan can go on, as `paycore cluster scale` would move it.
+    fn rescue(
+        &self,
+        sealed_since: &mut BTreeMap<GroupId, Duration>,
+    ) -> Option<(u16, BTreeSet<u64>)> {
+        let (groups, now) = (self.cluster.owners.current(), simulated::elapsed());
+        groups.iter().zip(groups.iter().skip(1)).find_map(|(below, donor)| {
+            let replicas = self.cluster.replicas(donor.first());
+            let mut statuses = replicas.iter().map(|(_, replica)| replica.group().status());
+            let sealed = statuses.find(|status| status.group == *donor && status.is_sealed)?;
+            let since = *sealed_since.entry(*donor).or_insert(now);
+            if now.saturating_sub(since) < STRANDED_AFTER || !self.plan().may_align {
+                return None;
+            }
+            self.cluster.leader(below.first())?;
+            let alive = self.cluster.ids().into_iter().filter(|node| sealed.voters.contains(node));
+            Some((below.first(), alive.collect()))
+        })
     }
 
     fn carried_out(&self) {

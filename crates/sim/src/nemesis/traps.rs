@@ -95,6 +95,9 @@ impl Nemesis {
 
     /// The running node has reached a failpoint. If it crashes here, the rest of its task's turn reaches neither disk nor network.
     pub(crate) fn reached(&self, step: Operation) {
+        if !STEPS.contains(&step) {
+            return;
+        }
         let ids = self.cluster.ids();
         let is_running =
             |id: &u64| self.cluster.host(*id).is_some_and(|host| host.life.is_running());
