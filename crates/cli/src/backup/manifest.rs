@@ -82,7 +82,7 @@ pub(crate) struct Group {
     pub(crate) group: u16,
     /// Its folder.
     pub(crate) folder: String,
-    /// The log index at which the cut was made.
+    /// The step at which the cut was made.
     pub(crate) index: u64,
     /// Log time at the cut, in milliseconds since 1970.
     pub(crate) log_time_ms: u64,
