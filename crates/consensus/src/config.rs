@@ -100,7 +100,7 @@ pub struct CheckpointOptions {
     pub log_bytes_min: u64,
     /// And at the least so many times the last image: a large shard is not rewritten for every few transfers.
     pub image_factor: u64,
-    /// But no more than this, or half of the image where that is more: whoever starts again applies them once more, a hundred megabytes in
+    /// But no more than this, or half of the image where that is more: a restart applies them again, a hundred megabytes in
     /// three seconds.
     pub replay_bytes_max: u64,
     /// In any case when the group's oldest entry keeps so many bytes of the node's log from being removed.

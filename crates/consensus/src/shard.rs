@@ -69,7 +69,7 @@ impl Shard {
     /// A checkpoint or a volume that is bad is set aside, so that the next start has its content from the log or a peer.
     pub(crate) fn store_failed(&self, error: StoreError) -> io::Error {
         if matches!(error, StoreError::Stopped) {
-            // Whoever failed before this has said so; and where a shard ends, nothing has failed.
+            // The first failure was reported already, or the shard is merely closing.
             return io::Error::other(error);
         }
         self.checkpoints.disown(&error);

@@ -46,7 +46,7 @@ impl EntryOutput {
             shares: self.shares,
             settled,
             child_bytes: self.child_bytes,
-            errands: self.external_calls,
+            external_calls: self.external_calls,
             reported: self.reported,
             failed_step: self.failed_step,
         }

@@ -108,7 +108,7 @@ pub struct GroupRuntime<A = AccountState> {
     leadership: Leadership,
     leader_terms: u64,
     leader_state: Option<LeaderState<A>>,
-    /// In an order: when the group runtime ends, whoever waits on one of them hears it in that order.
+    /// Sorted, so that a simulation ends them in the same order each time.
     sessions: BTreeMap<SessionId, mpsc::Sender<FrameAnswer>>,
     incoming: BTreeMap<CrossShardBatchNo, relaying::Incoming>,
     batches_read: u64,

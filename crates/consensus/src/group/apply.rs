@@ -198,7 +198,7 @@ impl Applier {
                 None => sent_to.insert(peer),
             }
         }
-        let external_calls = std::mem::take(&mut decided.errands);
+        let external_calls = std::mem::take(&mut decided.external_calls);
         let reported = std::mem::take(&mut decided.reported);
         if !(sent_to.is_empty() && external_calls.is_empty() && reported.is_empty()) {
             effects.push(ShardEffects { shard: shard.number, sent_to, external_calls, reported });

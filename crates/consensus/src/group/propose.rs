@@ -85,7 +85,7 @@ impl Group {
     /// Puts a batch into the log, and waits until it is committed and applied here.
     ///
     /// Batches enter the log in the order in which these calls are first polled; several may be under way. There is no
-    /// deadline here: whoever has one drops the call, and then does not know the outcome.
+    /// deadline here: a caller with one drops the call, and then does not know the outcome.
     ///
     /// # Errors
     /// [`ProposeError`] keeps apart what certainly did not happen and what may have.

@@ -1,7 +1,7 @@
 //! The leaders' part of a split or a merge: they log the [seals](crate::group::seal).
 //!
 //! An operator's request logs one seal. The other groups of a merge have the same replicas, so their leaders see that seal on their own
-//! nodes and answer it. From the first seal on, the cluster therefore finishes by itself, whoever leads.
+//! nodes and answer it. From the first seal on, the cluster therefore finishes by itself, under any leader.
 
 use std::fmt::Debug;
 use std::ops::RangeInclusive;

@@ -68,7 +68,7 @@ impl AppendRequest {
 }
 
 /// What a leader says beside its entries and heartbeats: how far the nodes of the group have the log on their disks, as far
-/// as it knows. Whoever hears it remembers it for them ([`crate::peers::witness`]).
+/// as it knows. The receiver remembers it for them ([`crate::peers::witness`]).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Acked {
     /// The leader's term.

@@ -53,8 +53,8 @@ pub struct Decided {
     /// About how much memory its child records take, without the journal. That can be far more than its
     /// size in the log: a short request that posts a hold copies and indexes the hold's metadata.
     pub child_bytes: usize,
-    /// Orders whose errands the leader is to run.
-    pub errands: Vec<OrderId>,
+    /// The orders whose external calls the leader must make.
+    pub external_calls: Vec<OrderId>,
     /// Who has new events, each with his tenant: once for each report, and for each posting of an account that an order follows.
     pub reported: Vec<(TenantId, AccountId)>,
     /// The first order whose step failed with no caller to hear of it, and why.

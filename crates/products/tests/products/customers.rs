@@ -164,7 +164,7 @@ impl Run {
     }
 
     fn note(&mut self, decided: &Decided) {
-        let errands = decided.errands.iter().copied();
+        let errands = decided.external_calls.iter().copied();
         let repayments = errands.filter(|order| order.kind() == Some(AccountKind::Repayment));
         self.repayments.extend(repayments);
     }
@@ -297,7 +297,7 @@ fn a_card_is_repaid_by_itself_once_a_month() {
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
     run.pass(MINUTE_MS - 1 - run.world.at.0 % MINUTE_MS);
     assert_eq!(run.has(), OPENING, "not before its minute");
-    let errands = run.pass(1).errands;
+    let errands = run.pass(1).external_calls;
     assert_eq!((run.has(), run.used()), (OPENING - 30_000, 30_000));
     assert_eq!(errands.len(), 1, "and its bank is asked in the same entry");
     run.hear(errands[0], Word::Paid).unwrap();
@@ -323,7 +323,7 @@ fn a_card_is_repaid_by_itself_once_a_month() {
 fn autopay_soon(run: &mut Run) -> Option<OrderId> {
     let schedule = soon(run.world.at, Part::Fixed(minor(30_000)));
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
-    run.pass(MINUTE_MS).errands.first().copied()
+    run.pass(MINUTE_MS).external_calls.first().copied()
 }
 
 #[test]
@@ -362,7 +362,7 @@ fn a_declined_autopay_is_tried_again_and_then_missed() {
     for _ in 0..DECLINES_MAX {
         assert_eq!((run.has(), told(&run).contains(&missed)), (OPENING - 30_000, false));
         run.hear(made.unwrap(), Word::Declined).unwrap();
-        made = run.pass(TRY_AGAIN_MS).errands.first().copied();
+        made = run.pass(TRY_AGAIN_MS).external_calls.first().copied();
     }
     assert_eq!((made, run.has(), run.autopay().last.unwrap().1), (None, OPENING, End::Missed));
     assert_eq!(told(&run).last(), Some(&missed));
@@ -386,10 +386,10 @@ fn its_bank_is_asked_for_the_bill_first() {
     let schedule = soon(run.world.at, Part::Minimum);
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
     let customer = customer_of(person(0));
-    assert_eq!(run.pass(MINUTE_MS).errands, [customer]);
+    assert_eq!(run.pass(MINUTE_MS).external_calls, [customer]);
     let asked = bills(run.world.ledger.order(&customer).unwrap());
     assert_eq!(asked.iter().map(|(card, _)| card.id).collect::<Vec<_>>(), [CardId(1)]);
-    assert_eq!(run.pass(TRY_AGAIN_MS).errands, [customer], "silence is asked again");
+    assert_eq!(run.pass(TRY_AGAIN_MS).external_calls, [customer], "silence is asked again");
     run.act(&Action::Owes(CardId(1), bill(50_000))).unwrap();
     assert_eq!(run.has(), OPENING - 5_000);
     run.act(&Action::Owes(CardId(1), bill(50_000))).unwrap();
@@ -736,7 +736,7 @@ fn a_customer_is_reminded_once_before_an_unpaid_bill_is_due() {
             assert_eq!((asked(&run), told(&run).len()), (0, usize::from(owed > 0 && day >= 17)));
             run.pass(DAY_MS);
         }
-        assert_eq!(run.pass(DAY_MS / 6).errands.len(), 1, "a silent bank is asked again");
+        assert_eq!(run.pass(DAY_MS / 6).external_calls.len(), 1, "a silent bank is asked again");
         assert!(autopay_soon(&mut run).is_some(), "an autopay works beside it");
         run.act(&Action::Unbind(CardId(1))).unwrap();
         assert_eq!(run.world.ledger.order(&customer_of(person(0))).unwrap().due, None);

@@ -197,12 +197,16 @@ fn what_is_not_taken_is_sent_for_a_day_and_holds_nobody_up() {
         assert_eq!(run.body().late.len(), 1);
         assert!(!run.round(&[500]), "it is left alone for {again_s} s");
         let decided = run.pass(again_s * 1_000);
-        assert_eq!(decided.errands, [endpoint()], "the ledger says when");
+        assert_eq!(decided.external_calls, [endpoint()], "the ledger says when");
         assert!(run.round(&[500]));
     }
     let body = run.body();
     assert!(body.late.is_empty() && body.log.last().unwrap().is_given_up);
-    assert_eq!(run.pass(60 * 60 * 1_000).errands, [endpoint()], "it looks for what was forgotten");
+    assert_eq!(
+        run.pass(60 * 60 * 1_000).external_calls,
+        [endpoint()],
+        "it looks for what was forgotten"
+    );
     assert!(!run.round(&[200]));
 }
 
@@ -222,7 +226,7 @@ fn a_receiver_that_is_gone_misses_nothing() {
     assert!(run.round(&[410]));
     assert_eq!(run.body().state, State::Gone);
     run.charge(1);
-    assert!(!run.round(&[200]) && run.pass(DAY_MS).errands.is_empty());
+    assert!(!run.round(&[200]) && run.pass(DAY_MS).external_calls.is_empty());
     run.act(&Action::Set("https://new.example/".to_owned())).unwrap();
     while run.round(&[200]) {}
     assert_eq!(run.taken.len(), 154);

@@ -243,7 +243,7 @@ fn a_bank_is_asked_until_it_has_said_what_it_did() {
     made.unwrap();
     let (paid, decided) = run.pay(0, id, 60_000);
     assert_eq!(
-        (paid.is_ok(), decided.errands),
+        (paid.is_ok(), decided.external_calls),
         (true, vec![id]),
         "asked in the entry that paid it"
     );

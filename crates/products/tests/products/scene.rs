@@ -130,7 +130,7 @@ impl Scene {
     fn apply(&mut self, group: usize, requests: Vec<Request>) -> Decided {
         let decided = self.groups[group].decide(requests);
         self.outcomes.extend(&decided.finals);
-        self.bank_calls.extend(&decided.errands);
+        self.bank_calls.extend(&decided.external_calls);
         decided
     }
 

@@ -34,7 +34,7 @@ pub(super) struct Seen {
     pub(super) status: Option<NodeStatus>,
 }
 
-/// A group, as its leader shows it; without a leader, as whoever has the latest term does.
+/// A group, as its leader shows it; without a leader, as the replica with the latest term does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ShardView {
     /// Its shards and its epoch.

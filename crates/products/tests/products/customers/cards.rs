@@ -125,7 +125,7 @@ fn each_entry_repays_once_and_a_decline_is_final() {
     run.plan(None, &[(DAY_MS, 600), (2 * DAY_MS, 400)]).unwrap();
     run.pass(DAY_MS - 1);
     assert_eq!(run.has(), OPENING);
-    let first = run.pass(1).errands[0];
+    let first = run.pass(1).external_calls[0];
     assert_eq!(
         (run.has(), run.used(), run.states()[0]),
         (OPENING - 600, 600, EntryState::UnderWay)
@@ -133,7 +133,7 @@ fn each_entry_repays_once_and_a_decline_is_final() {
     run.hear(first, Word::Paid).unwrap();
     run.world.checkpoint();
     run.world.restart(0);
-    let second = run.pass(DAY_MS).errands[0];
+    let second = run.pass(DAY_MS).external_calls[0];
     run.hear(second, Word::Declined).unwrap();
     run.pass(40 * DAY_MS);
     assert_eq!(run.states(), [EntryState::Repaid, EntryState::Declined]);

@@ -86,8 +86,8 @@ fn a_pause_holds_back_every_event_until_it_ends_or_the_endpoint_is_set() {
     run.charge(1);
     run.record(&[Ok(429)], 3_600);
     run.charge(1);
-    assert!(run.pass(3_599_999).errands.is_empty() && run.attempts(&[0]).is_empty());
-    assert_eq!(run.pass(1).errands, [endpoint()]);
+    assert!(run.pass(3_599_999).external_calls.is_empty() && run.attempts(&[0]).is_empty());
+    assert_eq!(run.pass(1).external_calls, [endpoint()]);
     assert_eq!(run.attempts(&[0]).len(), 4);
 
     run.record(&[Ok(429)], 3_600);

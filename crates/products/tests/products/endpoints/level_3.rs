@@ -67,7 +67,7 @@ impl Leader {
 
     fn run_next_timer(&mut self, status: u16) {
         let due = self.run.world.ledger.order(&endpoint()).unwrap().due.unwrap();
-        assert_eq!(self.run.pass(due.0 - self.run.world.at.0).errands, [endpoint()]);
+        assert_eq!(self.run.pass(due.0 - self.run.world.at.0).external_calls, [endpoint()]);
         self.send_all(status);
     }
 }
