@@ -10,8 +10,17 @@ use crate::exit::Failure;
 
 /// Log targets of earlier releases, and the targets that their events have now.
 const MOVED_TARGETS: &[(&str, &str)] = &[
-    ("consensus::desk", "consensus::responder"),
+    ("consensus::beat", "consensus::peers::heartbeat"),
+    ("consensus::checkpoint", "consensus::group::checkpoint"),
+    ("consensus::checkpoint", "consensus::group::keeper"),
+    ("consensus::desk", "consensus::peers::responder"),
+    ("consensus::failover", "consensus::peers::failover"),
     ("consensus::log", "storage::log"),
+    ("consensus::machine", "consensus::shard::step"),
+    ("consensus::merger", "consensus::group::merger"),
+    ("consensus::rebuild", "consensus::group::rebuild"),
+    ("consensus::register", "consensus::peers::register"),
+    ("consensus::spill", "consensus::shard::spill"),
     ("consensus::store", "storage::store"),
     ("gateway::gateway", "ingress::server"),
     ("gateway::http", "ingress::http"),
