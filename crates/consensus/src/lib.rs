@@ -61,7 +61,7 @@
 //! | `replica` | Queries of one shard |
 //! | `peers`, `transport` | What nodes know of each other and tell each other, and how it travels |
 //! | `node` | Opens, starts, moves, splits and merges the groups of one process |
-//! | `workers` | Which thread runs a group |
+//! | `workers`, `stall` | Which thread runs a group; what it waited for in a pause |
 //! | `clock`, `backup` | The cluster's time; state cuts and restores |
 //!
 //! # Invariants
@@ -94,6 +94,7 @@ mod shard;
 #[cfg(feature = "simulated")]
 pub mod simulated;
 mod space;
+mod stall;
 mod stop;
 mod transport;
 mod workers;

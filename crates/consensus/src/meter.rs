@@ -8,6 +8,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use metrics::{Counter, Gauge, Histogram, Recorder, counter, gauge, histogram};
 
+use crate::stall::{Cause, STALL_MIN};
+
+const STALL: &str = "paycore_stall_duration_seconds";
 const FSYNC: &str = "paycore_fsync_duration_seconds";
 const CHECKPOINTS: &str = "paycore_checkpoints_total";
 const CHECKPOINT: &str = "paycore_checkpoint_duration_seconds";
@@ -24,6 +27,7 @@ pub const SERIES: &[(&str, &str)] = &[
         FSYNC,
         "How long one frame of the log took to write and sync, for all shards of the node together.",
     ),
+    (STALL, "Waits of over 250 ms that can hold up payments, by cause."),
     (CHECKPOINTS, "Checkpoints written since the process began."),
     (CHECKPOINT, "How long a checkpoint took to write and name, off the thread that serves."),
     (
@@ -43,6 +47,7 @@ pub const SERIES: &[(&str, &str)] = &[
 /// The buckets of its histograms, in seconds.
 pub const BUCKETS: &[(&str, &[f64])] = &[
     (FSYNC, &[0.000_1, 0.000_25, 0.000_5, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0]),
+    (STALL, &[0.5, 1.0, 2.0, 4.0, 8.0, 16.0]),
     (CHECKPOINT, &[0.01, 0.05, 0.1, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0, 120.0]),
 ];
 
@@ -96,13 +101,29 @@ impl Meter {
             scrub_pass: gauge!(SCRUB_PASS),
             recorder: None,
         });
+        // A series that starts at zero lets `increase` see the first stall.
+        for cause in Cause::ALL {
+            drop(stalls(&recorder, cause));
+        }
         Self { recorder: Some(recorder), ..handles }
     }
 
     /// What is told how long each write and sync of the log took.
     pub(crate) fn on_commit(&self) -> Box<dyn Fn(Duration) + Send> {
-        let fsync = self.fsync.clone();
-        Box::new(move |took| fsync.record(took))
+        let meter = self.clone();
+        Box::new(move |took| {
+            meter.fsync.record(took);
+            meter.waited(Cause::Sync, None, took);
+        })
+    }
+
+    /// Logs and counts a wait, if it was a stall.
+    pub(crate) fn waited(&self, cause: Cause, shard: Option<u16>, took: Duration) {
+        if let Some(recorder) = self.recorder.as_ref().filter(|_| took >= STALL_MIN) {
+            let (ms, thread) = (u64::try_from(took.as_millis()).ok(), std::thread::current());
+            tracing::warn!(cause = cause.name(), ms, shard, thread = thread.name(), "stall");
+            stalls(recorder, cause).record(took);
+        }
     }
 
     /// The disk was asked.
@@ -138,6 +159,10 @@ impl Meter {
             gauge!(CHECKPOINT_AT, "shard" => shard).set(now.as_secs_f64());
         });
     }
+}
+
+fn stalls(recorder: &dyn Recorder, cause: Cause) -> Histogram {
+    metrics::with_local_recorder(recorder, || histogram!(STALL, "cause" => cause.name()))
 }
 
 /// Bytes as a gauge holds them: exact below 8 PiB.

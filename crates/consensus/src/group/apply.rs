@@ -189,7 +189,7 @@ impl Applier {
         let (group, at, requests) = (self.state.id, batch.at(), batch.requests().len());
         Observed::Stepped(ShardStep { group, shard: shard.number, index: step, at, requests })
             .report();
-        let mut decided = shard.step(step, batch).await?;
+        let mut decided = shard.step(step, batch, &self.state.meter).await?;
         let mut sent_to = PeerSet::default();
         for peer in decided.sent_to.iter() {
             let place = self.place(peer);

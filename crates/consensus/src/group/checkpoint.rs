@@ -24,6 +24,7 @@ use crate::raft::{
 };
 use crate::shard::state::Writing;
 use crate::shard::{Shard, image, spill};
+use crate::stall::Cause;
 
 /// The label of a checkpoint. It is equal in all shards of the group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,12 +121,14 @@ pub(crate) struct Builder {
 impl Builder {
     /// Freezes the images. The state machine calls it between two entries.
     pub(crate) async fn new(state: Arc<GroupState>, meta: Meta) -> Self {
+        let begun = Instant::now();
         let locks = state.lock_folders().await;
         let mut frozen = Vec::with_capacity(state.shards.len());
         for shard in &state.shards {
             frozen.push(shard.state.freeze().await);
         }
         state.bytes_since_image.store(0, Ordering::Relaxed);
+        state.meter.waited(Cause::Checkpoint, Some(state.id.first()), begun.elapsed());
         Self { state, meta, frozen, locks }
     }
 }

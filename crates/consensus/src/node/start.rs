@@ -33,6 +33,7 @@ use crate::runtime;
 use crate::shard::Shard;
 use crate::shard::spill::Spiller;
 use crate::space::{self, Room};
+use crate::stall;
 use crate::stop::StopReason;
 use crate::transport::{GroupPeers, Kind, Lane, Message};
 use crate::workers::Worker;
@@ -100,6 +101,7 @@ impl Node {
                 runtime::spawn(spread::run(Arc::clone(site), delay));
             }
             site.begin_scrub();
+            site.watch_threads();
             let calls = site.calls.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(calls) = calls {
                 runtime::spawn(tenancy::run(Arc::clone(site), calls));
@@ -125,6 +127,17 @@ impl Node {
 }
 
 impl Site {
+    fn watch_threads(&self) {
+        if self.offload == Offload::Threads {
+            for runtime in self.config.workers.iter().chain([&tokio::runtime::Handle::current()]) {
+                runtime.spawn(stall::watch_thread(
+                    self.config.meter.clone(),
+                    self.going_down.subscribe(),
+                ));
+            }
+        }
+    }
+
     fn watch_space(&self) {
         if self.offload == Offload::Inline {
             // Whoever simulates the disk says when it is full.
@@ -225,6 +238,7 @@ impl Site {
                 self.config.checkpoint,
                 Arc::clone(&self.turns.spill),
                 self.room(),
+                self.config.meter.clone(),
             )
         };
         let spillers = state.shards.iter().map(spiller).collect();

@@ -16,10 +16,12 @@ use storage::store::{Checkpoints, Earlier, Interval, Left, LogIndex, LogTimeMs, 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::config::CheckpointOptions;
+use crate::meter::Meter;
 use crate::runtime;
 use crate::shard::Shard;
 use crate::shard::state::Writing;
 use crate::space::Room;
+use crate::stall::Cause;
 
 /// Spills the history of one shard.
 #[derive(Clone, Debug)]
@@ -29,6 +31,7 @@ pub(crate) struct Spiller {
     /// One permit for each worker: the node's shards take turns.
     turns: Arc<Semaphore>,
     room: Room,
+    meter: Meter,
     /// Taken while a spill is under way or waits, and for a moment afterwards.
     idle: Arc<Semaphore>,
 }
@@ -50,8 +53,9 @@ impl Spiller {
         options: CheckpointOptions,
         turns: Arc<Semaphore>,
         room: Room,
+        meter: Meter,
     ) -> Self {
-        Self { shard, options, turns, room, idle: Arc::new(Semaphore::new(1)) }
+        Self { shard, options, turns, room, meter, idle: Arc::new(Semaphore::new(1)) }
     }
 
     /// Begins a spill if one is due, and waits only if it is late. Called between two batches.
@@ -88,7 +92,7 @@ impl Spiller {
     /// Waits until the spill before has left memory and the next one is frozen: for disks, and never for anything that needs the state
     /// machine. Where the disk has no room for a spill, history gathers until a checkpoint takes it or the leader stops taking requests.
     async fn catch_up(&self, left: Option<Box<Left>>) {
-        let state = &self.shard.state;
+        let (state, begun) = (&self.shard.state, Instant::now());
         let Ok(turn) = Arc::clone(&self.turns).acquire_owned().await else { return };
         state.until_history_is_written().await;
         state.evict();
@@ -97,6 +101,7 @@ impl Spiller {
             let spiller = self.clone();
             runtime::spawn(async move { spiller.spill(frozen).await });
         }
+        self.meter.waited(Cause::Spill, Some(self.shard.number), begun.elapsed());
     }
 
     async fn freeze(&self, turn: OwnedSemaphorePermit, left: Option<Box<Left>>) -> Option<Frozen> {

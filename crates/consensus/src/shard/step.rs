@@ -6,20 +6,29 @@
 use std::any::Any;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Instant;
 
 use ledger::{Batch, ColdName, Decided, Fetched, LevelUnknown, ScopedKey};
 
 use crate::backup::StateImage;
+use crate::meter::Meter;
 use crate::shard::Shard;
 use crate::shard::cold::{filter_of_name, look_up, may_have_outcome};
+use crate::stall::Cause;
 use crate::stop::StopReason;
 
 impl Shard {
     /// Applies a batch as step `index`.
-    pub(crate) async fn step(&self, index: u64, batch: &Batch) -> io::Result<Decided> {
+    pub(crate) async fn step(
+        &self,
+        index: u64,
+        batch: &Batch,
+        meter: &Meter,
+    ) -> io::Result<Decided> {
         let shard = self.number;
         self.state.evict();
-        let fetched = self.fetch(batch).await?;
+        let fetched = self.fetch(batch, meter).await?;
+        let begun = Instant::now();
         // Nothing else changes the ledger, and this one is not used again after a panic. Release
         // builds abort on a panic, so only bugs may take that path.
         let applied = catch_unwind(AssertUnwindSafe(|| {
@@ -33,6 +42,7 @@ impl Shard {
             tracing::warn!(shard, index, %order, code = why.code(), "an order could not take its step");
         }
         self.look_for_state_cut();
+        meter.waited(Cause::Apply, Some(shard), begun.elapsed());
         Ok(decided)
     }
 
@@ -61,7 +71,7 @@ impl Shard {
     }
 
     /// Reads what a batch names and memory lacks. Most batches name nothing of the kind, and do not wait.
-    async fn fetch(&self, batch: &Batch) -> io::Result<Fetched> {
+    async fn fetch(&self, batch: &Batch, meter: &Meter) -> io::Result<Fetched> {
         let cold = self.checkpoints.cold();
         let maybe = |name: &ColdName| cold.maybe(filter_of_name(name));
         let newest = cold.newest();
@@ -79,7 +89,9 @@ impl Shard {
         if names.is_empty() {
             return Ok(fetched);
         }
+        let begun = Instant::now();
         let found = self.offload.run(move || look_up(&cold, names)).await;
+        meter.waited(Cause::Fetch, Some(self.number), begun.elapsed());
         for (name, value) in found.map_err(|error| self.store_failed(error))? {
             let shard = self.number;
             fetched

@@ -32,6 +32,19 @@ const STAGES: [(&str, &str, &str); 8] = [
     ("reply", BATCHES, "stage=\"reply\""),
 ];
 
+const STALL: &str = "paycore_stall_duration_seconds";
+
+/// The causes of stalls, in the same form.
+const STALLS: [(&str, &str, &str); 7] = [
+    ("sync stall", STALL, "cause=\"sync\""),
+    ("spill stall", STALL, "cause=\"spill\""),
+    ("checkpoint stall", STALL, "cause=\"checkpoint\""),
+    ("fetch stall", STALL, "cause=\"fetch\""),
+    ("apply stall", STALL, "cause=\"apply\""),
+    ("busy stall", STALL, "cause=\"busy\""),
+    ("scheduler stall", STALL, "cause=\"scheduler\""),
+];
+
 /// The bound of the last bucket, which has none.
 const UNBOUNDED: u64 = u64::MAX;
 
@@ -46,6 +59,13 @@ pub(super) struct StageLatency {
     p50_within_us: Option<u64>,
     /// The same of 99 in 100.
     p99_within_us: Option<u64>,
+}
+
+impl StageLatency {
+    /// For example `sync 2 × 310 ms`.
+    pub(super) fn text(&self) -> String {
+        format!("{} {} × {} ms", self.name, self.count, self.mean_us / 1_000)
+    }
 }
 
 /// One number of a histogram.
@@ -114,6 +134,14 @@ impl Histograms {
         STAGES.into_iter().filter_map(|(name, _, _)| self.stage(name)).collect()
     }
 
+    /// The nodes' stalls since the beginning, named by their causes.
+    pub(super) fn stalls(&self) -> Vec<StageLatency> {
+        let stalls = STALLS.into_iter().filter_map(|(name, _, _)| self.stage(name));
+        stalls
+            .map(|stall| StageLatency { name: stall.name.trim_end_matches(" stall"), ..stall })
+            .collect()
+    }
+
     /// The bound within which 99 of 100 syncs of all nodes' logs were since the beginning, in microseconds.
     pub(super) fn fsync_p99_us(&self) -> Option<u64> {
         self.stage("fsync")?.p99_within_us
@@ -162,7 +190,7 @@ impl Histograms {
 /// What a line says of a stage, if anything.
 fn parse(line: &str) -> Option<(&'static str, Number, u64)> {
     let (head, value) = line.rsplit_once(' ')?;
-    let (stage, rest) = STAGES.into_iter().find_map(|(stage, series, label)| {
+    let (stage, rest) = STAGES.into_iter().chain(STALLS).find_map(|(stage, series, label)| {
         let rest = head.strip_prefix(series)?;
         rest.contains(label).then_some((stage, rest))
     })?;
@@ -200,6 +228,21 @@ mod tests {
             )
         };
         format!("HTTP/1.1 200 OK\r\n\r\n# TYPE {BATCHES} histogram\n{}{}", of("make"), of("act"))
+    }
+
+    #[test]
+    fn stalls_are_listed_by_cause_and_are_no_stage() {
+        let mut histograms = Histograms::default();
+        histograms.begin();
+        let of = |cause: &str, count: u8, sum: &str| {
+            format!(
+                "{STALL}_bucket{{cause=\"{cause}\",le=\"+Inf\"}} {count}\n{STALL}_sum{{cause=\"{cause}\"}} {sum}\n"
+            )
+        };
+        histograms.take(7, &[of("apply", 2, "1.5"), of("sync", 0, "0")].concat());
+        let stalls: Vec<_> = histograms.stalls().iter().map(StageLatency::text).collect();
+        assert_eq!(stalls, ["apply 2 × 750 ms"]);
+        assert!(histograms.stages().is_empty());
     }
 
     #[test]

@@ -84,6 +84,9 @@ pub(super) struct Summary {
     /// Where the time went, by the metrics of a cluster of the run's own.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     stages: Vec<StageLatency>,
+    /// The nodes' waits of over 250 ms, by cause.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    stalls: Vec<StageLatency>,
     /// Those that took longest, the slowest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     slowest: Vec<Slow>,
@@ -247,6 +250,7 @@ impl Summary {
             slowest: tally.slowest.clone(),
             phases: phases(plan, load),
             stages: seen.histograms.stages(),
+            stalls: seen.histograms.stalls(),
             rss_bytes_max,
             disk_bytes: cost.disk_bytes.clone(),
             cpu_s: cpu_s
@@ -428,6 +432,7 @@ impl Show for Summary {
             format!("latency    {}", self.latency_us.text()),
             format!("pause      {} ms at the most on any shard", ms(self.pause_max_us)),
         ];
+        lines.extend(self.stalls.iter().map(|stall| format!("stall      {}", stall.text())));
         if let Some(beside) = self.latency_us_beside {
             lines.push(format!("beside     {}", beside.text()));
         }

@@ -129,6 +129,14 @@ impl Cluster {
         child.wait().unwrap();
     }
 
+    /// Keeps a node's process from running for a while.
+    pub(crate) fn suspend_node(&self, id: u64, time: std::time::Duration) {
+        let pid = Pid::from_child(&self.nodes[&id]);
+        kill_process(pid, Signal::STOP).unwrap();
+        std::thread::sleep(time);
+        kill_process(pid, Signal::CONT).unwrap();
+    }
+
     /// Asks a node to stop, and waits until it has.
     pub(crate) fn stop_node(&mut self, id: u64) -> ExitStatus {
         stop(self.nodes.remove(&id).unwrap())

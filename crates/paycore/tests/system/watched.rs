@@ -110,6 +110,22 @@ fn what_happens_is_counted_and_what_is_counted_is_explained() {
     check_explanations(&all);
 }
 
+#[test]
+fn a_node_that_was_suspended_names_the_scheduler() {
+    let cluster = Cluster::builder().start();
+    open_two(&cluster);
+    let stalled = || sum(&page(&cluster, "n1"), "paycore_stall_duration_seconds_sum", "scheduler");
+    let before = stalled();
+    cluster.suspend_node(1, Duration::from_secs(1));
+    until("the stall is counted", || (stalled() >= before + 0.8).then_some(()));
+    assert!(
+        cluster
+            .log_of("n1")
+            .lines()
+            .any(|line| line.contains("stall") && line.contains("scheduler"))
+    );
+}
+
 /// Every series is explained, has the type of its name, and stands in a table of the code; and every series of the
 /// tables is there. No label names an account.
 fn check_explanations(all: &str) {

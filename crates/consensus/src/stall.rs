@@ -1,0 +1,79 @@
+//! Explains pauses: each wait that can hold up payments is timed, and one over [`STALL_MIN`] is logged and counted with its cause.
+//!
+//! Causes can overlap. A process that the machine stops during a sync reports both `scheduler` and `sync`.
+
+use std::time::{Duration, Instant};
+
+use tokio::sync::watch;
+
+use crate::meter::Meter;
+
+/// Shorter waits are ordinary latency, which the other histograms show.
+pub(crate) const STALL_MIN: Duration = Duration::from_millis(250);
+
+/// How often a thread checks that it gets its turn. A stall is measured short by up to this much.
+const PROBE_EVERY: Duration = Duration::from_millis(100);
+
+/// What payments waited for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// The disk, to write and sync the log.
+    Sync,
+    /// History to leave memory.
+    Spill,
+    /// The start of a checkpoint.
+    Checkpoint,
+    /// Old records that an entry names, from the disk.
+    Fetch,
+    /// One step of a ledger.
+    Apply,
+    /// Other work on the same thread.
+    Busy,
+    /// The operating system, which did not run the thread.
+    Scheduler,
+}
+
+impl Cause {
+    pub(crate) const ALL: [Self; 7] = [
+        Self::Sync,
+        Self::Spill,
+        Self::Checkpoint,
+        Self::Fetch,
+        Self::Apply,
+        Self::Busy,
+        Self::Scheduler,
+    ];
+
+    /// Its label in logs and metrics.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Sync => "sync",
+            Self::Spill => "spill",
+            Self::Checkpoint => "checkpoint",
+            Self::Fetch => "fetch",
+            Self::Apply => "apply",
+            Self::Busy => "busy",
+            Self::Scheduler => "scheduler",
+        }
+    }
+}
+
+/// Reports late timers of the thread that runs it, until the node goes down.
+pub(crate) async fn watch_thread(meter: Meter, going_down: watch::Receiver<bool>) {
+    let (mut woke, mut used) = (Instant::now(), cpu_time());
+    while going_down.has_changed().is_ok() && !*going_down.borrow() {
+        tokio::time::sleep(PROBE_EVERY).await;
+        let (late, before) = (woke.elapsed().saturating_sub(PROBE_EVERY), used);
+        (woke, used) = (Instant::now(), cpu_time());
+        let ran = used.zip(before).map(|(used, before)| used.saturating_sub(before));
+        let was_busy =
+            ran.is_some_and(|ran| ran.saturating_mul(2) > late.saturating_add(PROBE_EVERY));
+        meter.waited(if was_busy { Cause::Busy } else { Cause::Scheduler }, None, late);
+    }
+}
+
+/// The calling thread's time on a processor, where Linux tells it.
+fn cpu_time() -> Option<Duration> {
+    let times = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
+    times.split(' ').next()?.parse().ok().map(Duration::from_nanos)
+}
