@@ -44,6 +44,8 @@ pub struct NodeConfig {
     pub checkpoint: CheckpointOptions,
     /// The sizes of the log.
     pub log: log::Options,
+    /// Bytes that may wait for the log's writer.
+    pub log_queue_bytes: u64,
     /// How much of the disk stays free.
     pub space: SpaceOptions,
     /// How often everything on the disk is read again.
@@ -83,6 +85,7 @@ impl NodeConfig {
             store: StoreKind::default(),
             checkpoint: CheckpointOptions::default(),
             log: log::Options::default(),
+            log_queue_bytes: log::WriterOptions::default().queue_bytes_max,
             space: SpaceOptions::default(),
             scrub: ScrubOptions::default(),
             timing: Timing::default(),
@@ -90,6 +93,14 @@ impl NodeConfig {
             meter: Meter::default(),
             workers: Vec::new(),
         }
+    }
+
+    /// Divides a memory budget into twelfths: eight for recent history, and one each for the log's cache and queue. Two are left for
+    /// requests in flight and for sorting a spill.
+    pub const fn set_memory(&mut self, bytes: u64) {
+        let twelfth = bytes / 12;
+        self.checkpoint.history_bytes_max = twelfth.saturating_mul(8);
+        (self.log.cache_bytes, self.log_queue_bytes) = (twelfth, twelfth);
     }
 }
 
@@ -113,6 +124,8 @@ pub struct CheckpointOptions {
     /// With so many the spill is late, and nothing more is applied until the one before is written: memory has the history of twice as
     /// many at the most. 40 MiB, and no less than [`Self::spill_bytes`].
     pub spill_bytes_max: u64,
+    /// Memory for the recent history of all the node's shards together.
+    pub history_bytes_max: u64,
     /// How often this is looked at.
     pub look_every: Duration,
 }
@@ -127,6 +140,7 @@ impl Default for CheckpointOptions {
             gathered_bytes_max: 1 << 30,
             spill_bytes: 32 << 20,
             spill_bytes_max: 40 << 20,
+            history_bytes_max: 512 << 20,
             look_every: Duration::from_millis(250),
         }
     }

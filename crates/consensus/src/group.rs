@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `propose`, `machine`, `apply` | The way of a batch into the log, and from there into the ledgers |
 //! | `reads`, `read_rounds`, `leadership`, `status` | Linearizable reads, and who leads |
-//! | `checkpoint`, `keeper`, `merger`, `open` | Writing the shards to disk, and loading them |
+//! | `checkpoint`, `keeper`, `memory`, `merger`, `open` | Writing the shards to disk, and loading them |
 //! | `snapshot`, `rebuild` | A checkpoint for a replica that is behind, or has lost its own |
 //! | `seal` | The entry that ends a group |
 //! | `digest`, `committed` | Checks that replicas agree |
@@ -16,6 +16,7 @@ pub(crate) mod digest;
 pub(crate) mod keeper;
 pub(crate) mod leadership;
 pub(crate) mod machine;
+pub(crate) mod memory;
 pub(crate) mod merger;
 pub(crate) mod open;
 pub(crate) mod propose;

@@ -23,7 +23,7 @@ mod tenancy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::BoxFuture;
 use ledger::GroupId;
@@ -34,6 +34,7 @@ use tokio::sync::{Notify, Semaphore, mpsc, watch};
 use crate::clock::{ClockAlarm, ClusterClock};
 use crate::config::NodeConfig;
 use crate::group::Group;
+use crate::group::memory::HistoryBudget;
 use crate::group::state::GroupState;
 use crate::offload::Offload;
 use crate::peers::register::Register;
@@ -99,6 +100,7 @@ pub(crate) struct Site {
     going_down: watch::Sender<bool>,
     has_room: watch::Sender<bool>,
     turns: Turns,
+    history_budget: Arc<HistoryBudget>,
     assignments: Mutex<Assignments>,
     /// One for each of [`NodeConfig::workers`].
     worker_lanes: Vec<Arc<WorkerLanes>>,
@@ -326,15 +328,19 @@ impl Site {
         group.shut_down().await;
         group.state.close().await;
         self.responder.close(group.id());
-        self.assignments().release(group.id());
+        self.reassign(|assignments| assignments.release(group.id()));
     }
 
     fn worker_of(&self, group: GroupId) -> Worker {
-        Worker::new(&self.config, self.assignments().assign(group))
+        Worker::new(&self.config, self.reassign(|assignments| assignments.assign(group)))
     }
 
-    fn assignments(&self) -> MutexGuard<'_, Assignments> {
-        self.assignments.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Changes which groups the node runs, and with that their shares of its memory.
+    fn reassign<T>(&self, change: impl FnOnce(&mut Assignments) -> T) -> T {
+        let mut assignments = self.assignments.lock().unwrap_or_else(PoisonError::into_inner);
+        let changed = change(&mut assignments);
+        self.history_budget.set_shards(assignments.shards());
+        changed
     }
 
     fn log_of(&self, group: GroupId) -> LogStore {

@@ -96,6 +96,11 @@ impl Assignments {
         worker
     }
 
+    /// The shards of all groups but the meta group.
+    pub(crate) fn shards(&self) -> usize {
+        self.groups.keys().map(|group| group.shards().len()).sum()
+    }
+
     /// The group has left this node.
     pub(crate) fn release(&mut self, group: GroupId) {
         self.groups.remove(&group);

@@ -94,7 +94,7 @@ pub use history::cold::{
     made_at, parent_key, posting_filter, posting_range,
 };
 pub use history::fetched::Fetched;
-pub use history::frozen::History;
+pub use history::frozen::{History, HistoryBytes};
 pub use history::journal::{
     BookedJournal, BookedLeg, BookedSide, JournalBlock, JournalKind, Posting, PostingKey,
     RefusedLeg, ReturnedLeg,

@@ -21,6 +21,7 @@ use crate::trace::Trace;
 /// Small sizes, so that segments, checkpoints and purges come often.
 pub(crate) const SEGMENT_BYTES: u64 = 64 << 10;
 const CHECKPOINT_BYTES: u64 = 24 << 10;
+const HISTORY_BYTES: u64 = 192 << 10;
 const LOG_HELD_BYTES: u64 = 256 << 10;
 
 /// The inboxes of a node's shards.
@@ -72,6 +73,7 @@ impl Plan {
         config.checkpoint.log_bytes_min = CHECKPOINT_BYTES;
         config.checkpoint.spill_bytes = CHECKPOINT_BYTES / 3;
         config.checkpoint.spill_bytes_max = CHECKPOINT_BYTES / 2;
+        config.checkpoint.history_bytes_max = HISTORY_BYTES;
         config.checkpoint.image_factor = 1;
         config.checkpoint.log_held_bytes_max = LOG_HELD_BYTES;
         config

@@ -167,8 +167,11 @@ impl Default for Consensus {
 pub struct Store {
     /// Checkpoint store. A node can switch between `sled` and `redb` at any restart. `memory` is for tests only.
     pub kind: StoreKind,
+    /// A node's memory for recent history, caches and queues, whatever its number of shards; at least 64 MiB. Accounts and open orders
+    /// come on top.
+    pub memory_bytes: u64,
     /// Checkpoint a shard when its log has grown by this many bytes, or by twice the size of its state if that is more.
-    /// History moves from memory to disk after each eighth of this size.
+    /// History moves from memory to disk after each eighth of this size, or earlier to stay within `memory_bytes`.
     pub checkpoint_log_bytes: u64,
     /// Also checkpoint a shard when its oldest entry is this many bytes behind the end of the node's log.
     pub checkpoint_behind_bytes: u64,
@@ -188,6 +191,7 @@ impl Default for Store {
     fn default() -> Self {
         Self {
             kind: StoreKind::Sled,
+            memory_bytes: 768 << 20,
             checkpoint_log_bytes: 256 << 20,
             checkpoint_behind_bytes: 1 << 30,
             log_segment_bytes: 64 << 20,
@@ -198,6 +202,9 @@ impl Default for Store {
         }
     }
 }
+
+/// With less, each of 64 shards would write a history file for every few hundred transfers.
+const MEMORY_BYTES_MIN: u64 = 64 << 20;
 
 /// A smaller segment would be begun several times a second.
 const SEGMENT_BYTES_MIN: u64 = 1 << 20;
@@ -376,11 +383,14 @@ impl Topology {
         wrong.extend(self.tls.wrong());
         wrong.extend(banks::wrong(&self.banks));
         wrong.extend(self.charges.wrong());
-        for (key, bytes) in [
-            ("checkpoint_log_bytes", self.store.checkpoint_log_bytes),
-            ("checkpoint_behind_bytes", self.store.checkpoint_behind_bytes),
+        for (key, bytes, min) in [
+            ("memory_bytes", self.store.memory_bytes, MEMORY_BYTES_MIN),
+            ("checkpoint_log_bytes", self.store.checkpoint_log_bytes, 1),
+            ("checkpoint_behind_bytes", self.store.checkpoint_behind_bytes, 1),
         ] {
-            wrong.extend((bytes == 0).then(|| format!("`store.{key}` is 0; use at least 1")));
+            wrong.extend(
+                (bytes < min).then(|| format!("`store.{key}` is {bytes}; use at least {min}")),
+            );
         }
         if !(SEGMENT_BYTES_MIN..=SEGMENT_BYTES_MAX).contains(&self.store.log_segment_bytes) {
             wrong.push(format!(

@@ -16,9 +16,9 @@ use std::sync::atomic::Ordering;
 use ledger::{AccountId, Batch, Decided, Ledger, OrderId, PeerSet, Request, Said, Slot, TenantId};
 
 use crate::failpoint::{Observed, Plant, ShardStep};
+use crate::group::memory::GroupMemory;
 use crate::group::state::GroupState;
 use crate::shard::Shard;
-use crate::shard::spill::Spiller;
 
 /// Enough for a payment that passes through three orders on different shards. What is left goes on in the next entry.
 const ROUNDS_MAX: usize = 8;
@@ -64,17 +64,16 @@ pub(crate) struct Output {
 #[derive(Debug)]
 pub(crate) struct Applier {
     state: Arc<GroupState>,
-    /// One for each shard. Without them, history stays in memory until a checkpoint comes.
-    spillers: Vec<Spiller>,
+    memory: GroupMemory,
     /// For each shard, the neighbours that may have messages for it. It only saves looking: any superset gives the same steps.
     senders: Vec<PeerSet>,
     requests_in_turn: usize,
 }
 
 impl Applier {
-    pub(crate) fn new(state: Arc<GroupState>, spillers: Vec<Spiller>) -> Self {
+    pub(crate) fn new(state: Arc<GroupState>, memory: GroupMemory) -> Self {
         Observed::Opened(state.id).report();
-        let mut applier = Self { state, spillers, senders: Vec::new(), requests_in_turn: 0 };
+        let mut applier = Self { state, memory, senders: Vec::new(), requests_in_turn: 0 };
         applier.reset();
         applier
     }
@@ -211,9 +210,7 @@ impl Applier {
         let bytes = bytes.saturating_add(unlogged) as u64;
         shard.state.add_history(bytes);
         self.state.bytes_since_image.fetch_add(bytes, Ordering::Relaxed);
-        if let Some(spiller) = self.spillers.get(self.place(shard.number)) {
-            spiller.keep_up(step).await;
-        }
+        self.memory.stepped(self.place(shard.number), step, bytes).await;
         let work = decided.answers.len().saturating_add(settled).saturating_add(1);
         self.requests_in_turn = self.requests_in_turn.saturating_add(work);
         if self.state.shards.len() > 1 {

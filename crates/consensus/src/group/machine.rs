@@ -13,6 +13,7 @@ use openraft::{EntryPayload, OptionalSend};
 use crate::failpoint::{Crew, Moment, Operation, Traffic};
 use crate::group::apply::{Applier, Output};
 use crate::group::checkpoint::{Builder, Meta};
+use crate::group::memory::GroupMemory;
 use crate::group::seal::{Seal, Sealed};
 use crate::group::snapshot::Source;
 use crate::group::state::GroupState;
@@ -21,7 +22,6 @@ use crate::raft::{
     Answers, BatchBytes, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types, codec,
     start_level,
 };
-use crate::shard::spill::Spiller;
 use crate::stop::StopReason;
 
 /// The state machine of one group.
@@ -40,9 +40,9 @@ pub(crate) struct Machine {
 
 impl Machine {
     /// A machine whose shards stand where a checkpoint left them, or at nothing.
-    pub(crate) fn new(state: Arc<GroupState>, roster: Arc<Roster>, spillers: Vec<Spiller>) -> Self {
+    pub(crate) fn new(state: Arc<GroupState>, roster: Arc<Roster>, memory: GroupMemory) -> Self {
         let at = state.mark().map(|mark| mark.meta).unwrap_or_default();
-        let applier = Applier::new(Arc::clone(&state), spillers);
+        let applier = Applier::new(Arc::clone(&state), memory);
         let (membership, crew) = Default::default();
         let mut machine =
             Self { state, applier, roster, applied: None, membership, crew, has_frozen: false };

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use super::{Found, Node, OpenError, Site, Turns};
 use crate::clock::{Clock, ClusterClock, SystemClocks, TimeSource};
 use crate::config::NodeConfig;
+use crate::group::memory::HistoryBudget;
 use crate::group::open::Folders;
 use crate::offload::Offload;
 use crate::peers::register::Register;
@@ -130,6 +131,7 @@ impl Node {
         Ok(Self(Arc::new(Site {
             worker_lanes: (0..workers).map(lanes).collect(),
             assignments: Assignments::new(workers, config.replicas, config.shards.count()).into(),
+            history_budget: HistoryBudget::new(config.checkpoint.history_bytes_max),
             peers: Arc::new(Peers::new(roster, witness, offload)),
             responder,
             roads,
@@ -190,8 +192,11 @@ pub(super) fn ground(config: &NodeConfig, offload: Offload) -> Result<Ground, Op
     let Recovered { disk_id, is_new, cut, frames, bytes, .. } = recovered;
     tracing::info!(node = config.node_id, is_new, ?cut, frames, bytes, "log opened");
     let files: Arc<dyn Files> = Arc::new(RealFiles);
-    let options =
-        WriterOptions { on_commit: Some(config.meter.on_commit()), ..WriterOptions::default() };
+    let options = WriterOptions {
+        queue_bytes_max: config.log_queue_bytes,
+        on_commit: Some(config.meter.on_commit()),
+        on_work: None,
+    };
     let log = LogWriter::start(wal, options);
     let parts = Ground::parts(Arc::clone(&files), config.store.on(&files));
     super::shard_count::check_or_mark(config, &log, &parts).inspect_err(|_| log.close())?;

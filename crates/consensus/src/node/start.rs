@@ -18,6 +18,7 @@ use crate::group::Group;
 use crate::group::keeper::Keeper;
 use crate::group::leadership::{self, Leadership};
 use crate::group::machine::Machine;
+use crate::group::memory::GroupMemory;
 use crate::group::merger::Merger;
 use crate::group::reads::Reads;
 use crate::group::rebuild::Rebuild;
@@ -73,7 +74,12 @@ impl Node {
             site.recollect(is_new).await?;
             let mut groups = Vec::new();
             let mut is_restored = true;
-            for (log, state) in site.take_found().into_values() {
+            let found = site.take_found();
+            // The first group to be replayed must not take the memory of all.
+            for group in found.keys() {
+                site.reassign(|assignments| assignments.assign(*group));
+            }
+            for (log, state) in found.into_values() {
                 let group = state.id;
                 let rebuild = Rebuild::of(&log, &state);
                 let rebuild = rebuild.map_err(|error| site.raft_failed(group, &error))?;
@@ -242,7 +248,8 @@ impl Site {
             )
         };
         let spillers = state.shards.iter().map(spiller).collect();
-        let machine = Machine::new(state, Arc::clone(&self.peers.roster), spillers);
+        let memory = GroupMemory::new(Arc::clone(&self.history_budget), spillers);
+        let machine = Machine::new(state, Arc::clone(&self.peers.roster), memory);
         let raft = Raft::build(self.config.node_id, Arc::new(config), network, log, machine);
         worker.run(Box::pin(raft)).await.map_err(|fatal| refused(&fatal))
     }

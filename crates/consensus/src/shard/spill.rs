@@ -1,17 +1,17 @@
 //! History leaves memory between checkpoints too: whenever enough has gathered it is *spilled* into a volume, without an image.
 //!
-//! An image costs by the number of accounts, so a large shard takes one seldom; memory for history must not wait for that. A spill
-//! promises nothing. The log stays as it is, and whoever starts again before the next checkpoint makes the same history anew: he
-//! freezes it at the same entries, and so may copy the volumes that he finds.
+//! An image costs by the number of accounts, so a large shard takes one seldom, and memory cannot wait for that. A spill promises
+//! nothing, and the log stays as it is. A restart before the next checkpoint makes the same history again. It freezes it at the same
+//! steps, and so can copy the volumes that it finds.
 //!
-//! Applying is faster than spilling, above all of a log that is there already. So that memory has a bound, the ledger waits for a spill
-//! that is late; and with it, on a leader, whoever waits for an answer.
+//! A shard spills after a number of bytes of its own, or earlier when its [group's memory](crate::group::memory) asks for it. Applying
+//! is faster than spilling, so apply waits for a spill that is late.
 
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Instant;
 
-use ledger::History;
+use ledger::{History, HistoryBytes};
 use storage::store::{Checkpoints, Earlier, Interval, Left, LogIndex, LogTimeMs, StoreError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -34,6 +34,15 @@ pub(crate) struct Spiller {
     meter: Meter,
     /// Taken while a spill is under way or waits, and for a moment afterwards.
     idle: Arc<Semaphore>,
+    /// A volume from before the restart ends at a later step, and is worth waiting for.
+    is_replaying: bool,
+}
+
+/// The memory of a shard's history, in bytes.
+pub(crate) struct Usage {
+    pub(crate) staying: u64,
+    /// What a spill or a checkpoint is writing.
+    pub(crate) leaving: u64,
 }
 
 /// A spill that has only to be written.
@@ -55,32 +64,65 @@ impl Spiller {
         room: Room,
         meter: Meter,
     ) -> Self {
-        Self { shard, options, turns, room, meter, idle: Arc::new(Semaphore::new(1)) }
+        Self {
+            shard,
+            options,
+            turns,
+            room,
+            meter,
+            idle: Arc::new(Semaphore::new(1)),
+            is_replaying: false,
+        }
     }
 
     /// Begins a spill if one is due, and waits only if it is late. Called between two batches.
-    pub(crate) async fn keep_up(&self, step: u64) {
-        let CheckpointOptions { spill_bytes, spill_bytes_max, .. } = self.options;
-        match self.shard.checkpoints.spilled_earlier(LogIndex(step)) {
-            Earlier::Ends(left) => self.catch_up(Some(left)).await,
-            Earlier::GoesOn | Earlier::Nothing if self.has_gathered(spill_bytes_max) => {
-                self.catch_up(None).await;
-            }
-            Earlier::Nothing if self.has_gathered(spill_bytes) => self.begin_unless_busy(),
-            Earlier::GoesOn | Earlier::Nothing => {}
+    pub(crate) async fn keep_up(&mut self, step: u64) {
+        let earlier = self.shard.checkpoints.spilled_earlier(LogIndex(step));
+        self.is_replaying = !matches!(earlier, Earlier::Nothing);
+        if let Earlier::Ends(left) = earlier {
+            Box::pin(self.catch_up(Some(left))).await;
+        } else if self.has_gathered(self.options.spill_bytes_max) {
+            Box::pin(self.catch_up(None)).await;
+        } else if self.has_gathered(self.options.spill_bytes) {
+            self.begin_unless_busy();
         }
+    }
+
+    /// Frees what is written, and measures the rest. Called between two steps.
+    pub(crate) fn usage(&self) -> Usage {
+        let state = &self.shard.state;
+        let is_writing = state.is_writing();
+        state.evict();
+        let HistoryBytes { open, frozen } = state.ledger().history_bytes();
+        if is_writing {
+            Usage { staying: open, leaving: frozen }
+        } else {
+            // A backup's cut freezes history too, and writes no volume.
+            Usage { staying: open.saturating_add(frozen), leaving: 0 }
+        }
+    }
+
+    /// Waits until the history that is being written has left memory.
+    pub(crate) async fn until_evicted(&self) {
+        let begun = Instant::now();
+        self.shard.state.until_history_is_written().await;
+        self.shard.state.evict();
+        self.meter.waited(Cause::Spill, Some(self.shard.number), begun.elapsed());
     }
 
     fn has_gathered(&self, bytes: u64) -> bool {
         self.shard.state.bytes_since_history() >= bytes
     }
 
-    fn begin_unless_busy(&self) {
+    pub(crate) fn begin_unless_busy(&self) {
+        if self.is_replaying {
+            return;
+        }
         let Ok(busy) = Arc::clone(&self.idle).try_acquire_owned() else { return };
-        let spiller = self.clone();
+        let (spiller, gathered) = (self.clone(), self.shard.state.bytes_since_history());
         runtime::spawn(async move {
             if let Ok(turn) = Arc::clone(&spiller.turns).acquire_owned().await
-                && let Some(frozen) = spiller.freeze(turn, None).await
+                && let Some(frozen) = spiller.freeze(turn, gathered, None).await
             {
                 spiller.spill(frozen).await;
             }
@@ -91,26 +133,32 @@ impl Spiller {
 
     /// Waits until the spill before has left memory and the next one is frozen: for disks, and never for anything that needs the state
     /// machine. Where the disk has no room for a spill, history gathers until a checkpoint takes it or the leader stops taking requests.
-    async fn catch_up(&self, left: Option<Box<Left>>) {
+    pub(crate) async fn catch_up(&self, left: Option<Box<Left>>) {
         let (state, begun) = (&self.shard.state, Instant::now());
+        let gathered = state.bytes_since_history();
         let Ok(turn) = Arc::clone(&self.turns).acquire_owned().await else { return };
         state.until_history_is_written().await;
         state.evict();
         state.put_history_first();
-        if let Some(frozen) = self.freeze(turn, left).await {
+        if let Some(frozen) = self.freeze(turn, gathered, left).await {
             let spiller = self.clone();
             runtime::spawn(async move { spiller.spill(frozen).await });
         }
         self.meter.waited(Cause::Spill, Some(self.shard.number), begun.elapsed());
     }
 
-    async fn freeze(&self, turn: OwnedSemaphorePermit, left: Option<Box<Left>>) -> Option<Frozen> {
+    async fn freeze(
+        &self,
+        turn: OwnedSemaphorePermit,
+        gathered: u64,
+        left: Option<Box<Left>>,
+    ) -> Option<Frozen> {
         let Shard { state, stop, .. } = &self.shard;
         // It must not take the room of a checkpoint, its own shard's or another's. That there is none is said when one is due.
         let bytes = self.shard.checkpoint_bytes();
         let has_room = self.room.fits_beside(bytes).await;
-        // A checkpoint may have taken it meanwhile.
-        let is_due = left.is_some() || self.has_gathered(self.options.spill_bytes);
+        // A checkpoint or another spill may have taken it meanwhile.
+        let is_due = left.is_some() || self.has_gathered(gathered);
         if !has_room || !is_due || stop.is_stopped() {
             return None;
         }

@@ -87,6 +87,10 @@ impl State {
         self.is_image_wanted.store(false, Ordering::Release);
     }
 
+    pub(crate) fn is_writing(&self) -> bool {
+        self.writing.try_lock().is_err()
+    }
+
     /// Returns when what is frozen, with an image or without, is in a volume or given up.
     pub(crate) async fn until_history_is_written(&self) {
         drop(self.writing.lock().await);

@@ -82,6 +82,38 @@ async fn payments_inside_a_group_are_final_in_their_entry() {
 }
 
 #[tokio::test]
+async fn history_stays_within_the_budget_in_any_number_of_groups() {
+    const BUDGET: u64 = 1 << 20;
+    for groups in [1, 4] {
+        let mut cluster = Cluster::planned(1, 4).await;
+        (cluster.groups, cluster.checkpoint.history_bytes_max) = (Some(groups), BUDGET);
+        let cluster = cluster.started().await;
+        let payments = |round: u64, payer: u16| {
+            let keys = (round * 50..).take(50).map(|number| key(number, NOON));
+            batch(NOON, keys.map(|key| transfer(key, payer, payer + 1, 1)).collect())
+        };
+        for (shard, payer) in (0..).zip(ACCOUNTS) {
+            let opens = [payer, payer + 1].map(|number| open(key(0, NOON), number, 100_000));
+            cluster.propose(shard, &batch(NOON, opens.into())).await;
+        }
+        for round in 0..60 {
+            for (shard, payer) in (0..).zip(ACCOUNTS) {
+                cluster.propose(shard, &payments(round, payer)).await;
+            }
+            let used =
+                (0..4).map(|shard| cluster.replica(1, shard).with_ledger(Ledger::history_bytes));
+            let used: u64 = used.map(|bytes| bytes.open + bytes.frozen).sum();
+            assert!(
+                (1..BUDGET * 9 / 8).contains(&used),
+                "{used} bytes in {groups} groups, round {round}"
+            );
+        }
+        let again = cluster.propose(0, &payments(0, ACCOUNTS[0])).await;
+        assert!(support::answers(&again).iter().all(|answer| answer.replayed));
+    }
+}
+
+#[tokio::test]
 async fn messages_beyond_the_last_round_go_on_in_the_next_entry_also_after_a_restart() {
     let mut cluster = one_group(1).await;
     let (debit, credit) = (account(ACCOUNTS[0]), account(ACCOUNTS[1]));

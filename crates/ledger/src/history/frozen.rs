@@ -19,7 +19,21 @@ pub struct History {
     chunks: Vec<Arc<Chunk>>,
 }
 
+/// About how much memory a ledger's history takes. It differs between replicas.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct HistoryBytes {
+    /// What has gathered since the last freeze.
+    pub open: u64,
+    /// What is frozen and not yet evicted.
+    pub frozen: u64,
+}
+
 impl Ledger {
+    /// About how much memory its history takes.
+    pub fn history_bytes(&self) -> HistoryBytes {
+        self.recent.bytes()
+    }
+
     /// Freezes all history that memory has. What happens from now on gathers in a new chunk.
     ///
     /// What was frozen before and is not [evicted](Self::evict) is part of it again: whoever has written a volume evicts before he freezes.

@@ -21,6 +21,7 @@ use crate::collections::list::List;
 use crate::hash::{self, Fixed};
 use crate::history::children::{Child, ChildScan, Direction, Parent, Sequence};
 use crate::history::cold::{ColdName, ColdValue, Incoming, KeptOutcome, child_part, posting_part};
+use crate::history::frozen::HistoryBytes;
 use crate::history::journal::{JournalKind, LinePlace, Links, PostingKey, Remote, Row};
 use crate::history::retention::Retention;
 use crate::model::event::{Event, EventKey, EventPlace};
@@ -192,6 +193,8 @@ pub(crate) struct Chunk {
     pub(crate) times: Option<(Time, Time)>,
     pub(crate) digest: u128,
     outcomes: Outcomes,
+    /// The lengths of the orders', events' and children's values.
+    value_bytes: usize,
 }
 
 impl Chunk {
@@ -211,7 +214,25 @@ impl Chunk {
             times: None,
             digest: 0,
             outcomes: Outcomes::new(outcomes),
+            value_bytes: 0,
         }
+    }
+
+    /// About how much memory it takes. Maps and indexes count as half full.
+    fn bytes(&self) -> usize {
+        let records = [
+            (self.rows.len(), size_of::<Row>()),
+            (self.remotes.len(), size_of::<Remote>()),
+            (self.incoming.len(), size_of::<(TransferId, Incoming)>()),
+            (self.outcomes.rows.len(), size_of::<(OutcomeRow, [u64; 2])>()),
+            (self.holds.len(), size_of::<[(HoldId, Hold); 2]>()),
+            (self.orders.len(), size_of::<[(OrderId, Order); 2]>()),
+            (self.reversals.len(), size_of::<[TransferId; 8]>()),
+            (self.events.len(), size_of::<[(EventKey, Event); 2]>()),
+            (self.children.len(), size_of::<[(Parent, Child); 2]>()),
+        ];
+        let bytes = records.into_iter().map(|(count, each)| count.saturating_mul(each));
+        bytes.fold(self.value_bytes, usize::saturating_add)
     }
 
     /// A bound on its records: a row has two postings, and its journal perhaps a record of its legs.
@@ -471,6 +492,7 @@ impl Recent {
 
     pub(crate) fn keep_order(&mut self, at: Time, order: Order) {
         self.open.count(at, order_part(&order));
+        self.open.value_bytes = self.open.value_bytes.saturating_add(order.body.len());
         self.open.orders.insert(order.id, order);
     }
 
@@ -482,6 +504,7 @@ impl Recent {
     pub(crate) fn keep_event(&mut self, key: EventKey, event: Event) {
         let part = cold_part(ColdName::Event(key), ColdValue::Event(event.clone()));
         self.open.count(event.at, part);
+        self.open.value_bytes = self.open.value_bytes.saturating_add(event.what.len());
         self.open.events.insert(key, event);
     }
 
@@ -512,6 +535,7 @@ impl Recent {
 
     pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: Arc<[u8]>) {
         self.open.count(now, child_part(ColdName::Child(key.0, key.1), &value));
+        self.open.value_bytes = self.open.value_bytes.saturating_add(value.len());
         self.open.children.insert(key, value);
     }
 
@@ -593,6 +617,11 @@ impl Recent {
             digest = digest.wrapping_add(Arc::make_mut(chunk).forget(retention));
         }
         digest
+    }
+
+    pub(crate) fn bytes(&self) -> HistoryBytes {
+        let frozen: usize = self.frozen.iter().map(|chunk| chunk.bytes()).sum();
+        HistoryBytes { open: self.open.bytes() as u64, frozen: frozen as u64 }
     }
 
     /// The log time of the oldest record.

@@ -324,6 +324,7 @@ fn a_topology_error_names_the_key_its_value_and_a_valid_one() {
     for (setting, expected) in [
         ("charges.fee_ppm = 1000001", "`charges.fee_ppm` is 1000001, which is over 100%; use 0 to"),
         ("store.free_percent_min = 91", "`store.free_percent_min` is 91; use 0 to 90"),
+        ("store.memory_bytes = 768", "`store.memory_bytes` is 768; use at least 67108864"),
         ("store.checkpoint_behind_bytes = 0", "`store.checkpoint_behind_bytes` is 0; use at least"),
         ("consensus.heartbeat_ms = 300", "`consensus.election_min_ms` is 1600; use at least 1900"),
         ("tls.plaintext = 'y'", "`tls.plaintext`: found string \"y\"; write true or false"),

@@ -164,8 +164,9 @@ impl Run {
     }
 
     fn note(&mut self, decided: &Decided) {
-        let errands = decided.external_calls.iter().copied();
-        let repayments = errands.filter(|order| order.kind() == Some(AccountKind::Repayment));
+        let external_calls = decided.external_calls.iter().copied();
+        let repayments =
+            external_calls.filter(|order| order.kind() == Some(AccountKind::Repayment));
         self.repayments.extend(repayments);
     }
 }
@@ -297,10 +298,10 @@ fn a_card_is_repaid_by_itself_once_a_month() {
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
     run.pass(MINUTE_MS - 1 - run.world.at.0 % MINUTE_MS);
     assert_eq!(run.has(), OPENING, "not before its minute");
-    let errands = run.pass(1).external_calls;
+    let external_calls = run.pass(1).external_calls;
     assert_eq!((run.has(), run.used()), (OPENING - 30_000, 30_000));
-    assert_eq!(errands.len(), 1, "and its bank is asked in the same entry");
-    run.hear(errands[0], Word::Paid).unwrap();
+    assert_eq!(external_calls.len(), 1, "and its bank is asked in the same entry");
+    run.hear(external_calls[0], Word::Paid).unwrap();
     assert_eq!(run.autopay().last.unwrap().1, End::Repaid);
     for _ in 0..27 {
         run.pass(DAY_MS);

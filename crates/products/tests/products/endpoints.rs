@@ -243,7 +243,7 @@ fn what_an_old_round_says_is_about_nothing_any_more() {
     let sent = Action::Sent { round: run.body().round, attempts: run.attempts(&[410]) };
     run.act(&Action::Set("https://new.example/".to_owned())).unwrap();
     let late = run.decide(Command::Act { order: endpoint(), action: sent.encode() });
-    assert_eq!(late.errands, [endpoint()], "the new receiver is sent them at once");
+    assert_eq!(late.external_calls, [endpoint()], "the new receiver is sent them at once");
     assert_eq!((run.body().state, run.body().late.len()), (State::On, 0));
     let sent = Action::Sent { round: run.body().round, attempts: run.attempts(&[200]) };
     run.act(&Action::Replay(EventPlace::default())).unwrap();

@@ -254,8 +254,8 @@ fn a_bank_is_asked_until_it_has_said_what_it_did() {
     let mut seconds = Vec::new();
     while run.now() < begun + 3_600_000 {
         run.world.at = run.world.at.plus_ms(1_000);
-        let errands = run.world.decide(Vec::new()).errands;
-        if errands == [id] {
+        let external_calls = run.world.decide(Vec::new()).external_calls;
+        if external_calls == [id] {
             seconds.push((run.now() - begun) / 1_000);
         }
     }
@@ -266,7 +266,7 @@ fn a_bank_is_asked_until_it_has_said_what_it_did() {
     assert_eq!(Body::of(order).course.unwrap().state(), State::Done);
     assert!(order.ended_at.is_some());
     run.step(&Step::Pass(DAY_MS));
-    assert!(run.world.decide(Vec::new()).errands.is_empty(), "nothing is left to ask");
+    assert!(run.world.decide(Vec::new()).external_calls.is_empty(), "nothing is left to ask");
     assert!(run.hear(id, Word::Declined).is_ok(), "said too late, and it changes nothing");
 }
 
@@ -280,7 +280,7 @@ fn what_is_paid_too_late_is_written_down() {
     let has = |run: &Run| run.world.ledger.account(&person(1)).unwrap().posted;
     assert_eq!(has(&run), i128::from(OPENING));
     run.world.at = run.world.at.plus_ms(DAY_MS);
-    assert_eq!(run.world.decide(Vec::new()).errands, [id]);
+    assert_eq!(run.world.decide(Vec::new()).external_calls, [id]);
     run.hear(id, Word::Paid).unwrap();
     assert_eq!(has(&run), i128::from(OPENING), "never taken again");
     let late = run.world.ledger.totals()[&(Currency::CNY, AccountKind::Late)];

@@ -79,6 +79,7 @@ impl Plan {
             log_held_bytes_max: store.checkpoint_behind_bytes,
             ..usual
         };
+        config.set_memory(store.memory_bytes);
         config.log.segment_bytes = store.log_segment_bytes;
         config.space = SpaceOptions {
             free_bytes_min: store.free_bytes_min,

@@ -10,6 +10,7 @@ use openraft::testing::log::{StoreBuilder, Suite};
 use super::LogStore;
 use crate::config::StoreKind;
 use crate::group::machine::Machine;
+use crate::group::memory::{GroupMemory, HistoryBudget};
 use crate::group::state::GroupState;
 use crate::offload::Offload;
 use crate::peers::roster::Roster;
@@ -63,7 +64,8 @@ impl StoreBuilder<Types, LogStore, Machine, Guard> for Builder {
         let roster =
             Arc::new(Roster::new(1, [7; 16], (shards, Default::default()), Default::default()));
         let log_store = LogStore::new(log.group(0), Offload::Threads);
-        let machine = Machine::new(state, roster, Vec::new());
+        let machine =
+            Machine::new(state, roster, GroupMemory::new(HistoryBudget::new(0), Vec::new()));
         Ok((Guard { _dir: dir, _log: log }, log_store, machine))
     }
 }

@@ -1,0 +1,85 @@
+//! Keeps a group's recent history within its share of the node's memory.
+//!
+//! Groups get shares by their number of shards, so none ever waits for another, and workers share no counter. Within a group the shard
+//! with the most history is spilled first. That staggers the shards by itself: history leaves a little at a time.
+//!
+//! Spills begin at half of the share. The other half takes what arrives while they, or a checkpoint, are written. When that is full
+//! too, apply waits, the leader's queue fills, and new requests get `OVERLOADED`.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use crate::shard::spill::Spiller;
+
+/// Memory is measured once for this part of the share in applied bytes. History is less than ten times as large as its requests.
+const CHECKS_PER_SHARE: u64 = 1_024;
+
+/// A node's memory for recent history.
+#[derive(Debug)]
+pub(crate) struct HistoryBudget {
+    bytes: u64,
+    /// The node's shards. The meta group has next to no history, and does not count.
+    shards: AtomicU64,
+}
+
+impl HistoryBudget {
+    pub(crate) fn new(bytes: u64) -> Arc<Self> {
+        Arc::new(Self { bytes, shards: AtomicU64::new(0) })
+    }
+
+    pub(crate) fn set_shards(&self, shards: usize) {
+        self.shards.store(shards as u64, Ordering::Relaxed);
+    }
+
+    fn share(&self, shards: usize) -> u64 {
+        let each = self.bytes.checked_div(self.shards.load(Ordering::Relaxed));
+        each.unwrap_or(self.bytes).saturating_mul(shards as u64).min(self.bytes)
+    }
+}
+
+/// Decides which of a group's shards spills, and when.
+#[derive(Debug)]
+pub(crate) struct GroupMemory {
+    budget: Arc<HistoryBudget>,
+    /// One for each shard. Without them, history stays in memory until a checkpoint comes.
+    spillers: Vec<Spiller>,
+    bytes_until_check: u64,
+}
+
+impl GroupMemory {
+    pub(crate) const fn new(budget: Arc<HistoryBudget>, spillers: Vec<Spiller>) -> Self {
+        Self { budget, spillers, bytes_until_check: 0 }
+    }
+
+    /// Call it after each step of the shard at `place`. It waits only if memory is full.
+    pub(crate) async fn stepped(&mut self, place: usize, step: u64, bytes: u64) {
+        if let Some(spiller) = self.spillers.get_mut(place) {
+            spiller.keep_up(step).await;
+        }
+        self.bytes_until_check = self.bytes_until_check.saturating_sub(bytes);
+        if self.bytes_until_check == 0 {
+            let share = self.budget.share(self.spillers.len());
+            self.bytes_until_check = share / CHECKS_PER_SHARE;
+            Box::pin(self.keep_within(share)).await;
+        }
+    }
+
+    async fn keep_within(&self, share: u64) {
+        let shards: Vec<_> =
+            self.spillers.iter().map(|spiller| (spiller, spiller.usage())).collect();
+        let staying: u64 = shards.iter().map(|(_, usage)| usage.staying).sum();
+        let leaving: u64 = shards.iter().map(|(_, usage)| usage.leaving).sum();
+        let Some((largest, _)) = shards.iter().max_by_key(|(_, usage)| usage.staying) else {
+            return;
+        };
+        if staying.saturating_add(leaving) >= share {
+            // A checkpoint writes the shards in order, so the first one is done soonest.
+            match shards.iter().find(|(_, usage)| usage.leaving > 0) {
+                Some((first, _)) => first.until_evicted().await,
+                None => largest.catch_up(None).await,
+            }
+        } else if staying >= share / 2 {
+            largest.begin_unless_busy();
+        }
+    }
+}
