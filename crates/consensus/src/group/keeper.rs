@@ -18,6 +18,9 @@ use crate::space::Room;
 /// Every so many looks it is said again that a checkpoint lacks room: once a minute.
 const SAY_AGAIN_AFTER: u32 = 240;
 
+/// A checkpoint comes early if each byte that it writes lets go of so many bytes of log. One of 64 equally busy groups never gets there.
+const LOG_FREED_PER_BYTE: u64 = 128;
+
 /// Times the checkpoints of one group.
 pub(crate) struct Keeper {
     pub(crate) state: Arc<GroupState>,
@@ -85,8 +88,10 @@ impl Keeper {
         let enough = self.enough();
         // The first comes early, on each replica by another part, so that they do not all write at once.
         let enough = if mark.is_some() { enough } else { self.part_of(enough) };
-        // A shard that rests still holds the segments that others have filled since.
-        let holds_too_much = self.log.bytes_held() >= self.options.log_held_bytes_max;
+        // An idle group still holds the segments that others have filled since.
+        let cost = image::disk_bytes(self.image_bytes(), state.bytes_since_image());
+        let worth = cost.saturating_mul(LOG_FREED_PER_BYTE).max(self.options.log_bytes_min);
+        let holds_too_much = self.log.bytes_held() >= worth.min(self.options.log_held_bytes_max);
         let purge_upto = mark.and_then(|mark| mark.purge_upto);
         let could_let_go = purge_upto < Some(state.applied_index());
         state.bytes_since_image() >= enough || (holds_too_much && could_let_go)
