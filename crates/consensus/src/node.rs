@@ -4,6 +4,7 @@
 //! [`Node::start`] asks a majority what this node promised before, and lets its groups take part only when its disk has
 //! kept it all. [`Node::initialize`] makes a new cluster out of nodes that have nothing.
 
+mod catch_up;
 mod change;
 mod clock_kind;
 mod data_dir;

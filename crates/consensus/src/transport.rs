@@ -149,10 +149,12 @@ pub(crate) enum Kind {
     OfferLead,
     /// An operator chose the receiver as the leader.
     PinLead,
+    /// How far the receiver has applied a group's log.
+    AppliedIndex,
 }
 
 impl Kind {
-    const ALL: [Self; 16] = [
+    const ALL: [Self; 17] = [
         Self::Answer,
         Self::Refusal,
         Self::Append,
@@ -169,6 +171,7 @@ impl Kind {
         Self::Want,
         Self::OfferLead,
         Self::PinLead,
+        Self::AppliedIndex,
     ];
 
     const fn number(self) -> u32 {
@@ -189,6 +192,7 @@ impl Kind {
             Self::Want => 14,
             Self::OfferLead => 15,
             Self::PinLead => 16,
+            Self::AppliedIndex => 17,
         }
     }
 

@@ -389,7 +389,6 @@ fn failure(error: ReadError) -> Failure {
 
 fn status(node_id: u64, leader: Option<Leader>, replica: &Replica) -> ReplyAnswer {
     let status = replica.group().status();
-    // No entry is applied between the two: apply runs on this thread.
     let (digest, statement_lines) =
         replica.with_ledger(|ledger| (ledger.digest(), ledger.statement_lines()));
     ReplyAnswer::Status(ReplicaStatus {

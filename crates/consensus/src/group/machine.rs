@@ -138,10 +138,13 @@ impl RaftStateMachine<Types> for Machine {
     where
         S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + OptionalSend,
     {
+        let state = Arc::clone(&self.state);
         while let Some(next) = entries.next().await {
             let (entry, responder) = next?;
             let begun = Instant::now();
+            let applying = state.applying.lock().await;
             let output = self.apply_entry(entry).await?;
+            drop(applying);
             if let Some(responder) = responder {
                 responder.send(Answers { output, applied: Some((begun, Instant::now())) });
             }

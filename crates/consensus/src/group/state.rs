@@ -28,6 +28,8 @@ pub(crate) struct GroupState {
     /// The term of the last entry applied.
     pub(crate) applied_term: watch::Sender<u64>,
     applied_index: AtomicU64,
+    /// Held while an entry is applied: its steps may wait, and the ledgers are then ahead of the applied index.
+    pub(crate) applying: tokio::sync::Mutex<()>,
     /// Changes when a checkpoint was written or declined.
     pub(crate) checkpoint_ended: watch::Sender<()>,
     /// Bytes of batches applied since the last checkpoint began.
@@ -60,6 +62,7 @@ impl GroupState {
             mark: Mutex::new(mark),
             applied_term: watch::Sender::default(),
             applied_index: AtomicU64::default(),
+            applying: tokio::sync::Mutex::default(),
             checkpoint_ended: watch::Sender::default(),
             bytes_since_image: AtomicU64::default(),
             sealed: watch::Sender::default(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use ledger::GroupId;
 use openraft::ServerState;
@@ -75,6 +76,13 @@ impl Group {
     #[must_use]
     pub fn is_disputed(&self) -> bool {
         self.state.is_disputed()
+    }
+
+    /// Calls `read` while no entry is half applied, so that the ledgers match the applied index. After a second it calls it anyway.
+    pub async fn between_entries<T>(&self, read: impl FnOnce() -> T) -> T {
+        let _paused =
+            crate::runtime::timeout(Duration::from_secs(1), self.state.applying.lock()).await;
+        read()
     }
 
     /// How the replica stands.

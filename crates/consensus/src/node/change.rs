@@ -6,7 +6,7 @@
 //! the same thing finishes it, and asking for the opposite undoes it.
 //!
 //! - **Invariant:** no change is begun after which fewer than a majority of the voters would be alive.
-//! - **Invariant:** no learner votes before it has all but the last entries.
+//! - **Invariant:** no learner votes before it has applied all but the last entries.
 //! - **Invariant:** a node id is never taken with another data directory than the one it was known by.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -202,11 +202,6 @@ impl Now {
     fn lag(&self, node: u64) -> u64 {
         self.last.saturating_sub(self.matched.get(&node).copied().unwrap_or(0))
     }
-
-    fn is_close(&self, node: u64) -> Result<(), ChangeError> {
-        let lag = self.lag(node);
-        if lag > LAG_MAX { Err(ChangeError::Behind { node, lag }) } else { Ok(()) }
-    }
 }
 
 impl Site {
@@ -306,7 +301,7 @@ impl Site {
             if !now.members.contains_key(&node) {
                 return Err(ChangeError::WrongRole(node));
             }
-            now.is_close(node)?;
+            self.check_caught_up(host, now, node).await?;
             voters.insert(node);
         }
         if voters == now.targets {
@@ -316,6 +311,14 @@ impl Site {
         let changed = commit(host, ChangeMembers::ReplaceAllVoters(voters)).await?;
         Operation::VotersMade.reached();
         Ok(changed)
+    }
+
+    async fn check_caught_up(&self, host: &Group, now: &Now, node: u64) -> Result<(), ChangeError> {
+        let lag = match now.lag(node) {
+            ..=LAG_MAX => self.apply_lag(host, node).await,
+            lag => Some(lag),
+        };
+        lag.map_or(Ok(()), |lag| Err(ChangeError::Behind { node, lag }))
     }
 
     /// Whether a majority of these voters is alive.
@@ -352,7 +355,7 @@ impl Site {
         if !self.peers.link(node).may_lead() {
             return Err(ChangeError::MustNotLead(node));
         }
-        now.is_close(node)?;
+        self.check_caught_up(host, now, node).await?;
         Operation::LeadAsked.reached();
         let stopped = |_| ChangeError::Unknown;
         host.raft.trigger().transfer_leader(node).await.map_err(stopped)?;

@@ -7,7 +7,7 @@ use std::fmt::Debug;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join_all};
 use ledger::GroupId;
 use ledger::directory::LEVEL_3;
 use tokio::sync::OwnedMutexGuard;
@@ -49,6 +49,14 @@ pub enum RegroupError {
     /// Start the node, or replace it.
     #[error("node {0} has a replica and cannot be reached")]
     ReplicaDown(u64),
+    /// Ask again when the replica has caught up.
+    #[error("node {node} has yet to apply {lag} entries")]
+    Behind {
+        /// The node.
+        node: u64,
+        /// The entries.
+        lag: u64,
+    },
     /// Move the replicas first.
     #[error("the groups of a merge must have the same voters")]
     OtherReplicas,
@@ -84,16 +92,10 @@ impl Node {
             }
             let turn =
                 Arc::clone(&group.change).try_lock_owned().map_err(|_| RegroupError::UnderWay)?;
-            let seal = match regroup {
-                Regroup::Split(before) => {
-                    site.check_ready(&group)?;
-                    Seal::split(group.id(), group.state.boundary(), &before)
-                        .ok_or(RegroupError::WrongShards)?
-                }
-                Regroup::Merge(shards) => {
-                    Seal::Yield { towards: site.check_merge(&group, shards)? }
-                }
-            };
+            site.first_seal(&group, &regroup)?;
+            site.check_majorities(&group, &regroup).await?;
+            // The other groups of a merge may have changed during that wait.
+            let seal = site.first_seal(&group, &regroup)?;
             Operation::RegroupAsked.reached();
             match runtime::timeout(CHANGE_MAX, runtime::spawn(log_seal(group, seal, turn))).await {
                 Ok(Ok(Ok(()))) => Ok(()),
@@ -107,6 +109,36 @@ impl Node {
 }
 
 impl Site {
+    fn first_seal(&self, group: &Group, regroup: &Regroup) -> Result<Seal, RegroupError> {
+        match regroup {
+            Regroup::Split(before) => {
+                self.check_ready(group)?;
+                Seal::split(group.id(), group.state.boundary(), before)
+                    .ok_or(RegroupError::WrongShards)
+            }
+            Regroup::Merge(shards) => {
+                Ok(Seal::Yield { towards: self.check_merge(group, shards.clone())? })
+            }
+        }
+    }
+
+    /// Payments pause until a majority has applied every seal, so a majority must be up to date in all of the groups.
+    async fn check_majorities(&self, asked: &Group, regroup: &Regroup) -> Result<(), RegroupError> {
+        let mut sources = self.groups();
+        sources.retain(|source| match regroup {
+            Regroup::Split(_) => source.id() == asked.id(),
+            Regroup::Merge(shards) => shards.contains(&source.id().first()),
+        });
+        let (voters, mut behind) = (asked.status().voters, Vec::new());
+        for &node in &voters {
+            let lags: Vec<_> = sources.iter().map(|source| self.apply_lag(source, node)).collect();
+            let lag = join_all(lags).await.into_iter().flatten().max();
+            behind.extend(lag.map(|lag| RegroupError::Behind { node, lag }));
+        }
+        let has_majority = behind.len().saturating_mul(2) < voters.len();
+        behind.pop().filter(|_| !has_majority).map_or(Ok(()), Err)
+    }
+
     fn check_ready(&self, group: &Group) -> Result<(), RegroupError> {
         let levels =
             group.state.shards.iter().map(|shard| shard.state.ledger().directory().level());

@@ -197,6 +197,35 @@ async fn the_ledger_waits_for_a_spill_that_is_late() {
 }
 
 #[tokio::test]
+async fn replicas_that_have_the_log_but_have_not_applied_it_hold_up_a_split_and_get_no_lead() {
+    let mut cluster = Cluster::planned(3, 2).await;
+    cluster.groups = Some(1);
+    let cluster = cluster.started().await;
+    cluster.propose(0, &accounts()).await;
+    let leader = cluster.leader(0).await;
+    let followers: Vec<u64> = (1..=3).filter(|id| *id != leader).collect();
+    let replicas: Vec<_> = followers.iter().map(|id| cluster.replica(*id, 0)).collect();
+    let paused = join_all(replicas.iter().map(|it| it.group().state.applying.lock())).await;
+    for _ in 0..20 {
+        cluster.propose(0, &accounts()).await;
+    }
+
+    let node = &cluster.nodes[&leader].node;
+    let split = || node.regroup(replicas[0].group().id(), Regroup::Split(vec![1]));
+    let refused = split().await;
+    assert!(matches!(refused, Err(RegroupError::Behind { lag: 20.., .. })), "{refused:?}");
+    let refused = node.change(0, Change::Lead { node: followers[0] }).await;
+    assert!(matches!(refused, Err(ChangeError::Behind { lag: 20.., .. })), "{refused:?}");
+    drop(paused);
+    soon("the split begins", async {
+        while split().await.is_err() {
+            tokio::task::yield_now().await;
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_checkpoint_is_not_begun_on_a_disk_that_has_no_room_for_it() {
     let mut cluster = Cluster::planned(1, 1).await;
     let config = cluster.config(1);

@@ -231,6 +231,7 @@ impl Responder {
                 self.running(group)?.set_pinned(true);
                 Ok(Bytes::new())
             }
+            Kind::AppliedIndex => Ok(codec::encode(&self.running(group)?.state.applied_index())),
             Kind::Want => self.want(asker, group, &head),
             Kind::Offer => {
                 let host = takes_snapshots(self.running_or_called(group)?)?;

@@ -25,9 +25,11 @@ async fn regroup(cluster: &Cluster, shard: u16, regroup: Regroup) {
             let leader = cluster.leader(shard).await;
             let group = cluster.replica(leader, shard).group().id();
             match cluster.nodes[&leader].node.regroup(group, regroup.clone()).await {
-                Err(RegroupError::NotLeader { .. } | RegroupError::ReplicaDown(_)) => {
-                    tokio::task::yield_now().await
-                }
+                Err(
+                    RegroupError::NotLeader { .. }
+                    | RegroupError::ReplicaDown(_)
+                    | RegroupError::Behind { .. },
+                ) => tokio::task::yield_now().await,
                 sealed => return sealed.unwrap(),
             }
         }

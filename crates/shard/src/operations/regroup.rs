@@ -60,6 +60,7 @@ impl Operations {
         match error {
             RegroupError::NotLeader { leader } => as_change(ChangeError::NotLeader { leader }),
             RegroupError::ReplicaDown(node) => as_change(ChangeError::Unreachable(node)),
+            RegroupError::Behind { node, lag } => as_change(ChangeError::Behind { node, lag }),
             RegroupError::UnderWay => as_change(ChangeError::UnderWay),
             RegroupError::Unknown => as_change(ChangeError::Unknown),
             RegroupError::LevelTooLow(_) => wire::status::failure(Failure::LevelTooLow, None),
