@@ -13,7 +13,10 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ledger::{AccountId, Batch, Decided, Ledger, OrderId, PeerSet, Request, Said, Slot, TenantId};
+use ledger::{
+    AccountId, Answer, Batch, Decided, Ledger, OrderId, Outcome, PeerSet, Posted, Request, Said,
+    ScopedKey, Slot, TenantId,
+};
 
 use crate::failpoint::{Observed, Plant, ShardStep};
 use crate::group::memory::GroupMemory;
@@ -132,6 +135,7 @@ impl Applier {
                     *replies = Replies {
                         answers: decided.answers,
                         shares: decided.shares.into(),
+                        step,
                         next: 0,
                     };
                 }
@@ -143,6 +147,7 @@ impl Applier {
             }
         }
         self.note_backlog();
+        self.answer_finals(&mut replies, &mut output.decided.finals);
         interleave(&places, &mut replies, &mut output.decided);
         Ok(output)
     }
@@ -170,6 +175,26 @@ impl Applier {
         if let Some(senders) = self.senders.get_mut(place) {
             *senders = left;
         }
+    }
+
+    /// Answers the payments that began and were posted in this entry in place, which saves the leader looking each up by its key.
+    fn answer_finals(&self, replies: &mut [Replies], finals: &mut Vec<(ScopedKey, Outcome)>) {
+        // A repetition waits under its key, and needs the final outcome there.
+        if replies.iter().any(|shard| shard.answers.contains(&Said::Later { replayed: true })) {
+            return;
+        }
+        finals.retain(|&(_, outcome)| {
+            if let Ok(Posted { transfer, .. }) = outcome
+                && let Some(shard) = replies.get_mut(self.place(transfer.shard))
+                && shard.step == transfer.index
+                && let Some(said @ Said::Later { .. }) =
+                    shard.answers.get_mut(usize::from(transfer.position))
+            {
+                *said = Said::Now(Answer { outcome, replayed: false });
+                return false;
+            }
+            true
+        });
     }
 
     fn note_backlog(&self) {
@@ -233,6 +258,8 @@ impl Applier {
 struct Replies {
     answers: Vec<Said>,
     shares: VecDeque<(u16, u32)>,
+    /// The step that had the requests.
+    step: u64,
     next: u16,
 }
 
@@ -240,7 +267,7 @@ struct Replies {
 fn interleave(places: &[usize], replies: &mut [Replies], into: &mut Decided) {
     into.answers.reserve(places.len());
     for (place, position) in places.iter().zip(0..) {
-        let Some(Replies { answers, shares, next }) = replies.get_mut(*place) else { continue };
+        let Some(Replies { answers, shares, next, .. }) = replies.get_mut(*place) else { continue };
         into.answers.extend(answers.get(usize::from(*next)));
         into.shares
             .extend(shares.pop_front_if(|(at, _)| at == next).map(|(_, share)| (position, share)));

@@ -66,11 +66,12 @@ async fn payments_inside_a_group_are_final_in_their_entry() {
 
     let waits: Vec<bool> =
         applied.decided.answers.iter().map(|said| matches!(said, Said::Later { .. })).collect();
-    assert_eq!(waits, [true, false, true, true], "answers keep the order of the entry");
-    let outcome = |at: usize| {
-        applied.decided.finals.iter().find(|(key, _)| *key == requests[at].scoped_key()).unwrap().1
+    assert_eq!(waits, [false, false, false, true], "answers keep the order of the entry");
+    let outcome = |at: usize| applied.decided.answers[at].now().unwrap().outcome;
+    let [(returned, Err(Rejection::Returned { .. }))] = applied.decided.finals[..] else {
+        panic!("{applied:?}")
     };
-    assert!(matches!(outcome(3), Err(Rejection::Returned { .. })));
+    assert_eq!(returned, requests[3].scoped_key());
     // Steps are part of transfer names, so the order of the rounds must never change.
     let names = [0, 2]
         .map(|at| outcome(at).unwrap().transfer)
@@ -81,6 +82,11 @@ async fn payments_inside_a_group_are_final_in_their_entry() {
         applied.effects.iter().all(|effects| effects.sent_to.is_empty()),
         "nothing is left to relay"
     );
+
+    let twice =
+        cluster.propose(0, &batch(NOON, vec![transfer(key(20, NOON), a, d, 1); 2])).await.decided;
+    assert_eq!(twice.answers, [false, true].map(|replayed| Said::Later { replayed }));
+    assert!(matches!(twice.finals[..], [(_, Ok(_))]), "both callers hear it");
 }
 
 #[tokio::test]
@@ -126,13 +132,14 @@ async fn messages_beyond_the_last_round_go_on_in_the_next_entry_also_after_a_res
     let requests =
         (10..).take(count).map(|number| support::request(key(number, NOON), split.clone()));
     let first = cluster.propose(0, &batch(NOON, requests.collect())).await;
-    assert!(first.decided.finals.len() < count && cluster.replica(1, 0).group().has_backlog());
+    let answered = first.decided.answers.iter().filter_map(Said::now).count();
+    assert!(answered < count && cluster.replica(1, 0).group().has_backlog());
 
     cluster.replica(1, 0).group().checkpoint().await.unwrap();
     cluster.stop_all().await;
     cluster.start_all().await;
     let second = cluster.propose(0, &batch(NOON, Vec::new())).await;
-    assert_eq!(first.decided.finals.len() + second.decided.finals.len(), count);
+    assert_eq!(answered + second.decided.finals.len(), count);
     assert!(!cluster.replica(1, 0).group().has_backlog());
 }
 
