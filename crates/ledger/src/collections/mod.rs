@@ -1,8 +1,9 @@
 //! Containers for millions of rows.
 //!
-//! A `table` shares its pages with a checkpoint, a `list` grows without moving its rows, and an `index` finds a row by the
-//! hash of its key.
+//! A `table` shares its pages with a checkpoint, a `list` grows without moving its rows, an `index` finds a row by the
+//! hash of its key, and a `series` keeps each key's rows in order.
 
 pub(crate) mod index;
 pub(crate) mod list;
+pub(crate) mod series;
 pub(crate) mod table;

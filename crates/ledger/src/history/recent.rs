@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZeroU32;
-use std::ops::{Bound, RangeInclusive};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use hashbrown::HashMap;
@@ -18,6 +18,7 @@ use crate::accounts::account::AccountKind;
 use crate::accounts::hold::Hold;
 use crate::collections::index::{Index, Place};
 use crate::collections::list::List;
+use crate::collections::series::Series;
 use crate::hash::{self, Fixed};
 use crate::history::children::{Child, ChildScan, Direction, Parent, Sequence};
 use crate::history::cold::{ColdName, ColdValue, Incoming, KeptOutcome, child_part, posting_part};
@@ -185,8 +186,8 @@ pub(crate) struct Chunk {
     pub(crate) holds: HashMap<HoldId, Hold, Fixed>,
     pub(crate) orders: HashMap<OrderId, Order, Fixed>,
     pub(crate) reversals: HashMap<TransferId, TransferId, Fixed>,
-    pub(crate) events: BTreeMap<EventKey, Event>,
-    pub(crate) children: BTreeMap<(Parent, Sequence), Arc<[u8]>>,
+    pub(crate) events: Series<AccountId, EventPlace, Event>,
+    pub(crate) children: Series<Parent, Sequence, Arc<[u8]>>,
     incoming: Arrivals,
     /// What due accounts stand for, as their rows number it.
     remotes: List<Remote>,
@@ -207,8 +208,8 @@ impl Chunk {
             holds: HashMap::with_hasher(Fixed),
             orders: HashMap::with_hasher(Fixed),
             reversals: HashMap::with_hasher(Fixed),
-            events: BTreeMap::new(),
-            children: BTreeMap::new(),
+            events: Series::new(),
+            children: Series::new(),
             incoming: Arrivals::default(),
             remotes: List::new(),
             times: None,
@@ -228,11 +229,9 @@ impl Chunk {
             (self.holds.len(), size_of::<[(HoldId, Hold); 2]>()),
             (self.orders.len(), size_of::<[(OrderId, Order); 2]>()),
             (self.reversals.len(), size_of::<[TransferId; 8]>()),
-            (self.events.len(), size_of::<[(EventKey, Event); 2]>()),
-            (self.children.len(), size_of::<[(Parent, Child); 2]>()),
         ];
         let bytes = records.into_iter().map(|(count, each)| count.saturating_mul(each));
-        bytes.fold(self.value_bytes, usize::saturating_add)
+        bytes.chain([self.events.bytes(), self.children.bytes(), self.value_bytes]).sum()
     }
 
     /// A bound on its records: a row has two postings, and its journal perhaps a record of its legs.
@@ -301,8 +300,8 @@ impl Chunk {
             && self.holds.is_empty()
             && self.orders.is_empty()
             && self.reversals.is_empty()
-            && self.events.is_empty()
-            && self.children.is_empty()
+            && self.events.len() == 0
+            && self.children.len() == 0
     }
 
     fn has_forgotten(&self, retention: &Retention) -> bool {
@@ -505,7 +504,7 @@ impl Recent {
         let part = cold_part(ColdName::Event(key), ColdValue::Event(event.clone()));
         self.open.count(event.at, part);
         self.open.value_bytes = self.open.value_bytes.saturating_add(event.what.len());
-        self.open.events.insert(key, event);
+        self.open.events.insert(key.account, key.place, event);
     }
 
     /// An account's events after a place that memory has, the oldest first.
@@ -514,42 +513,37 @@ impl Recent {
         account: AccountId,
         after: EventPlace,
     ) -> impl Iterator<Item = (EventPlace, &Event)> {
-        let first = EventKey { account, place: after };
-        let chunks = self.frozen.iter().map(Arc::as_ref).chain([&self.open]);
-        let events = chunks.flat_map(move |chunk| {
-            let later = chunk.events.range((Bound::Excluded(first), Bound::Unbounded));
-            later.take_while(move |(key, _)| key.account == account)
-        });
-        events.map(|(key, event)| (key.place, event))
+        let [first, last] = [after, EventPlace { index: u64::MAX, number: u32::MAX }]
+            .map(|place| EventKey { account, place });
+        self.events_in(first..=last).filter(move |(place, _)| *place != after)
     }
 
     /// The events in a range of one account's keys, oldest first.
     pub(crate) fn events_in(
         &self,
         keys: RangeInclusive<EventKey>,
-    ) -> impl DoubleEndedIterator<Item = (&EventKey, &Event)> {
-        let is_empty = keys.is_empty();
+    ) -> impl DoubleEndedIterator<Item = (EventPlace, &Event)> {
+        let (first, last) = keys.into_inner();
         let chunks = self.frozen.iter().map(Arc::as_ref).chain([&self.open]);
-        chunks.filter(move |_| !is_empty).flat_map(move |chunk| chunk.events.range(keys.clone()))
+        chunks.flat_map(move |chunk| chunk.events.range(first.account, first.place, last.place))
     }
 
     pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: Arc<[u8]>) {
         self.open.count(now, child_part(ColdName::Child(key.0, key.1), &value));
         self.open.value_bytes = self.open.value_bytes.saturating_add(value.len());
-        self.open.children.insert(key, value);
+        self.open.children.insert(key.0, key.1, value);
     }
 
     pub(crate) fn newest_child(&self, parent: Parent) -> Option<&[u8]> {
-        let all = || (parent, Sequence::MIN)..(parent, Sequence::MAX);
-        self.chunks().find_map(|chunk| Some(chunk.children.range(all()).next_back()?.1.as_ref()))
+        self.chunks().find_map(|chunk| chunk.children.last(&parent).map(Arc::as_ref))
     }
 
     pub(crate) fn children(&self, scan: &ChildScan) -> Vec<Child> {
-        let bound = |sequence| Bound::Excluded((scan.parent, sequence));
         let (mut found, limit) = (Vec::new(), usize::from(scan.limit));
-        for chunk in self.chunks().filter(|_| scan.after < scan.before) {
-            let range = chunk.children.range((bound(scan.after), bound(scan.before)));
-            let all = range.map(|(&(_, sequence), value)| Child { sequence, value: value.clone() });
+        for chunk in self.chunks() {
+            let range = chunk.children.range(scan.parent, scan.after, scan.before);
+            let range = range.filter(|(sequence, _)| ![scan.after, scan.before].contains(sequence));
+            let all = range.map(|(sequence, value)| Child { sequence, value: value.clone() });
             match scan.direction {
                 Direction::OldestFirst => scan.merge(&mut found, all.take(limit)),
                 Direction::NewestFirst => scan.merge(&mut found, all.rev().take(limit)),

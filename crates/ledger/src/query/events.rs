@@ -42,7 +42,7 @@ impl Ledger {
     #[must_use]
     pub fn reports(&self, keys: RangeInclusive<EventKey>, window: Window) -> Slice<Event> {
         let events = self.recent.events_in(keys);
-        window.take(events.map(|(key, event)| (key.place.position(event.at), event.clone())))
+        window.take(events.map(|(place, event)| (place.position(event.at), event.clone())))
     }
 
     /// The event that a posting of these books is.

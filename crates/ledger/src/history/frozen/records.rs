@@ -11,13 +11,14 @@ use bincode::Encode;
 use super::History;
 use super::grouping::{Halves, by_group, prefetched};
 use crate::accounts::hold::Hold;
+use crate::collections::series::Series;
 use crate::history::children::{Parent, Sequence};
 use crate::history::cold::{ColdName, ColdRecord, Incoming};
 use crate::history::journal::{JournalKind, Row};
 use crate::history::recent::{Chunk, OutcomeRow};
 use crate::model::batch::Leg;
-use crate::model::event::{Event, EventKey};
-use crate::model::id::{Time, TransferId};
+use crate::model::event::{Event, EventKey, EventPlace};
+use crate::model::id::{AccountId, Time, TransferId};
 use crate::model::key::ScopedKey;
 use crate::orders::order::Order;
 
@@ -29,7 +30,8 @@ enum Source<'a> {
     Outcome(&'a OutcomeRow),
     Line(Line<'a>),
     Incoming((TransferId, &'a Incoming)),
-    Child(&'a (Parent, Sequence), &'a [u8]),
+    Child(&'a Parent, &'a Sequence, &'a [u8]),
+    Event(&'a AccountId, &'a EventPlace, &'a Event),
     Written(Box<ColdRecord>),
 }
 
@@ -46,7 +48,10 @@ impl Source<'_> {
             Self::Line((chunk, row, true)) => to.set_posting(&row.credit_posting(chunk.links(row))),
             Self::Line((chunk, row, false)) => to.set_posting(&row.debit_posting(chunk.links(row))),
             Self::Incoming((transfer, incoming)) => to.set(&ColdName::Incoming(transfer), incoming),
-            Self::Child(key, value) => to.set_child(*key, value),
+            Self::Child(parent, sequence, value) => to.set_child((*parent, *sequence), value),
+            Self::Event(&account, &place, event) => {
+                to.set(&ColdName::Event(EventKey { account, place }), event)
+            }
             Self::Written(record) => *to = *record,
         }
     }
@@ -90,10 +95,8 @@ impl History {
         let orders =
             || self.ended_orders().map(|order| Source::written(&ColdName::Order(order.id), order));
         let incoming = self.incoming().map(Source::Incoming);
-        let events =
-            || self.events().map(|(key, event)| Source::written(&ColdName::Event(key), event));
         // The two that take most memory to put in order are put in order one after the other.
-        once_with(events)
+        once_with(|| self.events())
             .flatten()
             .chain(holds)
             .chain(incoming)
@@ -106,18 +109,13 @@ impl History {
     }
 
     fn children(&self) -> impl Iterator<Item = Source<'_>> {
-        let mut children: Vec<_> = self.chunks.iter().flat_map(|chunk| &chunk.children).collect();
-        children.sort_by_key(|(key, _)| *key);
-        children.into_iter().map(|(key, value)| Source::Child(key, value))
+        let children = Series::sorted(self.chunks.iter().map(|chunk| &chunk.children));
+        children.into_iter().map(|(parent, sequence, value)| Source::Child(parent, sequence, value))
     }
 
-    fn events(&self) -> impl Iterator<Item = (EventKey, &Event)> {
-        let chunks = self.chunks.iter();
-        let mut events: Vec<(EventKey, &Event)> = chunks
-            .flat_map(|chunk| chunk.events.iter().map(|(key, event)| (*key, event)))
-            .collect();
-        events.sort_unstable_by_key(|(key, _)| *key);
-        events.into_iter()
+    fn events(&self) -> impl Iterator<Item = Source<'_>> {
+        let events = Series::sorted(self.chunks.iter().map(|chunk| &chunk.events));
+        events.into_iter().map(|(account, place, event)| Source::Event(account, place, event))
     }
 
     fn ended_orders(&self) -> impl Iterator<Item = &Order> {
