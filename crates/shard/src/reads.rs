@@ -47,7 +47,9 @@ pub async fn answer(
         Question::Hold(question) => hold(replica, &question).await?,
         Question::Outcome(question) => outcome(replica, &question).await?,
         Question::Statement(question) => statement(replica, &question, &mut mentioned).await?,
-        Question::Status(_) => Some(status(node_id, leader, replica)),
+        Question::Status(_) => {
+            Some(replica.group().between_entries(|| status(node_id, leader, replica)).await)
+        }
         Question::Cut(CutQuestion { cut }) => replica.with_ledger(|ledger| {
             let mut bytes = Vec::new();
             codec::put_cold(ledger.cut_of(cut)?, &mut bytes);
