@@ -324,7 +324,7 @@ impl Site {
     /// Ends a group whose shards go to no successor here. It counts as running until their folders are closed.
     async fn close_group(&self, group: &Group) {
         self.replicas.send_modify(|replicas| {
-            Arc::make_mut(replicas).retain(|_, replica| replica.group().id() != group.id())
+            Arc::make_mut(replicas).retain(|_, replica| replica.group().id() != group.id());
         });
         group.shut_down().await;
         group.state.close().await;

@@ -83,13 +83,11 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     let mut clients: Vec<Client> =
         (0..draw.clients).map(|number| client(number, &gateways.ids())).collect();
     let working = join_all(clients.iter_mut().map(|client| client.work(until)));
-    let finished = finish(nemesis.rage(&draw, until), working).await;
-    if !finished {
-        oracle.accuses("liveness: clients still wait for outcomes".to_owned());
-    }
-    if finished {
+    if finish(nemesis.rage(&draw, until), working).await {
         come_to_rest((&cluster, &oracle, &operator), &mut first).await;
         look_at_nodes(&cluster, &oracle);
+    } else {
+        oracle.accuses("liveness: clients still wait for outcomes".to_owned());
     }
 
     let statements = statements(&cluster, &accounts).await;

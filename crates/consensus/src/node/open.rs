@@ -92,18 +92,7 @@ impl Node {
         let opened = offload.run(move || Register::open(&dir, files, is_log_empty)).await;
         let (register, known) = opened.map_err(|error| OpenError::Roster { error })?;
         check_identity(&known, config.node_id, disk_id, is_new_log)?;
-        let configured = (config.shards, config.peers.clone());
-        let roster = Roster::new(config.node_id, disk_id, configured, known);
-        let roster = Arc::new(
-            roster
-                .with_test_clock(config.test_clock.is_some())
-                .with_first_groups(config.groups)
-                .with_placement(fingerprint(&config), config.zones.clone()),
-        );
-        if config.joins {
-            roster.settle();
-        }
-
+        let roster = roster(&config, disk_id, known);
         let folders =
             Folders { config: config.clone(), parts: parts.clone(), offload, stop: stop.clone() };
         let (its_log, its_roster) = (log.clone(), Arc::clone(&roster));
@@ -152,6 +141,17 @@ impl Node {
             calls: Mutex::new(Some(calls)),
         })))
     }
+}
+
+fn roster(config: &NodeConfig, disk: DiskId, known: Known) -> Arc<Roster> {
+    let roster = Roster::new(config.node_id, disk, (config.shards, config.peers.clone()), known)
+        .with_test_clock(config.test_clock.is_some())
+        .with_first_groups(config.groups)
+        .with_placement(fingerprint(config), config.zones.clone());
+    if config.joins {
+        roster.settle();
+    }
+    Arc::new(roster)
 }
 
 /// Records the members of the groups on the disk, and of which groups the node has a trace.

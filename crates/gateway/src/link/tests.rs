@@ -174,7 +174,7 @@ async fn start(known: u64, replicas: &[(u64, GroupId, Role)]) -> (Nodes, Vec<Arc
     let (_, directory) = watch::channel(Arc::default());
     let shards = Shards::new(SHARDS).unwrap();
     let (links, _) = super::begin(shards, &dial, &directory, 4, &Arc::default(), &mut |task| {
-        drop(tokio::spawn(task))
+        drop(tokio::spawn(task));
     });
     sleep(ms(2_000)).await;
     (nodes, links)

@@ -1,5 +1,11 @@
 //! Six nodes in three zones: one zone fails and returns, and two nodes change zones.
 
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    reason = "a test that cannot go on has failed"
+)]
+
 use std::collections::BTreeSet;
 
 use serde_json::Value;

@@ -42,7 +42,7 @@ async fn sender(dir: &Path) -> Arc<GroupState> {
 
 async fn checkpoint_at(group: &Arc<GroupState>, index: u64) {
     for (shard, step) in group.shards.iter().zip(index..) {
-        shard.step(step, &Batch::empty(Time(step))).await.unwrap();
+        shard.step(step, &Batch::empty(Time(step)), &Meter::default()).await.unwrap();
     }
     let meta = Meta { last_log_id: Some(log_id(2, index)), group: group.id, ..Meta::default() };
     Builder::new(Arc::clone(group), meta).await.build_snapshot().await.unwrap();

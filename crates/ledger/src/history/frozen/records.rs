@@ -50,7 +50,7 @@ impl Source<'_> {
             Self::Incoming((transfer, incoming)) => to.set(&ColdName::Incoming(transfer), incoming),
             Self::Child(parent, sequence, value) => to.set_child((*parent, *sequence), value),
             Self::Event(&account, &place, event) => {
-                to.set(&ColdName::Event(EventKey { account, place }), event)
+                to.set(&ColdName::Event(EventKey { account, place }), event);
             }
             Self::Written(record) => *to = *record,
         }

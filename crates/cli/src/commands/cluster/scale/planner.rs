@@ -182,10 +182,10 @@ fn moves(view: &View, group: &ShardView, voters: &BTreeSet<u64>) -> Vec<Step> {
     let (shard, zones) = (group.id.first(), Zones::of(view));
     let drop = |from: &u64| Step::Drop { shard, from: *from };
     let mut steps: Vec<Step> = group.learners.difference(voters).map(drop).collect();
-    let mut leaving = &group.voters - voters;
+    let mut leaving: BTreeSet<u64> = group.voters.difference(voters).copied().collect();
     let mut from_other_zones = Vec::new();
     // Moves within a zone come first, so that no zone has a majority in between.
-    for to in voters - &group.voters {
+    for &to in voters.difference(&group.voters) {
         let neighbour = leaving.iter().copied().find(|from| zones.get(*from) == zones.get(to));
         match neighbour.and_then(|from| leaving.take(&from)) {
             Some(from) => steps.push(Step::Move { shard, from, to }),
