@@ -589,7 +589,7 @@ class AsyncOperations:
         return await self._transport.json(Request("POST", "/v1/service-orders/{id}:modify", "keyed", [id], body=body), options)
 
     async def move_leader(self, body: m.MoveLeader, **options: Unpack[Options]) -> m.ClusterChange:
-        """Moves a shard's leadership to another of its voters."""
+        """Moves the leadership of a shard's group to another of its voters."""
         return await self._transport.json(Request("POST", "/v1/cluster:transfer-leader", "unkeyed", body=body), options)
 
     async def multi_transfer(self, body: m.MultiTransfer, **options: Unpack[WriteOptions]) -> m.Posted:
@@ -851,6 +851,10 @@ class AsyncOperations:
     async def start_rush(self, body: m.StartRush, **options: Unpack[Options]) -> m.FaultStatus:
         """Starts a rush of transfers and red envelopes among the wallets of tenant 888."""
         return await self._transport.json(Request("POST", "/v1/faults:start-rush", "unkeyed", body=body), options)
+
+    async def start_scaling(self, body: m.StartScaling, **options: Unpack[Options]) -> m.FaultStatus:
+        """Starts splitting or merging groups, as `paycore cluster scale` does."""
+        return await self._transport.json(Request("POST", "/v1/faults:start-scaling", "unkeyed", body=body), options)
 
     async def stop_autopay(self, id: str, card: str = "", body: m.StopAutopay | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Cancels a card's autopay."""

@@ -192,7 +192,7 @@ class AuditPart(TypedDict):
     cut_time: NotRequired[str]
     """The shard's log time at that index."""
     log_index: int
-    """The log index at which the snapshot was taken."""
+    """The shard's step at which the snapshot was taken."""
     shard: int
     """The shard."""
 
@@ -613,10 +613,12 @@ class ClusterReplica(TypedDict):
 
 
 class ClusterShard(TypedDict):
-    """A Raft group, as its leader reports it. Without a leader, as the replica with the latest term does."""
+    """A shard and its Raft group, as the leader reports them. Without a leader, as the replica with the latest term does."""
 
     committed_index: int
     """The last committed log index."""
+    group: NotRequired[int]
+    """The number of the group that carries the shard, which is the group's first shard. Absent if no replica answered."""
     is_meta: bool
     """Whether this is the meta group."""
     leader: NotRequired[int]
@@ -2059,7 +2061,7 @@ class Position(TypedDict):
     """The point in a shard's log that a response reflects."""
 
     index: int
-    """The log index of the shard that answered."""
+    """The step of the shard that answered: a count that rises with each batch that the shard applies."""
     log_time: str
     """Log time at that index."""
 
@@ -2432,6 +2434,17 @@ class SandboxGate(TypedDict):
     """Whether all 30 scenarios passed, and fewer than 0.01% of the calls failed."""
     passed: int
     """The scenarios that passed."""
+
+
+class Scaling(TypedDict):
+    """A change of the number of groups."""
+
+    error: str
+    """Why it was refused or did not finish, or empty."""
+    groups: int
+    """The number of groups that was requested."""
+    is_running: bool
+    """Whether it is still in progress."""
 
 
 Scope: TypeAlias = Literal["debit", "all"]
@@ -2980,6 +2993,13 @@ class StartRush(TypedDict):
     """How long to send, from one second to ten minutes."""
     requests_per_second: int
     """The rate to aim for, 100 to 20,000. A machine that cannot keep up gets less."""
+
+
+class StartScaling(TypedDict):
+    """Starts a scaling."""
+
+    groups: int
+    """The number of groups, from 1 to the number of shards. The meta group does not count."""
 
 
 class StopAutopay(TypedDict):
@@ -5330,6 +5350,8 @@ class FaultStatus(TypedDict):
     """The nodes, ordered by id."""
     rush: NotRequired[Rush]
     """The latest rush. Absent before the first."""
+    scaling: NotRequired[Scaling]
+    """The latest scaling. Absent before the first."""
 
 
 class ListAccountsResponse(TypedDict):

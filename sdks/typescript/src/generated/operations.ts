@@ -727,7 +727,7 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/service-orders/{id}:modify", safety: "keyed", ids: [id], body }, options);
   }
 
-  /** Moves a shard's leadership to another of its voters. */
+  /** Moves the leadership of a shard's group to another of its voters. */
   moveLeader(body: Input<Schemas["MoveLeader"]>, options?: Options): Promise<Schemas["ClusterChange"]> {
     return this.#transport.json({ method: "POST", route: "/v1/cluster:transfer-leader", safety: "unkeyed", body }, options);
   }
@@ -1055,6 +1055,11 @@ export class Operations {
   /** Starts a rush of transfers and red envelopes among the wallets of tenant 888. */
   startRush(body: Input<Schemas["StartRush"]>, options?: Options): Promise<Schemas["FaultStatus"]> {
     return this.#transport.json({ method: "POST", route: "/v1/faults:start-rush", safety: "unkeyed", body }, options);
+  }
+
+  /** Starts splitting or merging groups, as `paycore cluster scale` does. */
+  startScaling(body: Input<Schemas["StartScaling"]>, options?: Options): Promise<Schemas["FaultStatus"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/faults:start-scaling", safety: "unkeyed", body }, options);
   }
 
   /** Cancels a card's autopay. */

@@ -212,7 +212,7 @@ export interface Schemas {
   AuditPart: {
     /** The shard's log time at that index. */
     cut_time?: string;
-    /** The log index at which the snapshot was taken. */
+    /** The shard's step at which the snapshot was taken. */
     log_index: bigint;
     /** The shard. */
     shard: bigint;
@@ -856,10 +856,12 @@ export interface Schemas {
     /** The node id. */
     node_id: bigint;
   };
-  /** A Raft group, as its leader reports it. Without a leader, as the replica with the latest term does. */
+  /** A shard and its Raft group, as the leader reports them. Without a leader, as the replica with the latest term does. */
   ClusterShard: {
     /** The last committed log index. */
     committed_index: bigint;
+    /** The number of the group that carries the shard, which is the group's first shard. Absent if no replica answered. */
+    group?: bigint;
     /** Whether this is the meta group. */
     is_meta: boolean;
     /** The leader's node id. Absent if no node that answered leads. */
@@ -1878,6 +1880,8 @@ export interface Schemas {
     nodes: Schemas["NodeFault"][];
     /** The latest rush. Absent before the first. */
     rush?: Schemas["Rush"];
+    /** The latest scaling. Absent before the first. */
+    scaling?: Schemas["Scaling"];
   };
   FindChargeQuery: {
     /** Allow a stale read. By default the response reflects every write acknowledged before the request. */
@@ -3164,7 +3168,7 @@ export interface Schemas {
   Portion: "full" | "minimum" | "partial" | "free";
   /** The point in a shard's log that a response reflects. */
   Position: {
-    /** The log index of the shard that answered. */
+    /** The step of the shard that answered: a count that rises with each batch that the shard applies. */
     index: bigint;
     /** Log time at that index. */
     log_time: string;
@@ -3719,6 +3723,15 @@ export interface Schemas {
     gate_met: boolean;
     /** The scenarios that passed. */
     passed: bigint;
+  };
+  /** A change of the number of groups. */
+  Scaling: {
+    /** Why it was refused or did not finish, or empty. */
+    error: string;
+    /** The number of groups that was requested. */
+    groups: bigint;
+    /** Whether it is still in progress. */
+    is_running: boolean;
   };
   /**
    * What the freeze blocks.
@@ -4396,6 +4409,11 @@ export interface Schemas {
     duration_ms: bigint;
     /** The rate to aim for, 100 to 20,000. A machine that cannot keep up gets less. */
     requests_per_second: bigint;
+  };
+  /** Starts a scaling. */
+  StartScaling: {
+    /** The number of groups, from 1 to the number of shards. The meta group does not count. */
+    groups: bigint;
   };
   /** A page of a statement. */
   Statement: {
