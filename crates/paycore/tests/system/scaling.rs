@@ -52,6 +52,10 @@ fn a_cluster_grows_and_shrinks_under_load() {
     // Naming a shard acts on its group.
     let voters = now["groups"][1]["voters"].as_array().unwrap();
     let free = (1..=4_u64).find(|node| !voters.contains(&Value::from(*node))).unwrap();
+    let onto_another = format!("move-replica 3 {} {}", voters[0], voters[1]);
+    let (code, _, err) =
+        cluster.run(&format!("cluster {onto_another} --yes --topology cluster.toml"));
+    assert!(code == 3 && err.contains("already has a replica"), "{code}: {err}");
     operate(&cluster, &format!("move-replica 3 {} {free}", voters[0]));
     until("shard 2 has moved too", || cluster.status_of(free, 2));
     cluster.json("cluster backup backup --topology cluster.toml");

@@ -147,7 +147,16 @@ impl Operator {
         let is_moved = !at.has(from) && at.voters.contains(&to);
         if !at.has(from) && !is_moved {
             let what = format!("node {from} has no replica of shard {shard}");
-            return Err(Failure::coded("REPLICA_ROLE", what));
+            return Err(Failure::coded("REPLICA_ROLE", what)
+                .with_hint("`paycore cluster status` lists its replicas"));
+        }
+        // An interrupted move may have left one voter too many.
+        if at.voters.is_superset(&[from, to].into()) && at.voters.len() <= view.replication {
+            let what = format!(
+                "node {to} already has a replica of shard {shard}, so the move would only remove one"
+            );
+            return Err(Failure::coded("REPLICATION_AT_RISK", what)
+                .with_hint("move it to a node that has none"));
         }
         let steps = if is_moved { Vec::new() } else { vec![Step::Move { shard, from, to }] };
         zones::check_no_worse(&view, &steps)?;
