@@ -15,6 +15,8 @@ pub(super) struct Status {
     nodes: Vec<NodeLine>,
     groups: Vec<GroupLine>,
     shards: Vec<ShardLine>,
+    /// The groups without a leader, or with too few replicas.
+    group_warnings: Vec<String>,
     /// The groups of which one zone holds a majority.
     zone_warnings: Vec<String>,
     /// What to do about a jump of the clocks.
@@ -31,6 +33,8 @@ struct NodeLine {
     /// It answers this command, but no other node can connect to it.
     unreachable: bool,
     warnings: Vec<String>,
+    /// It has left the cluster permanently.
+    retired: bool,
     drained: bool,
     restarting: bool,
     release: Option<String>,
@@ -99,6 +103,7 @@ impl Status {
             nodes: nodes.collect(),
             groups: view.shards.values().map(|group| GroupLine::of(view, group)).collect(),
             shards: shards.map(|shard| ShardLine::of(view, shard)).collect(),
+            group_warnings: view.group_warnings(),
             zone_warnings: zones::warnings(view),
             clock_advice: super::clock::advice(view),
         }
@@ -125,6 +130,7 @@ impl NodeLine {
                 && view.who_hears(node).is_none()
                 && !view.unreachable_from(node).is_empty(),
             warnings: status.map(|status| warnings(view, status)).unwrap_or_default(),
+            retired: view.is_retired(node),
             drained: status.is_some_and(|status| status.is_drained),
             restarting: status.is_some_and(|status| status.is_restarting),
             release: status.map(|status| status.release.clone()),
@@ -241,7 +247,7 @@ impl Show for Status {
         for group in self.groups.iter().filter(|group| group.pinned) {
             let _ = write!(text, "\ngroup {}: the leader is pinned", group.group);
         }
-        for warning in &self.zone_warnings {
+        for warning in self.group_warnings.iter().chain(&self.zone_warnings) {
             let _ = write!(text, "\n{} {warning}", paint.warn("warning:"));
         }
         for node in &self.nodes {
@@ -285,6 +291,7 @@ fn node_rows(lines: &[NodeLine]) -> Vec<Vec<String>> {
 
 const fn state(node: &NodeLine) -> &'static str {
     match (node.up, node.drained, node.restarting) {
+        _ if node.retired => "retired",
         (false, _, _) => "down",
         (true, _, _) if node.unreachable => "unreachable",
         (true, _, true) => "restarting",

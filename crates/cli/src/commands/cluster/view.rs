@@ -169,6 +169,19 @@ impl View {
         })
     }
 
+    /// One line for each group that has no leader, or too few replicas.
+    pub(super) fn group_warnings(&self) -> Vec<String> {
+        let wanted = self.replication.min(self.members().len());
+        let lines = self.shards.iter().filter_map(|(group, at)| match at.voters.len() {
+            _ if at.leader.is_none() => Some(format!("group {group} has no leader")),
+            voters if voters < wanted => Some(format!(
+                "group {group} has {voters} of {wanted} replicas; run `paycore cluster rebalance --replicas`"
+            )),
+            _ => None,
+        });
+        lines.collect()
+    }
+
     /// Whether a node has left the cluster permanently. Its process may still run.
     pub(super) fn is_retired(&self, node: u64) -> bool {
         let mut statuses = self.nodes.values().filter_map(|seen| seen.status.as_ref());

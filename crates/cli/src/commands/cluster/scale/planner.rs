@@ -161,7 +161,9 @@ impl Draft {
 
 /// The voters that these groups reach with the fewest moves: the nodes that have most of them, as far as zones allow.
 fn common_voters(view: &View, sources: &[ShardView], nodes: &BTreeSet<u64>) -> BTreeSet<u64> {
-    let wanted = sources.iter().map(|source| source.voters.len()).min().unwrap_or(0);
+    // A group that lacks replicas gets them, so that the others give none up.
+    let sizes = sources.iter().map(|source| source.voters.len());
+    let wanted = view.replication.clamp(sizes.clone().min().unwrap_or(0), sizes.max().unwrap_or(0));
     let mut ranked: Vec<u64> = nodes.iter().copied().collect();
     ranked.sort_by_key(|node| {
         let votes = sources.iter().filter(|source| source.voters.contains(node)).count();

@@ -118,6 +118,16 @@ fn a_merge_moves_the_fewest_replicas_but_none_of_a_sealed_group() {
 }
 
 #[test]
+fn a_group_that_lacks_a_replica_is_reported_and_gets_one_before_a_merge() {
+    let mut view = cluster(3, &[[1, 2, 3]; 3]);
+    assert!(view.group_warnings().is_empty());
+    view.shards.get_mut(&8).unwrap().voters.remove(&3);
+    assert!(view.group_warnings()[0].starts_with("group 8 has 2 of 3 replicas"));
+    let added = ScaleStep::Replica(Step::Add { shard: 8, to: 3 });
+    assert_eq!(plan(&view, 1), [added, ScaleStep::Merge { shards: 0..=15 }]);
+}
+
+#[test]
 fn a_step_waits_until_every_replica_has_settled() {
     let mut view = cluster(3, &[[1, 2, 3]; 3]);
     let steps = [plan(&view, 1).remove(0), plan(&view, 4).remove(0)];
