@@ -26,6 +26,8 @@ impl Operations {
         let asked = describe(group, &regroup);
         let (node, recorder) = (Arc::clone(&self.node), self.recorder.clone());
         let (mut detail, meta) = (asked.clone(), self.shards.meta());
+        let first =
+            if let Regroup::Merge(shards) = &regroup { *shards.start() } else { group.first() };
         // In a task, so that a caller cannot avoid the record by disconnecting.
         let changing = tokio::spawn(async move {
             let begun = node.regroup(group, regroup).await;
@@ -34,7 +36,7 @@ impl Operations {
                 Err(RegroupError::Unknown) => detail.push_str(" (outcome unknown)"),
                 Err(_) => return begun,
             }
-            let what = AuditAction::Membership.on(format!("shards/{}", group.first()), detail);
+            let what = AuditAction::Membership.on(format!("shards/{first}"), detail);
             // The group itself has just ended.
             recorder.record(meta, what, by).await;
             begun

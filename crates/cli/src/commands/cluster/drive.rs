@@ -114,7 +114,7 @@ impl Operator {
                 None => {
                     let what = format!("node {node} does not answer at {address}");
                     return Err(Failure::coded("NODE_UNREACHABLE", what)
-                        .with_hint("start it with `paycore node --join` first"));
+                        .with_hint("start it with `paycore node --join` first; if it runs, check that its certificate names this address"));
                 }
                 Some(status) if status.node_id != node => {
                     let what =
@@ -247,6 +247,8 @@ impl Operator {
         self.agree(&steps, &format!("remove node {node}"), yes)?;
         self.take_all(&steps).await?;
         self.retire(node).await?;
+        self.screen
+            .say(format_args!("  node {node} is retired: stop it, and do not use its id again"));
         self.finish(&steps)
     }
 

@@ -45,12 +45,14 @@ impl Operator {
     /// Prints what [`Self::scale`] would do.
     pub(super) async fn show_scale_plan(&mut self, groups: u16) -> Result<(), Failure> {
         let (view, steps) = self.plan_scale(groups).await?;
+        self.warn_of_unused(&view);
         self.screen.show(&Planned { steps: outline(&view, &steps) })
     }
 
     /// Brings the cluster to so many groups, and returns the steps that it took.
     pub(super) async fn scale(&mut self, groups: u16, yes: bool) -> Result<Vec<String>, Failure> {
         let (view, mut steps) = self.plan_scale(groups).await?;
+        self.warn_of_unused(&view);
         let outline = outline(&view, &steps);
         if outline.is_empty() {
             return Ok(Vec::new());
@@ -76,6 +78,13 @@ impl Operator {
         self.take_all(&leads).await?;
         done.extend(leads.iter().map(ToString::to_string));
         Ok(done)
+    }
+
+    fn warn_of_unused(&self, view: &View) {
+        for node in view.nodes.keys().filter(|node| !view.is_up(**node) && !view.is_retired(**node))
+        {
+            self.screen.warn(format_args!("node {node} does not answer, and gets no replica"));
+        }
     }
 
     /// Checks the request, and plans once every group is ready or is stuck in a merge.
@@ -112,14 +121,21 @@ impl Operator {
 
     /// Completes a step. Returns false if it no longer fits the cluster.
     async fn take_scale_step(&mut self, step: &ScaleStep) -> Result<bool, Failure> {
-        let mut perhaps_until = None;
+        let (mut perhaps_until, mut what) = (None, step.to_string());
         loop {
-            self.in_time(&step.to_string())?;
+            self.in_time(&what)?;
             let view = self.look_around().await?;
+            let down = view.members().into_iter().find(|node| !view.is_up(*node));
+            let now = down
+                .map_or_else(|| step.to_string(), |node| format!("{step} (node {node} is down)"));
+            if down.is_some() && now != what {
+                self.screen.warn(format_args!("{now}"));
+            }
+            what = now;
             match step.next(&view) {
                 Action::Replan => return Ok(false),
                 Action::Advance(next) => {
-                    if self.advance(&view, step, step.group(), next, &mut perhaps_until).await? {
+                    if self.advance(&view, &what, step.group(), next, &mut perhaps_until).await? {
                         return Ok(true);
                     }
                 }
@@ -127,7 +143,7 @@ impl Operator {
                     let answered = self.admin.regroup(&leader, request).await;
                     Operation::CommandAnswered.reached();
                     if let Err(failure) = answered {
-                        self.later(step, failure, &mut perhaps_until).await?;
+                        self.later(&what, failure, &mut perhaps_until).await?;
                     }
                 }
             }
