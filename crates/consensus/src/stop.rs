@@ -144,7 +144,8 @@ impl StopReason {
             Self::Forgot { .. } | Self::Diverged { .. } => ADVICE_NEW_ID,
             Self::DiskReplaced => {
                 "check --data, and that the volume is mounted: with its own directory the node starts as usual. Only if that \
-                 directory is lost, let an empty node join under a new id (`paycore cluster replace-node --help`)"
+                 directory is lost, let an empty node join under a new id (`paycore cluster replace-node --help`). If it was just \
+                 restored, restore it with the same backup, restore id and `groups` as the other nodes"
             }
             Self::CommittedLost { .. } => {
                 "stop the gateways and copy this data directory: it may hold the only record of acknowledged payments. \

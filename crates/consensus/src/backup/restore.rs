@@ -228,8 +228,13 @@ impl Beginning<'_> {
         log_id(0, self.id.start_index(backup_index))
     }
 
+    /// Nodes that were restored into different groups must refuse each other too, or a shard could have two owners.
     fn disk(&self, node: u64) -> DiskId {
-        self.id.disk(node, self.folders.iter().map(Folder::digest))
+        let groups = self
+            .groups()
+            .filter(|group| group.epoch() > 0)
+            .map(|group| u128::from(group.to_bits()));
+        self.id.disk(node, self.folders.iter().map(Folder::digest).chain(groups))
     }
 
     fn member(&self, node: u64) -> Member {

@@ -219,6 +219,14 @@ fn whoever_was_restored_otherwise_is_turned_away() {
     copy_dir(&old.cluster.data(3), &new.data(3));
     new.start_node(3);
     turned_away(&mut new);
+    // And one that was restored into other groups.
+    std::fs::remove_dir_all(new.data(3)).unwrap();
+    let topology = std::fs::read_to_string(new.topology()).unwrap();
+    std::fs::write(new.topology(), format!("groups = 1\n{topology}")).unwrap();
+    restore(&new, &dir, 3, &birth);
+    std::fs::write(new.topology(), topology).unwrap();
+    new.start_node(3);
+    turned_away(&mut new);
 
     let occupied = restore_command(&new, &dir, 3, &birth).output().unwrap();
     assert_eq!(occupied.status.code(), Some(3), "there is something in it");
