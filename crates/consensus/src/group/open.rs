@@ -55,7 +55,12 @@ impl Folders {
             }
         }
         if purged.is_some() || labels.iter().flatten().any(|meta| meta.group == group) {
-            tracing::error!(shard = group.first(), purged, "no checkpoint can be used");
+            // The folder that is furthest behind is the one to look at.
+            let newest = labels.iter().map(|labels| labels.last().map(Meta::index));
+            if let Some((checkpoint, shard)) = newest.zip(group.shards()).min() {
+                let dir = self.dir(shard).display().to_string();
+                tracing::error!(shard, dir, checkpoint, purged, "no checkpoint can be used");
+            }
         }
         let shards = group.shards().zip(labels).map(|(shard, labels)| {
             let opened = self.open_empty(shard, labels.is_empty());
