@@ -133,9 +133,9 @@ impl Net {
             return Ok("netem delay 80ms 60ms reorder 25%");
         }
         // A bottleneck makes queues, and queues make packets late, and lost.
-        let bucket = ["tbf", "rate", "600kbit", "burst", "8kb", "latency", "400ms"];
+        let bucket = ["tbf", "rate", "200kbit", "burst", "4kb", "latency", "400ms"];
         run(&[words.as_slice(), &bucket].concat())?;
-        Ok("tbf rate 600kbit latency 400ms (this kernel has no netem: no reordering)")
+        Ok("tbf rate 200kbit latency 400ms (this kernel has no netem: no reordering)")
     }
 
     /// How often a process's packets had to wait, or were dropped for waiting too long.
