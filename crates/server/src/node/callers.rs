@@ -27,7 +27,7 @@ impl NodesOnly {
             request.extensions_mut().insert(Certified { node });
             return Ok(request);
         }
-        tracing::warn!(?role, "turned a caller away from the lanes between nodes: he is no node");
+        tracing::warn!(?role, "turned a caller away from the lanes between nodes: not a node");
         Err(Status::unauthenticated("these lanes are for nodes alone"))
     }
 }

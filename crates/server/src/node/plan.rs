@@ -31,7 +31,7 @@ pub struct Plan {
     /// Whether its cluster exists, and it joins it.
     pub joins: bool,
     /// Whether it has a process of its own, which somebody starts again: then it hands over what it leads when it is asked to
-    /// stop, and can be asked at its operators' door. Of no use when all nodes stop together.
+    /// stop, and answers on its operator API. Of no use when all nodes stop together.
     pub hands_over: bool,
     /// What it shows, and whom it trusts; `None` for plaintext.
     pub files: Option<Files>,
