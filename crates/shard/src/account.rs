@@ -10,10 +10,12 @@
 //! | File | Job |
 //! | --- | --- |
 //! | `state.rs` | An actor's logic, as a plain state machine. The simulator runs it directly |
+//! | `originals.rs` | Its open requests by key, and their copies |
 //! | `actor.rs` | The actix actor around it, which nodes run |
 //! | `registry.rs` | Activation, passivation and the bound on live actors |
 
 mod actor;
+mod originals;
 mod registry;
 mod state;
 

@@ -98,6 +98,10 @@ impl<A: AccountActor> Accounts<A> {
 
     /// An equal part of the batches in flight for each live account.
     fn share(&self) -> usize {
+        // Every request asks twice, and a division is slow.
+        if self.live.len() >= REQUESTS_IN_FLIGHT_MAX / SHARE_MIN {
+            return SHARE_MIN;
+        }
         let equal = REQUESTS_IN_FLIGHT_MAX.checked_div(self.live.len());
         equal.unwrap_or(IN_FLIGHT_MAX).clamp(SHARE_MIN, IN_FLIGHT_MAX)
     }

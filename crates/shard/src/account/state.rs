@@ -7,12 +7,12 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use hashbrown::HashMap;
-use hashbrown::hash_map::Entry;
+
 use ledger::ScopedKey;
 use ledger::batch::BATCH_REQUESTS_MAX;
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::originals::{Original, Originals};
 use crate::frames::{FrameNo, Waiter};
 use crate::outgoing::Away;
 
@@ -21,9 +21,6 @@ pub(super) const IN_FLIGHT_MAX: usize = BATCH_REQUESTS_MAX;
 
 /// Requests that may wait in an account's mailbox. More are refused as `OVERLOADED`.
 const MAILBOX_MAX: usize = 4 * BATCH_REQUESTS_MAX;
-
-/// After a flood, an actor keeps room for this many requests, so that pooled actors stay small.
-const ROOM_KEPT: usize = 7;
 
 /// The messages of an account's actor, and their replies.
 pub trait AccountActor: Default {
@@ -89,19 +86,10 @@ pub struct Completed {
     pub(crate) released: Vec<QueuedRequest>,
 }
 
-/// The first open request under a key.
-#[derive(Debug)]
-struct Original {
-    waiter: Waiter,
-    /// The record's hash. The record itself would keep its whole frame in memory while the actor is pooled.
-    digest: u128,
-    copies: Vec<Waiter>,
-}
-
 /// The state of an account's actor.
 #[derive(Debug, Default)]
 pub struct AccountState {
-    originals: HashMap<ScopedKey, Original>,
+    originals: Originals,
     mailbox: VecDeque<QueuedRequest>,
     in_flight: usize,
     /// The frame that was last admitted at once. The share does not split a frame, so that a batch which funds accounts
@@ -116,17 +104,15 @@ impl AccountActor for AccountState {
             self.in_flight = 0;
         }
         let (waiter, digest) = (request.waiter, xxh3_128(&request.record));
-        match self.originals.entry(request.key) {
-            Entry::Occupied(original) if original.get().digest == digest => {
-                original.into_mut().copies.push(waiter);
+        match self.originals.get(request.key) {
+            Some(original) if original.digest == digest => {
+                self.originals.join(request.key, waiter);
                 return Admission::Join;
             }
             _ if self.mailbox.len() >= MAILBOX_MAX => return Admission::Refuse,
             // Another request under a used key goes on as well: the ledger answers it.
-            Entry::Occupied(_) => {}
-            Entry::Vacant(place) => {
-                place.insert(Original { waiter, digest, copies: Vec::new() });
-            }
+            Some(_) => {}
+            None => self.originals.insert(request.key, Original { waiter, digest }),
         }
         let limit = if self.admitted == Some(waiter.frame) { IN_FLIGHT_MAX } else { share };
         if self.mailbox.is_empty() && self.in_flight < limit {
@@ -140,16 +126,11 @@ impl AccountActor for AccountState {
     }
 
     fn complete(&mut self, Complete { key, waiter, share }: Complete) -> Completed {
-        let mut completed = Completed::default();
-        if let Entry::Occupied(original) = self.originals.entry(key)
-            && original.get().waiter == waiter
-        {
-            completed.copies = original.remove().copies;
-        }
+        let mut completed =
+            Completed { copies: self.originals.remove(key, waiter), released: Vec::new() };
         self.in_flight = self.in_flight.saturating_sub(1);
         if self.mailbox.is_empty() {
             if self.in_flight <= 1 {
-                self.originals.shrink_to(ROOM_KEPT);
                 self.mailbox.shrink_to_fit();
             }
         // Waiting for half of the share to be free releases runs, and not single requests.
@@ -162,6 +143,6 @@ impl AccountActor for AccountState {
     }
 
     fn has(&mut self, key: ScopedKey) -> bool {
-        self.originals.contains_key(&key)
+        self.originals.get(key).is_some()
     }
 }
