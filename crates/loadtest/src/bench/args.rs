@@ -72,6 +72,10 @@ pub struct Args {
     /// spring-festival; 5000 for midnight, credit-cycle and pay-score; 1000 for transfer-flood]
     #[arg(long, value_name = "R", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     pub(super) rate: Option<u64>,
+    /// Requests per second during the middle three quarters of the run. The summary reports the phases before, during
+    /// and after this surge
+    #[arg(long, value_name = "R", requires = "rate", conflicts_with = "count", value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
+    pub(super) surge: Option<u64>,
     /// Do not retry requests that certainly had no effect, such as those refused with OVERLOADED
     #[arg(long)]
     pub(super) no_retries: bool,

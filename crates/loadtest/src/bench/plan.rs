@@ -53,6 +53,8 @@ pub(super) struct Plan {
     pub(super) inflight: usize,
     /// Requests a second; `None` for a closed loop.
     pub(super) rate: Option<u64>,
+    /// The rate during a surge, if there is one.
+    pub(super) surge: Option<u64>,
     /// Whether what was surely not done is sent again.
     pub(super) retries: bool,
     /// How many of a hundred transfers pay the merchant.
@@ -164,6 +166,7 @@ impl Plan {
             connections: usize::from(connections),
             inflight: usize::from(args.inflight),
             rate,
+            surge: surge(args)?,
             retries: !args.no_retries,
             hot: if args.workload == Workload::TransferHot { args.hot } else { 0 },
             cross: args.cross,
@@ -199,6 +202,9 @@ impl Plan {
     /// When each request begins, if on time.
     pub(super) fn rhythm(&self) -> Option<Rhythm> {
         let rate = self.rate?;
+        if let (Some(surge), Until::Time(length)) = (self.surge, self.until) {
+            return Some(Rhythm::surge(rate, surge, length));
+        }
         Some(match self.until {
             Until::Time(length) if self.is_festival() => Rhythm::festival(rate, length),
             Until::Time(length) if self.is_flood() => Rhythm::flood(rate, length),
@@ -262,6 +268,19 @@ fn length_and_rate(args: &Args) -> Result<(Duration, Option<u64>), exit::Failure
         return Err(exit::Failure::usage(why));
     }
     Ok((length, args.rate.or(Some(MIDNIGHT_RATE))))
+}
+
+fn surge(args: &Args) -> Result<Option<u64>, exit::Failure> {
+    let has_phases = mass_kind(args).is_some()
+        || matches!(
+            args.workload,
+            Workload::SpringFestival | Workload::TransferFlood | Workload::Midnight
+        );
+    if args.surge.is_some() && has_phases {
+        let why = format!("--surge: {} has phases of its own; omit --surge", args.workload.name());
+        return Err(exit::Failure::usage(why));
+    }
+    Ok(args.surge)
 }
 
 fn mass_kind(args: &Args) -> Option<MassKind> {

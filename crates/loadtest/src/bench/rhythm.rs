@@ -96,6 +96,21 @@ impl Rhythm {
         rhythm
     }
 
+    /// A steady rate, and another one between the first and the last eighth.
+    pub(super) fn surge(rate: u64, surge: u64, length: Duration) -> Self {
+        let eighth = whole(length.as_nanos() / 8);
+        let mut rhythm = Self::beginning_with("before", rate);
+        for (name, begins, rate) in
+            [("surge", eighth, surge), ("after", eighth.saturating_mul(7), rate)]
+        {
+            rhythm.split(name, begins);
+            if let Some(part) = rhythm.0.last_mut() {
+                part.rate = rate;
+            }
+        }
+        rhythm
+    }
+
     /// What is left of it from a time on at which request `first` begins, at so many hundredths of its rates.
     pub(super) fn rest(&self, (mut first, from): (u64, u64), percent: u64) -> Self {
         let mut rest: Vec<Part> = Vec::new();
@@ -145,6 +160,15 @@ fn whole(wide: u128) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_surge_fills_the_middle_of_a_run() {
+        let rhythm = Rhythm::surge(10, 100, Duration::from_secs(8));
+        assert_eq!(
+            [10, 110, 610, 620].map(|n| rhythm.start(n) / 1_000_000),
+            [1_000, 2_000, 7_000, 8_000]
+        );
+    }
 
     #[test]
     fn a_steady_rhythm_is_one_rate() {

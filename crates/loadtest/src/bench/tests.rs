@@ -17,6 +17,7 @@ use app::output::{Color, Format, Screen, Streams};
 
 fn plan(address: &str) -> Plan {
     Plan {
+        surge: None,
         due: None,
         mass: None,
         workload: Workload::TransferUniform,
