@@ -25,7 +25,7 @@ use crate::meter::Meter;
 
 /// How long the frames in flight may still be answered after the node has said that it does not lead: an answer now is
 /// worth more than a repetition elsewhere, but the leader's callers wait.
-const LINGER: Duration = Duration::from_millis(50);
+const LEAVE_AFTER: Duration = Duration::from_millis(50);
 
 /// How much sooner than its callers a node stops waiting at the most: what it then says arrives in time.
 const MARGIN_MAX: Duration = Duration::from_millis(20);
@@ -40,7 +40,7 @@ const GATHER_MAX: Duration = Duration::from_millis(5);
 
 /// For each shard of the group: frames with deferred replies that take no place in flight. Past this, other groups are in trouble,
 /// and more frames would not help.
-const LINGERING_MAX: usize = 1_024;
+const DEFERRED_FRAMES_MAX: usize = 1_024;
 
 /// How long a leader that has stepped down is still published. Otherwise a split of the only group would make every gateway unready.
 const HAND_OVER_MAX: Duration = Duration::from_secs(1);
@@ -224,10 +224,10 @@ impl Driver {
     /// How many frames the group works on, and when the last of them was sent.
     fn worked_on(&self) -> (usize, Option<Instant>) {
         let frames = self.in_flight.iter().map(|(_, frame)| frame);
-        let lingering_max = LINGERING_MAX.saturating_mul(self.group.shards().len());
-        let lingering = frames.clone().filter(|frame| frame.lingers).count().min(lingering_max);
-        let last = frames.rev().find(|frame| !frame.lingers).and_then(|frame| frame.sent);
-        (self.in_flight.len().saturating_sub(lingering), last)
+        let deferred_max = DEFERRED_FRAMES_MAX.saturating_mul(self.group.shards().len());
+        let deferred = frames.clone().filter(|frame| frame.is_deferred).count().min(deferred_max);
+        let last = frames.rev().find(|frame| !frame.is_deferred).and_then(|frame| frame.sent);
+        (self.in_flight.len().saturating_sub(deferred), last)
     }
 
     /// Whether another frame may go: the first at once, others when they are worth it, or the answer takes long.
@@ -272,13 +272,13 @@ impl Driver {
         let replies = frame.read(answer)?;
 
         let now = Instant::now();
-        if let Some(sent) = frame.sent.filter(|_| !frame.lingers) {
+        if let Some(sent) = frame.sent.filter(|_| !frame.is_deferred) {
             self.meter.heard(now.saturating_duration_since(sent));
             frame.traces().for_each(|(traced, shard)| traced.heard(sent, frame.sends, shard));
         }
         let heard = frame.hear(&replies, now);
         let rest = if answer.goes_on {
-            frame.lingers = true;
+            frame.is_deferred = true;
             frame.apart(&replies)
         } else {
             self.in_flight.remove(at)?.1.rest()
@@ -306,7 +306,7 @@ impl Driver {
     fn leave(&mut self, instead: Option<Leader>, now: Instant) {
         self.hint = instead.or_else(|| self.hint.take());
         if self.leave_at.is_none() {
-            self.leave_at = now.checked_add(LINGER);
+            self.leave_at = now.checked_add(LEAVE_AFTER);
         }
     }
 

@@ -167,8 +167,18 @@ impl Draft {
         let entries = std::mem::replace(&mut self.entries, Vec::with_capacity(entries));
         let earliest = Some(earliest);
         let traced = std::mem::take(&mut self.traced);
-        let (sends, sent, not_before, lingers) = (0, None, None, false);
-        Some(Frame { records, entries, earliest, latest, sends, sent, lingers, not_before, traced })
+        let (sends, sent, not_before, is_deferred) = (0, None, None, false);
+        Some(Frame {
+            records,
+            entries,
+            earliest,
+            latest,
+            sends,
+            sent,
+            is_deferred,
+            not_before,
+            traced,
+        })
     }
 }
 
@@ -187,7 +197,7 @@ pub(super) struct Frame {
     /// When it went out last.
     pub(super) sent: Option<Instant>,
     /// Whether all that is missing of its answer waits for something else than its shard.
-    pub(super) lingers: bool,
+    pub(super) is_deferred: bool,
     /// When it may go out again.
     pub(super) not_before: Option<Instant>,
     /// Whether any of its calls is traced.
@@ -366,7 +376,7 @@ impl Frame {
 
     /// What is not settled, as a frame that is yet to be sent; nothing is encoded again.
     pub(super) fn rest(mut self) -> Option<Self> {
-        self.lingers = false;
+        self.is_deferred = false;
         let settled = self.entries.iter().filter(|entry| entry.settled).count();
         if settled == 0 {
             return Some(self);

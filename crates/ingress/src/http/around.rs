@@ -44,7 +44,7 @@ pub(super) async fn around(
         let retry = server_sent::retry_later(answered.request(), problem.entry);
         answered = answered.into_response(retry.unwrap_or_else(|| problem.response(&about)));
     }
-    if let Ok(name) = HeaderValue::from_str(&request_id) {
+    if let Ok(name) = HeaderValue::try_from(request_id) {
         answered.headers_mut().insert(REQUEST_ID, name);
     }
     if let Some(trace) = trace {
@@ -65,5 +65,8 @@ fn request_id(headers: &HeaderMap) -> String {
     let plain = said.filter(|said| {
         (1..=REQUEST_ID_MAX).contains(&said.len()) && said.bytes().all(|b| b.is_ascii_graphic())
     });
-    plain.map_or_else(|| Uuid::now_v7().to_string(), str::to_owned)
+    plain.map_or_else(
+        || Uuid::now_v7().hyphenated().encode_lower(&mut Uuid::encode_buffer()).to_owned(),
+        str::to_owned,
+    )
 }

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use bytes::{Buf, BufMut};
 use ledger::{Answer, Posted};
+use prost::encoding::int64;
 use prost::encoding::{DecodeContext, WireType};
 use prost::{DecodeError, Message};
 
@@ -37,6 +38,8 @@ mod heads {
     pub(super) const POST_TIME: u8 = 2 << 3 | 2;
     /// `Posted.replayed`, which is true
     pub(super) const REPLAYED: [u8; 2] = [3 << 3, 1];
+    /// The number of `Posted.share_minor`
+    pub(super) const SHARE: u32 = 5;
 }
 
 impl Outcomes {
@@ -52,7 +55,10 @@ impl Outcomes {
     pub fn push(&mut self, reply: &Reply, made: Option<Made>) {
         match (reply, made) {
             (Reply::Answer(Answer { outcome: Ok(posted), replayed }), None) => {
-                self.push_posted(posted, *replayed);
+                self.push_posted(posted, *replayed, 0);
+            }
+            (Reply::Share { posted, replayed, share }, None) => {
+                self.push_posted(posted, *replayed, *share);
             }
             // What befalls one request of a frame mostly befalls the next as well, and takes as many bytes.
             (Reply::Failure(failure), None) => match self.failed.clone() {
@@ -72,15 +78,18 @@ impl Outcomes {
         v1::SessionResponse { id: 0, outcomes: vec![outcome] }.encode_raw(&mut self.bytes);
     }
 
-    fn push_posted(&mut self, posted: &Posted, replayed: bool) {
+    fn push_posted(&mut self, posted: &Posted, replayed: bool, share: u32) {
         let short = |bytes: usize| u8::try_from(bytes).expect("below 128");
         self.name.clear();
         convert::put_transfer_name(posted.transfer, &mut self.name);
         let time = convert::timestamp(posted.at);
         let replayed = if replayed { heads::REPLAYED.as_slice() } else { &[] };
         let (name_bytes, time_bytes) = (short(self.name.len()), short(time.encoded_len()));
-        let posted_bytes =
-            short([self.name.len(), time.encoded_len(), replayed.len(), 4].iter().sum());
+        let share = Some(i64::from(share)).filter(|share| *share > 0);
+        let share_bytes = share.map_or(0, |share| int64::encoded_len(heads::SHARE, &share));
+        let posted_bytes = short(
+            [self.name.len(), share_bytes, time.encoded_len(), replayed.len(), 4].iter().sum(),
+        );
         let outcome_bytes = posted_bytes.saturating_add(2);
         self.bytes.extend([heads::OUTCOMES, outcome_bytes, heads::POSTED, posted_bytes]);
         self.bytes.extend([heads::TRANSFER, name_bytes]);
@@ -88,6 +97,9 @@ impl Outcomes {
         self.bytes.extend([heads::POST_TIME, time_bytes]);
         time.encode_raw(&mut self.bytes);
         self.bytes.extend_from_slice(replayed);
+        if let Some(share) = share {
+            int64::encode(heads::SHARE, &share, &mut self.bytes);
+        }
     }
 }
 

@@ -202,7 +202,7 @@ async fn parts_are_heard_as_they_come_and_what_is_refused_goes_again_by_itself()
 
 /// Sent twice at once, it could be done by the one and refused by the other.
 #[tokio::test(start_paused = true)]
-async fn what_lingers_is_not_sent_again_whatever_became_of_it_before() {
+async fn what_is_deferred_is_not_sent_again_whatever_became_of_it_before() {
     let (mut frame, _) = frame(2, in_ms(100));
     frame.hear(&[Some(Reply::Failure(Failure::Overloaded)); 2], Instant::now());
     let mut frame = frame.rest().unwrap();
