@@ -12,7 +12,7 @@ use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_mai
 use group_commit::{GroupCommit, Limits, Weight};
 use ledger::batch::put_record;
 use ledger::{Batch, Decided, GroupId, Image, Ledger, Request, Shards};
-use micro::{NOW, TRANSFERS_PER_BATCH, bank, filter_of, records, transfers};
+use micro::{NOW, RUNS, TRANSFERS_PER_BATCH, bank, filter_of, records, transfers, write_volume};
 use shard::{Effect, FrameIn, LeaderState, SessionId};
 use storage::log::{LogWriter, Options, RealDisk, Wal, WriterOptions};
 use storage::store::{
@@ -158,7 +158,7 @@ impl Kept {
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
         let files: Arc<dyn Files> = Arc::new(RealFiles);
         let store = Arc::new(DiskStore::new(Arc::clone(&files), Backend::Sled));
-        let parts = Parts { files, store, filter_of };
+        let parts = Parts { files, store, filter_of, runs: RUNS };
         let opened = Checkpoints::open(&dir.path().join("shard"), parts, |_, _| Ok(()));
         let (ledger, index) = bank();
         let checkpoints = opened.expect("a new directory").0;
@@ -183,11 +183,7 @@ impl Kept {
             last_ms: LogTimeMs(NOW.0),
         };
         let history = image.history();
-        let spilled = self.checkpoints.spill(interval, history.records_max(), |volume| {
-            history.each_record(|record| volume.add(&record.key, &record.value))?;
-            Ok(history.digest())
-        });
-        spilled.expect("the disk works");
+        write_volume(&self.checkpoints, interval, history);
         let mut writer = self.checkpoints.begin().expect("nobody else writes");
         for (name, value) in image.pages() {
             writer.page(name, value).expect("the disk works");

@@ -6,6 +6,7 @@ use ledger::{
     AccountId, AccountKind, Batch, Books, Command, Currency, Decided, Key, LEVEL_MAX, Ledger,
     Request, Said, Shards, Slot, TenantId,
 };
+use ledger::{GroupEntry, GroupId, Participant};
 use products::Business;
 
 use crate::callgrind::count;
@@ -79,6 +80,38 @@ impl Cluster {
         }
     }
 
+    /// Applies requests in full batches to all shards as one group. Each must be posted in its own step.
+    pub(crate) fn submit_to_group(&mut self, requests: &[Request]) {
+        let shards = self.groups.split_last_mut().expect("there is a meta group").1;
+        let group =
+            GroupId::new(0..=self.shards.count().saturating_sub(1), 1).expect("a few shards");
+        let mut entry = GroupEntry::new(group);
+        for batch in requests.chunks(usize::try_from(TRANSFERS_PER_BATCH).expect("a small number"))
+        {
+            let bytes =
+                Batch::new(NOW, batch.to_vec()).and_then(|it| it.encode()).expect("a small batch");
+            let (answers, _) = count(|| {
+                entry
+                    .read(&bytes, shards.first().expect("a shard"))
+                    .expect("it was encoded just now");
+                let fetched: Vec<_> = shards
+                    .iter()
+                    .enumerate()
+                    .map(|(place, it)| fetch(it, entry.batch(place)))
+                    .collect();
+                let all = shards
+                    .iter_mut()
+                    .zip(&fetched)
+                    .map(|(it, fetched)| Some(Participant::new(it, fetched)));
+                entry.apply(&mut all.collect::<Vec<_>>()).expect("this build's level")
+            });
+            add(
+                &mut self.tally.local,
+                answers.iter().filter_map(|said| said.now()?.outcome.ok()).count(),
+            );
+        }
+    }
+
     /// The sum of all balances of a kind.
     pub(crate) fn total(&self, kind: AccountKind) -> i128 {
         self.groups.iter().filter_map(|ledger| ledger.totals().get(&(Currency::CNY, kind))).sum()
@@ -122,11 +155,16 @@ impl Cluster {
     }
 }
 
-/// What a replica does with a committed entry. All keys and orders are new, so no volume is read.
+/// What a replica does with a committed entry.
 fn apply_entry(ledger: &mut Ledger, entry: &[u8]) -> Decided {
     let batch = Batch::decode(entry).expect("it was encoded just now");
-    ledger.missing_among(&batch, |scoped| scoped.key.time().is_none(), |name| _ = black_box(name));
-    ledger.apply(ledger.index().saturating_add(1), &batch, &ledger.begin_fetch())
+    ledger.apply(ledger.index().saturating_add(1), &batch, &fetch(ledger, &batch))
+}
+
+/// All keys and orders are new, so no volume is read.
+fn fetch(ledger: &Ledger, batch: &Batch) -> ledger::Fetched {
+    ledger.missing_among(batch, |scoped| scoped.key.time().is_none(), |name| _ = black_box(name));
+    ledger.begin_fetch()
 }
 
 const fn add(sum: &mut u64, count: usize) {

@@ -5,11 +5,14 @@
 
 use std::sync::Arc;
 
+use ledger::History;
+use ledger::runs::{self, Stored};
 use ledger::{AccountId, Ledger, made_at, parent_key, posting_filter};
 use storage::store::{
     Checkpoints, FilterItem, Interval, LogIndex, LogTimeMs, MadeMs, MemoryStore, Parts, RealFiles,
     Sought,
 };
+use storage::store::{Format, Run, Runs};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::callgrind::count;
@@ -19,7 +22,7 @@ pub(crate) fn spill(ledger: &mut Ledger) -> u64 {
     let dir = tempfile::tempdir().expect("a temporary directory");
     // The store keeps images, and has no part in a spill.
     let store = Arc::new(MemoryStore::default());
-    let parts = Parts { files: Arc::new(RealFiles), store, filter_of };
+    let parts = Parts { files: Arc::new(RealFiles), store, filter_of, runs: RUNS };
     let opened = Checkpoints::open(&dir.path().join("shard"), parts, |_, _| Ok(()));
     let (checkpoints, _) = opened.expect("a new directory");
     count(|| {
@@ -31,14 +34,28 @@ pub(crate) fn spill(ledger: &mut Ledger) -> u64 {
             first_ms: LogTimeMs(first_at.0),
             last_ms: LogTimeMs(last_at.0),
         };
-        let spilled = checkpoints.spill(interval, history.records_max(), |volume| {
-            history.each_record(|record| volume.add(&record.key, &record.value))?;
-            Ok(history.digest())
-        });
-        spilled.expect("the disk works");
+        write_volume(&checkpoints, interval, &history);
         ledger.evict(history.number());
     });
     checkpoints.cold().volumes().iter().map(|volume| volume.facts().records).sum()
+}
+
+/// How the ledger packs records.
+pub const RUNS: Runs = Runs { records: runs::unpack, filter_keys: runs::filter_keys };
+
+/// Writes a history as a packed volume.
+pub fn write_volume(checkpoints: &Checkpoints, interval: Interval, history: &History) {
+    let spilled =
+        checkpoints.spill(interval, Format::Packed, history.filter_items_max(), |volume| {
+            history.store(|stored| match stored {
+                Stored::Record(record) => volume.add(&record.key, &record.value),
+                Stored::Run { first, last, records, packed } => {
+                    volume.add_run(Run { first, last, records, packed })
+                }
+            })?;
+            Ok(history.digest())
+        });
+    spilled.expect("the disk works");
 }
 
 /// A record's item in its volume's filter.

@@ -16,6 +16,6 @@ mod workloads;
 pub use accepted::{accept, compare};
 pub use callgrind::{Counts, count_all};
 pub use cluster::bank;
-pub use history::filter_of;
+pub use history::{RUNS, filter_of, write_volume};
 pub use work::{NOW, TRANSFERS_PER_BATCH, records, transfers};
 pub use workloads::WORKLOADS;

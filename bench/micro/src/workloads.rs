@@ -27,6 +27,7 @@ const PRICE: u64 = 8_800;
 pub const WORKLOADS: &[(&str, fn())] = &[
     ("local", local_transfers),
     ("cross-shard", cross_shard_transfers),
+    ("in-group", transfers_in_a_group),
     ("claim", envelope_claims),
     ("checkout", checkouts),
     #[cfg(feature = "gateway")]
@@ -54,6 +55,15 @@ fn cross_shard_transfers() {
     cluster.submit((0..).map(transfer).filter(crosses).take(operations));
     assert_eq!(cluster.tally.remote, OPERATIONS);
     finish("cross-shard", cluster);
+}
+
+/// Random payees on 16 shards of one group.
+fn transfers_in_a_group() {
+    let mut cluster = Cluster::new(16);
+    cluster.start_counting();
+    cluster.submit_to_group(&(0..OPERATIONS).map(transfer).collect::<Vec<_>>());
+    assert_eq!(cluster.tally.local, OPERATIONS);
+    finish("in-group", cluster);
 }
 
 /// Every share of lucky envelopes. Creating and paying them is not counted.

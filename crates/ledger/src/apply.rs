@@ -4,6 +4,9 @@
 //! due first?* The records it names are brought up to log time. *What does the command do?* Everything is checked,
 //! then everything is changed; a "no" changes nothing (but how often somebody has guessed) and is remembered like a "yes".
 
+use std::collections::BTreeSet;
+
+use crate::accounts::funding::Funding;
 use crate::accounts::hold::{HoldChange, HoldState};
 use crate::accounts::protection::Approval;
 use crate::collections::index::Place;
@@ -13,11 +16,13 @@ use crate::directory::LevelUnknown;
 use crate::history::cold::{ColdName, KeptOutcome};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
+use crate::model::amount::Currency;
 use crate::model::batch::{Batch, Command, Request};
 use crate::model::id::{AccountId, HoldId, OrderId, Time};
 use crate::model::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
 use crate::model::outcome::{Answer, Decided, Posted, Said};
 use crate::model::rejection::Rejection;
+use crate::orders::mailbox::Round;
 use crate::orders::product::Input;
 use crate::plant::Plant;
 use crate::snapshot::cuts::Extent;
@@ -26,7 +31,18 @@ use crate::snapshot::cuts::Extent;
 pub const TIMERS_PER_BATCH_MAX: usize = 256;
 
 /// Requests whose keys and accounts are prefetched before the first of them is applied: as many as a processor's nearer caches hold.
-const PREFETCHED: usize = 128;
+pub(crate) const PREFETCHED: usize = 128;
+
+/// With fewer requests there is too little to wait for at once.
+pub(crate) const PREFETCHED_MIN: usize = 4;
+
+/// What the start of a step leaves for its end.
+pub(crate) struct OpenStep {
+    requests: usize,
+    funding: Vec<(Currency, Funding)>,
+    filed: BTreeSet<(Time, OrderId)>,
+    round: Round,
+}
 
 impl Ledger {
     /// [`Self::try_apply`] for a log that this build wrote itself, as in tests and benchmarks.
@@ -53,6 +69,27 @@ impl Ledger {
         batch: &Batch,
         fetched: &Fetched,
     ) -> Result<Decided, LevelUnknown> {
+        let step = self.begin_step(index, batch, fetched)?;
+        let mut answers = Vec::with_capacity(step.requests);
+        for (request, position) in batch.items().zip(0_u16..) {
+            let done = usize::from(position);
+            if done.is_multiple_of(PREFETCHED) {
+                self.prefetch(batch.requests().iter().skip(done).take(PREFETCHED));
+            }
+            answers.push(self.apply_once(position, request, fetched, None));
+            self.unknown_level.map_or(Ok(()), Err)?;
+        }
+        let decided = self.end_step(step, answers.len(), fetched);
+        Ok(Decided { answers, ..decided })
+    }
+
+    /// Moves log time, and does what comes before the requests.
+    pub(crate) fn begin_step(
+        &mut self,
+        index: u64,
+        batch: &Batch,
+        fetched: &Fetched,
+    ) -> Result<OpenStep, LevelUnknown> {
         self.unknown_level.map_or(Ok(()), Err)?;
         assert!(index > self.index, "entry {index} after entry {}", self.index);
         assert_eq!(
@@ -74,21 +111,26 @@ impl Ledger {
         self.expire_cut_image();
         self.begin_blocks();
         let filed = self.wake_orders(batch, wake_budget, fetched);
-        let round = self.mailbox.begin_round();
+        Ok(OpenStep {
+            requests: batch.requests().len(),
+            funding,
+            filed,
+            round: self.mailbox.begin_round(),
+        })
+    }
 
-        let mut answers = Vec::with_capacity(batch.requests().len());
-        for ((request, fingerprint), position) in batch.items().zip(0_u16..) {
-            let done = usize::from(position);
-            if done.is_multiple_of(PREFETCHED) {
-                self.prefetch(batch.requests().iter().skip(done).take(PREFETCHED));
-            }
-            answers.push(self.apply_once(position, request, fingerprint, fetched));
-            self.unknown_level.map_or(Ok(()), Err)?;
-        }
-        self.migrate(batch.requests().len());
+    /// Does what comes after the requests, which have taken so many positions. The result has no answers.
+    pub(crate) fn end_step(
+        &mut self,
+        step: OpenStep,
+        positions: usize,
+        fetched: &Fetched,
+    ) -> Decided {
+        let OpenStep { requests, funding, filed, round } = step;
+        self.migrate(requests);
         self.expire_due();
-        let settled = self.settle_due(batch.requests().len(), round, fetched);
-        let steps = batch.requests().len().saturating_add(settled.into());
+        let settled = self.settle_due(requests, positions, round, fetched);
+        let steps = requests.saturating_add(settled.into());
         let settled = settled.saturating_add(self.sleep_orders(steps, &filed));
         self.send_due_heartbeat();
         self.answer_peers();
@@ -96,10 +138,10 @@ impl Ledger {
         self.post_funding(&funding);
         self.flush_blocks();
         if let Err(violation) = self.audit_controls() {
-            panic!("entry {index}: {violation}");
+            panic!("entry {}: {violation}", self.index);
         }
         let sent_to = self.channels.take_sent_to();
-        Ok(std::mem::take(&mut self.output).into_decided(answers, sent_to, settled))
+        std::mem::take(&mut self.output).into_decided(sent_to, settled)
     }
 
     /// Calls `ask` for every record that the batch names and memory lacks. The caller looks them up in the volumes and
@@ -179,7 +221,10 @@ impl Ledger {
     }
 
     /// Brings the keys and accounts that requests name into the processor's cache, before they are needed one by one.
-    fn prefetch<'a>(&self, requests: impl ExactSizeIterator<Item = &'a Request>) {
+    pub(crate) fn prefetch<'a>(&self, requests: impl ExactSizeIterator<Item = &'a Request>) {
+        if requests.len() < PREFETCHED_MIN {
+            return;
+        }
         let mut keys = Vec::with_capacity(requests.len());
         let mut accounts = Vec::with_capacity(requests.len().saturating_mul(2));
         let mut oldest = Some(Time(u64::MAX));
@@ -196,7 +241,10 @@ impl Ledger {
             if let Command::Transfer { debit, credit, .. } | Command::Hold { debit, credit, .. } =
                 command
             {
-                accounts.extend([Place::of(debit), Place::of(credit)]);
+                accounts.push(Place::of(debit));
+                if self.is_here(credit) {
+                    accounts.push(Place::of(credit));
+                }
             } else if let Command::Open { account, .. } = command {
                 // That it is not there yet is looked up as well.
                 accounts.push(Place::of(account));
@@ -208,12 +256,13 @@ impl Ledger {
     }
 
     /// Executes a request the first time it is seen, and repeats its outcome ever after.
-    fn apply_once(
+    /// A `neighbour` is the payee's ledger, if it may be paid directly.
+    pub(crate) fn apply_once(
         &mut self,
         position: u16,
-        request: &Request,
-        fingerprint: u128,
+        (request, fingerprint): (&Request, u128),
         fetched: &Fetched,
+        neighbour: Option<&mut Self>,
     ) -> Said {
         if let Command::Deliver { from, acked, message, .. } = &request.command {
             let answer = self.deliver(position, request.tenant, (*from, *acked), message.as_ref());
@@ -264,12 +313,14 @@ impl Ledger {
                         return Said::Later { replayed: false };
                     }
                 }
+                let is_paid =
+                    neighbour.is_some_and(|to| self.pay_directly(position, &executed, to));
                 let outcome = match executed {
-                    Ok(Some(dispatch)) => {
+                    Ok(Some(dispatch)) if !is_paid => {
                         self.dispatch(position, (scoped, fingerprint), dispatch);
                         return Said::Later { replayed: false };
                     }
-                    Ok(None) => Ok(Posted { transfer: self.transfer_at(position), at: self.now }),
+                    Ok(_) => Ok(Posted { transfer: self.transfer_at(position), at: self.now }),
                     Err(rejection) => {
                         self.audit_rejection(position, request, rejection, fetched);
                         Err(rejection)

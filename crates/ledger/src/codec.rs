@@ -9,6 +9,10 @@ use bincode::enc::write::Writer;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
+mod short;
+
+pub(crate) use self::short::Short;
+
 /// The version byte of this release. A reader refuses what is newer than itself.
 pub const FORMAT: u8 = 1;
 
@@ -39,6 +43,14 @@ pub fn put_hot<T: Encode>(record: &T, to: &mut Vec<u8>) {
 /// When the bytes are no such record, or more than one.
 pub fn get_hot<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeError> {
     whole(bincode::decode_from_slice(bytes, HOT)?, bytes)
+}
+
+/// Reads the first fields of such a record, and leaves the rest alone.
+///
+/// # Errors
+/// When the bytes do not begin with those fields.
+pub fn peek_hot<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeError> {
+    Ok(bincode::decode_from_slice(bytes, HOT)?.0)
 }
 
 /// Appends a record with integers of variable size.

@@ -4,7 +4,7 @@ use crate::cross_shard::channels::{PeerSet, Refusal};
 use crate::model::event::Numbering;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::ScopedKey;
-use crate::model::outcome::{Decided, Outcome, Said};
+use crate::model::outcome::{Decided, Outcome};
 use crate::model::rejection::Rejection;
 
 /// Empty between entries, and therefore in neither the digest nor an image.
@@ -33,14 +33,9 @@ pub(crate) struct EntryOutput {
 }
 
 impl EntryOutput {
-    pub(crate) fn into_decided(
-        self,
-        answers: Vec<Said>,
-        sent_to: PeerSet,
-        settled: u16,
-    ) -> Decided {
+    pub(crate) fn into_decided(self, sent_to: PeerSet, settled: u16) -> Decided {
         Decided {
-            answers,
+            answers: Vec::new(),
             finals: self.finals,
             sent_to,
             shares: self.shares,

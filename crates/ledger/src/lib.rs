@@ -61,7 +61,7 @@ pub mod plant;
 mod query;
 mod snapshot;
 
-pub use history::days;
+pub use history::{days, runs};
 pub use model::batch;
 pub use orders::unclaimed;
 pub use query::lists;
@@ -82,6 +82,7 @@ pub use apply::TIMERS_PER_BATCH_MAX;
 pub use audit::Violation;
 pub use cross_shard::bucket_freezes::BucketFreeze;
 pub use cross_shard::channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
+pub use cross_shard::joint_step::{GroupEntry, Participant};
 pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
 pub use history::annotated::{Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index};
 pub use history::audit_log::{Attribution, AuditAction, AuditEntry, AuditRecord, Privileged};

@@ -425,8 +425,15 @@ impl<A: AccountActor> LeaderState<A> {
         if outgoing::waits_for_messages(command, books) {
             return Err(Failure::PeerBehind);
         }
-        let away = outgoing::away(command, (self.shards, shard), books);
-        if self.outgoing.has_room(&away, books) { Ok(away) } else { Err(Failure::PeerBehind) }
+        let mut away = outgoing::away(command, (self.shards, shard), books);
+        if !self.outgoing.has_room(&away, books) {
+            return Err(Failure::PeerBehind);
+        }
+        // A single payment within the group is settled in its own entry, so it needs no room kept for it.
+        if matches!(away.as_slice(), [(channel, 1)] if self.group_id.has(channel.to)) {
+            away.clear();
+        }
+        Ok(away)
     }
 
     /// Puts requests into the group commit, neighbours of one frame as one run.

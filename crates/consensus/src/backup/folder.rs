@@ -185,6 +185,8 @@ impl Begun {
                 last_ms: LogTimeMs(last_ms),
             },
             filter_of: cold::filter_of,
+            format: store::Format::Plain,
+            runs: cold::RUNS,
             filter_items_max: self.head.recent_max,
         }
     }
@@ -313,7 +315,7 @@ impl Folder {
         if hash.digest128() != facts.file_digest {
             return Err(corrupt("it is not the file that was written"));
         }
-        let volume = Arc::new(Volume::open(&RealFiles, &self.dir, facts)?);
+        let volume = Arc::new(Volume::open(&RealFiles, &self.dir, facts, cold::RUNS)?);
         let (mut records, mut digest) = (0_u64, 0_u128);
         for record in volume.range(&[], &[u8::MAX; 64]) {
             let (key, value) = record?;

@@ -92,7 +92,7 @@ impl StateImage {
             volumes: self.volumes.iter().map(|volume| *volume.facts()).collect(),
             recent_ms: (first.0, last.0),
             recent_digest: image.history().digest(),
-            recent_max: image.history().records_max(),
+            recent_max: image.history().filter_items_max(),
             level: image.level(),
         }
     }

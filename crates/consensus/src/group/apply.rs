@@ -1,27 +1,25 @@
 //! Applies one entry to the shards of a group, and delivers the messages between them.
 //!
-//! An entry is one batch, with the requests of all the group's shards. It is applied in *rounds*. In each round the shards take one
-//! step, in the order of their numbers: their own requests in the first round, and then whatever their neighbours' outboxes hold for
-//! them. A payment and its confirmation take two rounds, so its outcome is final within the entry.
+//! An entry is one batch, with the requests of all the group's shards. The shards apply them in one [joint step](GroupEntry), in which
+//! most payments reach their payees directly. Any messages that are left travel in *rounds*: in the order of their numbers, the shards
+//! take one more step with whatever their neighbours' outboxes hold for them. Those payments too are final within the entry.
 //!
 //! **Invariant:** which steps are taken, and with what, follows from the entry and the ledgers alone. The bounds are counts and log
 //! time. They are part of feature level 3, since other values would give other transfer names.
 
-use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ledger::{
-    AccountId, Answer, Batch, Decided, Ledger, OrderId, Outcome, PeerSet, Posted, Request, Said,
-    ScopedKey, Slot, TenantId,
-};
+use ledger::{AccountId, Answer, Batch, Decided, Ledger, OrderId, PeerSet, Posted, Said, TenantId};
+use ledger::{GroupEntry, Participant, Time};
 
 use crate::failpoint::{Observed, Plant, ShardStep};
 use crate::group::memory::GroupMemory;
 use crate::group::state::GroupState;
 use crate::shard::Shard;
+use crate::stop::StopReason;
 
 /// Enough for a payment that passes through three orders on different shards. What is left goes on in the next entry.
 const ROUNDS_MAX: usize = 8;
@@ -71,12 +69,17 @@ pub(crate) struct Applier {
     /// For each shard, the neighbours that may have messages for it. It only saves looking: any superset gives the same steps.
     senders: Vec<PeerSet>,
     requests_in_turn: usize,
+    entry: GroupEntry,
+    /// The messages of one step.
+    messages: Batch,
 }
 
 impl Applier {
     pub(crate) fn new(state: Arc<GroupState>, memory: GroupMemory) -> Self {
         Observed::Opened(state.id).report();
-        let mut applier = Self { state, memory, senders: Vec::new(), requests_in_turn: 0 };
+        let (entry, messages) = (GroupEntry::new(state.id), Batch::empty(Time(0)));
+        let mut applier =
+            Self { state, memory, senders: Vec::new(), requests_in_turn: 0, entry, messages };
         applier.reset();
         applier
     }
@@ -91,104 +94,142 @@ impl Applier {
         self.note_backlog();
     }
 
-    /// Applies the batch of entry `index`, which has `bytes` in the log.
-    pub(crate) async fn apply(
-        &mut self,
-        index: u64,
-        batch: Batch,
-        bytes: usize,
-    ) -> io::Result<Output> {
+    /// Applies the batch of entry `index`.
+    pub(crate) async fn apply(&mut self, index: u64, bytes: &[u8]) -> io::Result<Output> {
         let (state, mut output) = (Arc::clone(&self.state), Output::default());
+        let first = state.first();
+        let unreadable =
+            |error| first.fail(StopReason::Entry { shard: first.number, index, error });
         if state.id.epoch() == 0 {
-            output.decided =
-                self.step(state.first(), index, &batch, bytes, &mut output.effects).await?;
+            let batch = Batch::decode(bytes).map_err(unreadable)?;
+            self.observe(first, index, &batch);
+            let mut decided = first.step(index, &batch, &state.meter).await?;
+            output.decided.answers = std::mem::take(&mut decided.answers);
+            let size = Size { requests: batch.requests().len(), bytes: bytes.len() };
+            self.stepped(first, index, size, decided, &mut output).await;
             return Ok(output);
         }
-        let places: Vec<usize> =
-            batch.requests().iter().map(|request| self.place_of(request)).collect();
-        let request_bytes = bytes.checked_div(places.len()).unwrap_or(0);
-        let mut batches = batch.split(state.shards.len(), &places);
-        let mut replies = Vec::new();
-        replies.resize_with(batches.len(), Replies::default);
-        for round in 0..ROUNDS_MAX {
-            let mut has_stepped = false;
-            for ((shard, batch), replies) in state.shards.iter().zip(&mut batches).zip(&mut replies)
-            {
-                let requests = batch.requests().len();
-                let step = {
-                    let ledger = shard.state.ledger();
-                    self.add_messages(&ledger, batch);
-                    let needs_time = round == 0
-                        && (places.is_empty() || ledger.now().plus_ms(IDLE_STEP_MS) <= batch.at());
-                    if batch.requests().is_empty() && !needs_time && !ledger.has_messages() {
-                        continue;
-                    }
-                    ledger.index().saturating_add(1)
-                };
-                let messages = batch.requests().len().saturating_sub(requests);
-                let bytes = requests
-                    .saturating_mul(request_bytes)
-                    .saturating_add(messages.saturating_mul(MESSAGE_BYTES));
-                let mut decided = self.step(shard, step, batch, bytes, &mut output.effects).await?;
-                output.decided.finals.append(&mut decided.finals);
-                if requests > 0 {
-                    *replies = Replies {
-                        answers: decided.answers,
-                        shares: decided.shares.into(),
-                        step,
-                        next: 0,
-                    };
-                }
-                batch.clear();
-                has_stepped = true;
-            }
-            if !has_stepped {
+        self.entry.read(bytes, &first.state.ledger()).map_err(unreadable)?;
+        let steps = self.joint_step(index, bytes.len(), &mut output).await?;
+        for _ in 0..ROUNDS_MAX {
+            if !self.round(&mut output).await? {
                 break;
             }
         }
         self.note_backlog();
-        self.answer_finals(&mut replies, &mut output.decided.finals);
-        interleave(&places, &mut replies, &mut output.decided);
+        self.answer_finals(&steps, &mut output.decided);
+        output.decided.shares.sort_unstable();
         Ok(output)
     }
 
-    /// The place of a request's shard in the group. A request that names none of them, as an operator's audit record, goes to the first.
-    fn place_of(&self, request: &Request) -> usize {
-        let shard = self.state.first().books.shards.shard(Slot::of(request.command.subject()));
-        if self.state.id.has(shard) { self.place(shard) } else { 0 }
+    /// Applies the entry's requests. Returns the step of each shard that took part.
+    async fn joint_step(
+        &mut self,
+        index: u64,
+        bytes: usize,
+        output: &mut Output,
+    ) -> io::Result<Vec<Option<u64>>> {
+        let state = Arc::clone(&self.state);
+        let steps: Vec<_> = state.shards.iter().map(|shard| self.next_step(shard)).collect();
+        let mut fetched = Vec::with_capacity(steps.len());
+        for (place, (shard, step)) in state.shards.iter().zip(&steps).enumerate() {
+            let batch = self.entry.batch(place);
+            fetched.push(match step {
+                Some(step) => {
+                    self.observe(shard, *step, batch);
+                    Some(shard.fetch(batch, &state.meter).await?)
+                }
+                None => None,
+            });
+        }
+        let (answers, results) = state.first().guarded(index, &state.meter, || {
+            // Nothing else holds one of the group's ledgers while it waits for another.
+            let ledgers = state.shards.iter().zip(&fetched);
+            let mut ledgers: Vec<_> = ledgers
+                .map(|(shard, it)| it.as_ref().map(|it| (shard.state.ledger(), it)))
+                .collect();
+            let shards = ledgers
+                .iter_mut()
+                .map(|it| it.as_mut().map(|(ledger, fetched)| Participant::new(ledger, fetched)));
+            self.entry.apply(&mut shards.collect::<Vec<_>>())
+        })?;
+        let request_bytes = bytes.checked_div(answers.len()).unwrap_or(0);
+        output.decided.answers = answers;
+        let participants =
+            || state.shards.iter().zip(&steps).filter_map(|(shard, step)| Some((shard, (*step)?)));
+        participants().zip(&results).for_each(|((shard, _), decided)| shard.end_step(decided));
+        let ended: Vec<_> = participants().collect();
+        for ((shard, step), decided) in ended.into_iter().zip(results) {
+            let requests = self.entry.work(self.place(shard.number));
+            let size = Size { requests, bytes: requests.saturating_mul(request_bytes) };
+            self.stepped(shard, step, size, decided, output).await;
+        }
+        Ok(steps)
+    }
+
+    /// A shard's next step, if it takes part in the entry's joint step.
+    fn next_step(&self, shard: &Shard) -> Option<u64> {
+        let (ledger, place) = (shard.state.ledger(), self.place(shard.number));
+        let needs_time = self.entry.requests() == 0
+            || ledger.now().plus_ms(IDLE_STEP_MS) <= self.entry.batch(place).at();
+        (needs_time || self.entry.work(place) > 0).then(|| ledger.index().saturating_add(1))
+    }
+
+    /// Gives each shard the messages that wait for it. Returns whether there were any.
+    async fn round(&mut self, output: &mut Output) -> io::Result<bool> {
+        let (state, mut has_stepped) = (Arc::clone(&self.state), false);
+        for shard in &state.shards {
+            let step = {
+                let ledger = shard.state.ledger();
+                self.gather_messages(&ledger);
+                if self.messages.requests().is_empty() && !ledger.has_messages() {
+                    continue;
+                }
+                ledger.index().saturating_add(1)
+            };
+            self.observe(shard, step, &self.messages);
+            let decided = shard.step(step, &self.messages, &state.meter).await?;
+            let requests = self.messages.requests().len();
+            let size = Size { requests, bytes: requests.saturating_mul(MESSAGE_BYTES) };
+            self.stepped(shard, step, size, decided, output).await;
+            has_stepped = true;
+        }
+        Ok(has_stepped)
     }
 
     fn place(&self, shard: u16) -> usize {
         shard.wrapping_sub(self.state.id.first()).into()
     }
 
-    /// Appends the neighbours' messages that a ledger has not applied, as far as the batch has room.
-    fn add_messages(&mut self, to: &Ledger, batch: &mut Batch) {
+    /// Collects the neighbours' messages that a ledger has not applied, as many as fit into a batch.
+    fn gather_messages(&mut self, to: &Ledger) {
         let (shard, place) = (to.books().shard, self.place(to.books().shard));
+        let Self { state, senders, messages, entry, .. } = self;
+        messages.reset(entry.batch(place).at());
         let has_more = |from: &u16| {
-            self.state.shards.get(self.place(*from)).is_some_and(|sender| {
-                !batch.add_deliveries(sender.state.ledger().deliveries(shard, to.inbox(*from)))
-            })
+            state.shards.get(usize::from(from.wrapping_sub(state.id.first()))).is_some_and(
+                |sender| {
+                    !messages
+                        .add_deliveries(sender.state.ledger().deliveries(shard, to.inbox(*from)))
+                },
+            )
         };
-        let left =
-            self.senders.get(place).copied().unwrap_or_default().iter().filter(has_more).collect();
-        if let Some(senders) = self.senders.get_mut(place) {
-            *senders = left;
+        if let Some(senders) = senders.get_mut(place) {
+            *senders = senders.iter().filter(has_more).collect();
         }
     }
 
     /// Answers the payments that began and were posted in this entry in place, which saves the leader looking each up by its key.
-    fn answer_finals(&self, replies: &mut [Replies], finals: &mut Vec<(ScopedKey, Outcome)>) {
+    fn answer_finals(&self, steps: &[Option<u64>], Decided { answers, finals, .. }: &mut Decided) {
         // A repetition waits under its key, and needs the final outcome there.
-        if replies.iter().any(|shard| shard.answers.contains(&Said::Later { replayed: true })) {
+        if finals.is_empty() || answers.contains(&Said::Later { replayed: true }) {
             return;
         }
         finals.retain(|&(_, outcome)| {
             if let Ok(Posted { transfer, .. }) = outcome
-                && let Some(shard) = replies.get_mut(self.place(transfer.shard))
-                && shard.step == transfer.index
+                && steps.get(self.place(transfer.shard)) == Some(&Some(transfer.index))
                 && let Some(said @ Said::Later { .. }) =
-                    shard.answers.get_mut(usize::from(transfer.position))
+                    answers.get_mut(usize::from(transfer.position))
             {
                 *said = Said::Now(Answer { outcome, replayed: false });
                 return false;
@@ -202,18 +243,22 @@ impl Applier {
         self.state.has_backlog.store(has_backlog, Ordering::Release);
     }
 
-    async fn step(
+    fn observe(&self, shard: &Shard, index: u64, batch: &Batch) {
+        let (group, at, requests) = (self.state.id, batch.at(), batch.requests().len());
+        Observed::Stepped(ShardStep { group, shard: shard.number, index, at, requests }).report();
+    }
+
+    /// Adds a step's result to the entry's, and counts its history.
+    async fn stepped(
         &mut self,
         shard: &Shard,
         step: u64,
-        batch: &Batch,
-        bytes: usize,
-        effects: &mut Vec<ShardEffects>,
-    ) -> io::Result<Decided> {
-        let (group, at, requests) = (self.state.id, batch.at(), batch.requests().len());
-        Observed::Stepped(ShardStep { group, shard: shard.number, index: step, at, requests })
-            .report();
-        let mut decided = shard.step(step, batch, &self.state.meter).await?;
+        size: Size,
+        mut decided: Decided,
+        output: &mut Output,
+    ) {
+        output.decided.finals.append(&mut decided.finals);
+        output.decided.shares.append(&mut decided.shares);
         let mut sent_to = PeerSet::default();
         for peer in decided.sent_to.iter() {
             let place = self.place(peer);
@@ -225,23 +270,27 @@ impl Applier {
         let external_calls = std::mem::take(&mut decided.external_calls);
         let reported = std::mem::take(&mut decided.reported);
         if !(sent_to.is_empty() && external_calls.is_empty() && reported.is_empty()) {
-            effects.push(ShardEffects { shard: shard.number, sent_to, external_calls, reported });
+            output.effects.push(ShardEffects {
+                shard: shard.number,
+                sent_to,
+                external_calls,
+                reported,
+            });
         }
 
         let settled = usize::from(decided.settled);
         let unlogged = settled
             .saturating_mul(SETTLED_BYTES)
             .saturating_add(decided.child_bytes / MEMORY_PER_LOG_BYTE);
-        let bytes = bytes.saturating_add(unlogged) as u64;
+        let bytes = size.bytes.saturating_add(unlogged) as u64;
         shard.state.add_history(bytes);
         self.state.bytes_since_image.fetch_add(bytes, Ordering::Relaxed);
         self.memory.stepped(self.place(shard.number), step, bytes).await;
-        let work = decided.answers.len().saturating_add(settled).saturating_add(1);
+        let work = size.requests.saturating_add(settled).saturating_add(1);
         self.requests_in_turn = self.requests_in_turn.saturating_add(work);
         if self.state.shards.len() > 1 {
             self.share_thread().await;
         }
-        Ok(decided)
     }
 
     /// Lets the thread's other tasks run, if this one has had its turn.
@@ -253,24 +302,10 @@ impl Applier {
     }
 }
 
-/// One shard's replies to its part of an entry.
-#[derive(Default)]
-struct Replies {
-    answers: Vec<Said>,
-    shares: VecDeque<(u16, u32)>,
-    /// The step that had the requests.
-    step: u64,
-    next: u16,
-}
-
-/// Puts the shards' replies back into the order of the entry.
-fn interleave(places: &[usize], replies: &mut [Replies], into: &mut Decided) {
-    into.answers.reserve(places.len());
-    for (place, position) in places.iter().zip(0..) {
-        let Some(Replies { answers, shares, next, .. }) = replies.get_mut(*place) else { continue };
-        into.answers.extend(answers.get(usize::from(*next)));
-        into.shares
-            .extend(shares.pop_front_if(|(at, _)| at == next).map(|(_, share)| (position, share)));
-        *next = next.saturating_add(1);
-    }
+/// How much a step had to do.
+#[derive(Clone, Copy)]
+struct Size {
+    requests: usize,
+    /// What they take, or would take, in the log.
+    bytes: usize,
 }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures::{Stream, StreamExt};
-use ledger::Batch;
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 
@@ -22,7 +21,6 @@ use crate::raft::{
     Answers, BatchBytes, Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types, codec,
     start_level,
 };
-use crate::stop::StopReason;
 
 /// The state machine of one group.
 #[derive(Debug)]
@@ -91,12 +89,8 @@ impl Machine {
             EntryPayload::Normal(BatchBytes(bytes)) => match Seal::decode(&bytes) {
                 Some(seal) if !self.state.is_sealed() => Box::pin(self.seal(seal, index)).await?,
                 None if self.state.is_serving() => {
-                    let shard = self.state.first();
-                    let unreadable =
-                        |error| shard.fail(StopReason::Entry { shard: shard.number, index, error });
-                    let batch = Batch::decode(&bytes).map_err(unreadable)?;
                     Traffic::of_batch(&bytes).reaches(Moment::Committed);
-                    output = Some(self.applier.apply(index, batch, bytes.len()).await?);
+                    output = Some(self.applier.apply(index, &bytes).await?);
                 }
                 Some(_) | None => output = None,
             },

@@ -51,7 +51,7 @@ impl Ground {
     /// What checkpoints are built on: these files and this store.
     #[must_use]
     pub fn parts(files: Arc<dyn Files>, store: Arc<dyn StateStore>) -> Parts {
-        Parts { files, store, filter_of: cold::filter_of }
+        Parts { files, store, filter_of: cold::filter_of, runs: cold::RUNS }
     }
 }
 

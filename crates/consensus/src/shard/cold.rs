@@ -1,10 +1,15 @@
 //! Finds records that have left memory. Each volume's filter rules out most look-ups.
 
 use ledger::{AccountId, ChildScan, ColdName, ColdValue, ScopedKey, made_at, posting_filter};
+use storage::store::Runs;
 use storage::store::{Cold, FilterItem, MadeMs, Sought, StoreError};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::failpoint::Plant;
+
+/// How the ledger packs records.
+pub(crate) const RUNS: Runs =
+    Runs { records: ledger::runs::unpack, filter_keys: ledger::runs::filter_keys };
 
 /// What a filter knows a record by. All postings and events of an account share an item, so that a statement skips volumes.
 /// So do all children of a parent.

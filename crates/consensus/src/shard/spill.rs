@@ -11,8 +11,10 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Instant;
 
+use ledger::runs::Stored;
 use ledger::{History, HistoryBytes};
 use storage::store::{Checkpoints, Earlier, Interval, Left, LogIndex, LogTimeMs, StoreError};
+use storage::store::{Format, Run};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::config::CheckpointOptions;
@@ -202,8 +204,14 @@ pub(crate) fn write(
         tracing::debug!(index = last.0, "history was spilled before, and is copied");
         return Ok(());
     }
-    checkpoints.spill(interval, history.records_max(), |volume| {
-        history.each_record(|record| volume.add(&record.key, &record.value))?;
+    let format = if history.is_packed() { Format::Packed } else { Format::Plain };
+    checkpoints.spill(interval, format, history.filter_items_max(), |volume| {
+        history.store(|stored| match stored {
+            Stored::Record(record) => volume.add(&record.key, &record.value),
+            Stored::Run { first, last, records, packed } => {
+                volume.add_run(Run { first, last, records, packed })
+            }
+        })?;
         Ok(history.digest())
     })
 }

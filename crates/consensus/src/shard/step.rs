@@ -25,25 +25,36 @@ impl Shard {
         batch: &Batch,
         meter: &Meter,
     ) -> io::Result<Decided> {
-        let shard = self.number;
-        self.state.evict();
         let fetched = self.fetch(batch, meter).await?;
-        let begun = Instant::now();
-        // Nothing else changes the ledger, and this one is not used again after a panic. Release
-        // builds abort on a panic, so only bugs may take that path.
-        let applied = catch_unwind(AssertUnwindSafe(|| {
-            self.state.ledger().try_apply(index, batch, &fetched)
-        }));
-        let applied = applied.map_err(|panic| {
+        let decided =
+            self.guarded(index, meter, || self.state.ledger().try_apply(index, batch, &fetched))?;
+        self.end_step(&decided);
+        Ok(decided)
+    }
+
+    /// Runs apply, and stops the node if it fails.
+    pub(crate) fn guarded<T>(
+        &self,
+        index: u64,
+        meter: &Meter,
+        apply: impl FnOnce() -> Result<T, LevelUnknown>,
+    ) -> io::Result<T> {
+        let (shard, begun) = (self.number, Instant::now());
+        // Nothing else changes a ledger, and it is not used again after a panic. Release builds abort on a panic.
+        let applied = catch_unwind(AssertUnwindSafe(apply)).map_err(|panic| {
             self.fail(StopReason::Ledger { shard, index, why: words(panic.as_ref()).into() })
         })?;
-        let decided = applied.map_err(|unknown| self.too_old(index, unknown))?;
+        meter.waited(Cause::Apply, Some(shard), begun.elapsed());
+        applied.map_err(|unknown| self.too_old(index, unknown))
+    }
+
+    /// Call it right after apply, before anything is awaited.
+    pub(crate) fn end_step(&self, decided: &Decided) {
         if let Some((order, why)) = decided.failed_step {
+            let (shard, index) = (self.number, self.state.ledger().index());
             tracing::warn!(shard, index, %order, code = why.code(), "an order could not take its step");
         }
         self.look_for_state_cut();
-        meter.waited(Cause::Apply, Some(shard), begun.elapsed());
-        Ok(decided)
     }
 
     /// Stops the node at an entry that brings a feature level which this release does not know.
@@ -71,7 +82,8 @@ impl Shard {
     }
 
     /// Reads what a batch names and memory lacks. Most batches name nothing of the kind, and do not wait.
-    async fn fetch(&self, batch: &Batch, meter: &Meter) -> io::Result<Fetched> {
+    pub(crate) async fn fetch(&self, batch: &Batch, meter: &Meter) -> io::Result<Fetched> {
+        self.state.evict();
         let cold = self.checkpoints.cold();
         let maybe = |name: &ColdName| cold.maybe(filter_of_name(name));
         let newest = cold.newest();

@@ -529,6 +529,7 @@ impl Account {
     ///
     /// # Errors
     /// Closed, frozen for credits, or too rich.
+    #[inline]
     pub fn after_credit(&self, amount: Amount) -> Result<Self, Rejection> {
         self.check_open()?;
         if self.freezes.stops_credit() {
@@ -613,6 +614,7 @@ impl Account {
     }
 
     /// The account after a leg on one side, whatever its freezes: [`crate::history::journal`] uses it for system accounts.
+    #[inline]
     pub(crate) fn moved(&self, side: Side, amount: Amount) -> Result<Self, Rejection> {
         let minor = i128::from(amount.minor());
         let signed = if side == self.kind.side() { minor } else { minor.wrapping_neg() };

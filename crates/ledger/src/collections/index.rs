@@ -15,30 +15,39 @@ use crate::hash::Fixed;
 /// they do not all grow in the same moment.
 const PARTS: usize = 64;
 
+/// Up to so many rows an index has one part, which takes far fewer cache lines and pages.
+const SMALL_ROWS_MAX: usize = 1 << 14;
+
 /// Rows for which room is made beforehand at the most: as many take 12 MiB.
 const EXPECTED_MAX: usize = 1 << 19;
 
 /// Rows by the hashes of their names.
 #[derive(Clone, Debug)]
 pub(crate) struct Index {
+    /// Has all rows while there are no `parts`.
+    small: Part,
     parts: Vec<Part>,
 }
 
 /// A name, as far as an index knows it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Place {
-    part: u8,
+    /// Its lowest bits name the part, and its highest the slot.
     hash: u32,
 }
 
 impl Place {
     /// The place of a name in any index.
+    #[inline]
     pub(crate) fn of(name: &impl Hash) -> Self {
         // Names that count upwards must not become neighbours, and the tables' hasher alone does not promise that.
         let hash = Fixed.hash_one(name);
         let mixed = (hash ^ hash >> 32).wrapping_mul(GOLDEN);
-        let hash = u32::try_from(mixed << 6 >> 32).expect("32 bits fit");
-        Self { part: u8::try_from(mixed >> 58).expect("six bits fit"), hash: hash.max(1) }
+        Self { hash: u32::try_from(mixed >> 32).expect("32 bits fit").max(1) }
+    }
+
+    const fn part(self) -> usize {
+        self.hash as usize % PARTS
     }
 }
 
@@ -54,17 +63,23 @@ impl Default for Index {
 impl Index {
     /// With room for `expected` rows, as long as that is not too many.
     pub(crate) fn new(expected: usize) -> Self {
+        if expected < SMALL_ROWS_MAX {
+            return Self { small: Part::with_slots(expected.saturating_mul(2)), parts: Vec::new() };
+        }
         let scale = expected.min(EXPECTED_MAX).saturating_mul(2) / (PARTS * PARTS);
         let slots = (0..PARTS).map(|part| slots_min(part).saturating_mul(scale));
-        Self { parts: slots.map(Part::with_slots).collect() }
+        Self { small: Part::with_slots(0), parts: slots.map(Part::with_slots).collect() }
     }
 
     /// As large as it would grow with so many rows.
     pub(crate) fn grown_for(rows: usize) -> Self {
+        if rows < SMALL_ROWS_MAX {
+            return Self::new(rows);
+        }
         let needed = (rows / PARTS / 5).saturating_mul(8);
         let slots = (0..PARTS).map(slots_min);
         let slots = slots.map(|min| min.saturating_mul(needed.div_ceil(min).next_power_of_two()));
-        Self { parts: slots.map(Part::with_slots).collect() }
+        Self { small: Part::with_slots(0), parts: slots.map(Part::with_slots).collect() }
     }
 
     /// Brings the slots of some places into the processor's cache. Nothing here waits for what was read before, so the processor waits
@@ -96,11 +111,22 @@ impl Index {
 
     /// Adds a row, whose name has none.
     pub(crate) fn insert(&mut self, place: Place, row: u32) {
+        if self.small.len >= SMALL_ROWS_MAX {
+            self.divide();
+        }
         let part = self.part_mut(place);
         if part.is_crowded() {
-            part.grow(slots_min(place.part.into()));
+            part.grow(slots_min(place.part()));
         }
         part.put([place.hash, row]);
+    }
+
+    #[cold]
+    fn divide(&mut self) {
+        let Self { small, .. } = std::mem::replace(self, Self::grown_for(self.small.len));
+        for [hash, row] in small.slots.into_iter().filter(|slot| *slot != FREE) {
+            self.insert(Place { hash }, row);
+        }
     }
 
     /// Takes out a row.
@@ -112,11 +138,11 @@ impl Index {
     }
 
     fn part(&self, place: Place) -> &Part {
-        self.parts.get(usize::from(place.part)).expect("six bits name a part")
+        self.parts.get(place.part()).unwrap_or(&self.small)
     }
 
     fn part_mut(&mut self, place: Place) -> &mut Part {
-        self.parts.get_mut(usize::from(place.part)).expect("six bits name a part")
+        self.parts.get_mut(place.part()).unwrap_or(&mut self.small)
     }
 }
 
@@ -224,10 +250,10 @@ mod tests {
     fn rows_are_found_by_their_names_alone() {
         let name = |row: u32| row.wrapping_mul(7);
         let mut index = Index::new(10);
-        (0..10_000).for_each(|row| index.insert(Place::of(&name(row)), row));
+        (0..20_000).for_each(|row| index.insert(Place::of(&name(row)), row));
         let find =
             |index: &Index, wanted: u32| index.find(Place::of(&wanted), |row| name(row) == wanted);
-        assert!((0..10_000).all(|row| find(&index, name(row)) == Some(row)));
+        assert!((0..20_000).all(|row| find(&index, name(row)) == Some(row)));
         assert_eq!(find(&index, 3), None);
         index.remove(Place::of(&name(5)), 5);
         assert_eq!((find(&index, name(5)), find(&index, name(6))), (None, Some(6)));
@@ -242,7 +268,7 @@ mod tests {
             hashes in vec(prop_oneof![1..4_u32, u32::MAX - 2.., 0xd000_0000_u32.., 1_u32..], 100),
             steps in vec(0..100_u32, 0..200),
         ) {
-            let place = |row: u32| Place { part: 0, hash: hashes[row as usize] };
+            let place = |row: u32| Place { hash: hashes[row as usize] };
             let (mut index, mut set) = (Index::default(), BTreeSet::new());
             for row in steps {
                 if set.remove(&row) {

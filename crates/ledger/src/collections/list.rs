@@ -8,8 +8,9 @@ const SEGMENT_ROWS: usize = 4_096;
 /// An append-only list.
 #[derive(Clone, Debug)]
 pub(crate) struct List<T> {
-    segments: Vec<Vec<T>>,
-    len: usize,
+    full: Vec<Vec<T>>,
+    /// The last segment, which a push reaches without reading the list of the others.
+    open: Vec<T>,
 }
 
 impl<T> Default for List<T> {
@@ -20,36 +21,39 @@ impl<T> Default for List<T> {
 
 impl<T> List<T> {
     pub(crate) const fn new() -> Self {
-        Self { segments: Vec::new(), len: 0 }
+        Self { full: Vec::new(), open: Vec::new() }
     }
 
     pub(crate) const fn len(&self) -> usize {
-        self.len
+        self.full.len().wrapping_mul(SEGMENT_ROWS).wrapping_add(self.open.len())
     }
 
     /// Appends a row and says its number.
+    #[inline]
     pub(crate) fn push(&mut self, row: T) -> usize {
-        let number = self.len;
-        self.len = number.wrapping_add(1);
-        if number.is_multiple_of(SEGMENT_ROWS) {
-            self.segments.push(Vec::with_capacity(SEGMENT_ROWS.min(number.max(16))));
+        let number = self.len();
+        if self.open.len() == SEGMENT_ROWS {
+            self.full.push(std::mem::replace(&mut self.open, Vec::with_capacity(SEGMENT_ROWS)));
         }
-        self.segments.last_mut().expect("just made sure of one").push(row);
+        self.open.push(row);
         number
     }
 
     pub(crate) fn get(&self, number: usize) -> Option<&T> {
-        self.segments.get(number / SEGMENT_ROWS)?.get(number % SEGMENT_ROWS)
+        match self.full.get(number / SEGMENT_ROWS) {
+            Some(rows) => rows.get(number % SEGMENT_ROWS),
+            None => self.open.get(number.wrapping_sub(self.full.len().wrapping_mul(SEGMENT_ROWS))),
+        }
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
-        self.segments.iter().flatten()
+        self.full.iter().flatten().chain(&self.open)
     }
 
     /// The first row for which `is_before` is false, when all rows for which it is true come first.
     pub(crate) fn partition_point(&self, is_before: impl Fn(&T) -> bool) -> usize {
-        let segment = self.segments.partition_point(|rows| rows.last().is_some_and(&is_before));
-        let Some(rows) = self.segments.get(segment) else { return self.len() };
+        let segment = self.full.partition_point(|rows| rows.last().is_some_and(&is_before));
+        let rows = self.full.get(segment).unwrap_or(&self.open);
         segment.saturating_mul(SEGMENT_ROWS).saturating_add(rows.partition_point(is_before))
     }
 }

@@ -6,4 +6,5 @@
 pub(crate) mod index;
 pub(crate) mod list;
 pub(crate) mod series;
+pub(crate) mod small_bytes;
 pub(crate) mod table;

@@ -28,6 +28,10 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
         self.len
     }
 
+    pub(crate) fn keys_len(&self) -> usize {
+        self.runs.len()
+    }
+
     /// About how much memory it takes, without what its values point to. Runs count as half full.
     pub(crate) fn bytes(&self) -> usize {
         let keys = self.runs.capacity().saturating_mul(size_of::<(K, Vec<V>)>());

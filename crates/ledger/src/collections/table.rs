@@ -147,6 +147,9 @@ impl<V: Record> Table<V> {
     /// A record and its row.
     #[inline]
     pub(crate) fn find(&self, id: &V::Id) -> Option<(u32, &V)> {
+        if self.len == 0 {
+            return None;
+        }
         self.index.find_map(Place::of(id), |row| {
             let (page, inside) = place(row);
             let record = self.pages.get(page)?.cell(inside)?.as_ref()?;

@@ -160,7 +160,7 @@ extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_who
 
 impl Payment {
     /// Whether it is an order's payout: then no key waits for what becomes of it.
-    fn is_from_order(&self) -> bool {
+    pub(super) fn is_from_order(&self) -> bool {
         OrderId::of_payee(self.debit).is_some() && self.financing.is_none()
     }
 }
@@ -552,7 +552,8 @@ pub(crate) type SpentBy = (OrderId, Vec<u8>);
 /// All channels of a shard, and the requests that wait for them.
 #[derive(Debug, Default)]
 pub(crate) struct Channels {
-    peers: BTreeMap<u16, Channel>,
+    /// By the peer's number. A channel exists from its first use.
+    peers: Vec<Option<Channel>>,
     pending: Waiting,
     /// The unsettled payments of each payer, and the pending requests by the transfer that they undo: derived.
     by_payer: HashMap<AccountId, u32, Fixed>,
@@ -566,15 +567,22 @@ pub(crate) struct Channels {
 
 impl Channels {
     pub(crate) fn peer(&mut self, peer: u16) -> &mut Channel {
-        self.peers.entry(peer).or_default()
+        let peer = usize::from(peer);
+        if self.peers.len() <= peer {
+            self.peers.resize_with(peer.saturating_add(1), || None);
+        }
+        self.peers.get_mut(peer).expect("room was made for it").get_or_insert_default()
     }
 
     pub(crate) fn get(&self, peer: u16) -> Option<&Channel> {
-        self.peers.get(&peer)
+        self.peers.get(usize::from(peer))?.as_ref()
     }
 
     pub(crate) fn peers(&self) -> impl Iterator<Item = (u16, &Channel)> {
-        self.peers.iter().map(|(peer, channel)| (*peer, channel))
+        self.peers
+            .iter()
+            .zip(0..=u16::MAX)
+            .filter_map(|(channel, peer)| Some((peer, channel.as_ref()?)))
     }
 
     /// Puts in a channel as it was written down.
@@ -582,7 +590,7 @@ impl Channels {
         let payers: Vec<AccountId> =
             channel.unsettled().map(|(_, payment)| payment.debit).collect();
         payers.into_iter().for_each(|payer| self.count_payer(payer));
-        self.peers.insert(peer, channel);
+        *self.peer(peer) = channel;
     }
 
     /// The requests that wait, by their transfers, in the order of the log.
@@ -591,6 +599,7 @@ impl Channels {
     }
 
     /// The pending request under a key.
+    #[inline]
     pub(crate) fn by_key(&self, scoped: &ScopedKey) -> Option<(TransferId, &Pending)> {
         self.pending.by_key(scoped)
     }
@@ -628,7 +637,8 @@ impl Channels {
         reached.insert(peer);
         if *reached != before {
             self.sent_to.insert(peer);
-            self.peers.entry(peer).or_default().send(message.clone());
+            let message = message.clone();
+            self.peer(peer).send(message);
         }
     }
 
@@ -718,7 +728,7 @@ impl Channels {
     pub(crate) fn are_sound(&self) -> bool {
         let mut open: HashMap<TransferId, u64, Fixed> = HashMap::default();
         let mut payers: HashMap<AccountId, u32, Fixed> = HashMap::default();
-        for channel in self.peers.values() {
+        for channel in self.peers.iter().flatten() {
             let Cursors { dropped, acked, settled, unsettled, .. } = channel.cursors;
             let last = channel.last();
             let is_ordered = dropped <= acked && acked <= last && settled <= last;
@@ -754,7 +764,7 @@ impl Channels {
 
     /// Their part in the digest.
     pub(crate) fn digest(&self) -> u128 {
-        let channels = self.peers.iter().map(|(peer, channel)| channel.digest(*peer));
+        let channels = self.peers().map(|(peer, channel)| channel.digest(peer));
         let pending = self.pending.iter().map(|waiting| hash::part(&waiting));
         channels.chain(pending).fold(0, u128::wrapping_add)
     }

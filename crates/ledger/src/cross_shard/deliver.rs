@@ -111,7 +111,12 @@ impl Ledger {
 
     /// Money from another shard: its shard owes us, and we owe the payee. Of a reversal the payee was the payer: he gets
     /// his money even when he is frozen, and it stays frozen with the rest.
-    fn take_payment(&mut self, position: u16, from: u16, payment: &Payment) -> Result<(), Refusal> {
+    pub(super) fn take_payment(
+        &mut self,
+        position: u16,
+        from: u16,
+        payment: &Payment,
+    ) -> Result<(), Refusal> {
         let Payment { transfer, debit, credit, amount, currency, kind, reverses, .. } = *payment;
         if let Some(order) = OrderId::of_payee(credit).filter(|_| kind == JournalKind::Order) {
             return self.take_paid(position, from, (order, payment)).map_err(refusal);

@@ -31,6 +31,25 @@ pub(crate) struct Dispatch {
 }
 
 impl Dispatch {
+    #[inline]
+    pub(super) const fn payment(&self, transfer: TransferId, away: &RemoteLeg) -> Payment {
+        let Self { currency, kind, legs, reverses, origin, financing, .. } = *self;
+        let RemoteLeg { leg, debit, credit, amount } = *away;
+        Payment {
+            transfer,
+            debit,
+            credit,
+            amount,
+            currency,
+            kind,
+            leg,
+            is_whole: legs == 1,
+            reverses,
+            origin,
+            financing,
+        }
+    }
+
     /// No payment at all: the key waits for [`crate::Effect::Answer`].
     pub(crate) fn until_answered(currency: Currency) -> Self {
         let (kind, away) = (JournalKind::Order, Vec::new());
@@ -92,28 +111,12 @@ impl Ledger {
         dispatch: Dispatch,
     ) {
         let transfer = self.transfer_at(position);
-        let Dispatch { currency, kind, legs, away, reverses, spent_by, origin, financing } =
-            dispatch;
         let mut open = 0_u64;
-        for RemoteLeg { leg, debit, credit, amount } in away {
-            open |= 1_u64.checked_shl(u32::from(leg)).unwrap_or(0);
-            let is_whole = legs == 1;
-            let payment = Payment {
-                transfer,
-                debit,
-                credit,
-                amount,
-                currency,
-                kind,
-                leg,
-                is_whole,
-                reverses,
-                origin,
-                financing,
-            };
-            let peer = self.shard_of(&credit);
-            self.channels.pay(peer, payment);
+        for away in &dispatch.away {
+            open |= 1_u64.checked_shl(u32::from(away.leg)).unwrap_or(0);
+            self.channels.pay(self.shard_of(&away.credit), dispatch.payment(transfer, away));
         }
+        let Dispatch { reverses, spent_by, .. } = dispatch;
         let (returned, why) = (0, None);
         let pending = Pending { scoped, fingerprint, open, returned, why, reverses, spent_by };
         self.keep_pending(transfer, pending);

@@ -40,6 +40,8 @@ pub struct Directory {
     digest: u128,
     /// Derived, because every payment asks.
     isolates_tenants: bool,
+    /// Derived, likewise.
+    level: Option<u32>,
 }
 
 /// What stands in front of the records.
@@ -124,10 +126,7 @@ impl Directory {
     /// The feature level.
     #[must_use]
     pub fn level(&self) -> u32 {
-        match self.get(&Name::Level) {
-            Some(Record::Level(level)) => *level,
-            Some(_) | None => LEVEL_FIRST,
-        }
+        self.level.unwrap_or(LEVEL_FIRST)
     }
 
     /// Whether tenants need the operator's permission to pay each other.
@@ -204,6 +203,9 @@ impl Directory {
             *given = given.saturating_add(1);
         }
         self.by_version.insert(version, name.clone());
+        if name == Name::Level {
+            self.level = if let Record::Level(level) = record { Some(level) } else { None };
+        }
         self.records.insert(name, (version, record));
         self.isolates_tenants = match self.get(&Name::AllTenants) {
             Some(record) => *record != Record::Allowed,

@@ -195,7 +195,7 @@ impl Ledger {
     pub(crate) fn put_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
         let bytes = value.len().saturating_add(CHILD_OVERHEAD_BYTES);
         self.output.child_bytes = self.output.child_bytes.saturating_add(bytes);
-        self.recent.keep_child(self.now, (parent, sequence), value.into());
+        self.recent.keep_child(self.now, (parent, sequence), value);
     }
 
     /// Takes a sequence that no other call returns.

@@ -22,6 +22,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::hold::Hold;
 use crate::codec;
+use crate::codec::Short;
 use crate::hash;
 use crate::history::children::{Child, Family, Parent, Sequence};
 use crate::history::journal::{JournalKind, Posting, PostingKey};
@@ -84,45 +85,52 @@ impl ColdName {
     }
 
     #[inline]
-    fn put_key(&self, key: &mut Vec<u8>) {
+    fn put_key(&self, to: &mut Vec<u8>) {
+        let mut key = Short::new();
+        self.put_fields(&mut key);
+        key.move_to(to);
+    }
+
+    #[inline]
+    fn put_fields(&self, key: &mut Short) {
         match self {
             Self::Outcome(scoped) => {
-                key.push(b'o');
-                key.extend_from_slice(&scoped.tenant.0.to_be_bytes());
-                key.extend_from_slice(&scoped.subject.to_be_bytes());
-                codec::put_cold(&scoped.operation, key);
-                key.extend_from_slice(&scoped.key.to_u128().to_be_bytes());
+                key.put([b'o']);
+                key.put(scoped.tenant.0.to_be_bytes());
+                key.put(scoped.subject.to_be_bytes());
+                key.put([scoped.operation as u8]);
+                key.put(scoped.key.to_u128().to_be_bytes());
             }
             Self::Hold(hold) => {
-                key.push(b'h');
-                key.extend_from_slice(&hold.to_u128().to_be_bytes());
+                key.put([b'h']);
+                key.put(hold.to_u128().to_be_bytes());
             }
             Self::Order(order) => {
-                key.push(b's');
-                key.extend_from_slice(&order.to_u128().to_be_bytes());
+                key.put([b's']);
+                key.put(order.to_u128().to_be_bytes());
             }
             Self::Newest(parent) => put_parent(*parent, key),
             Self::Child(parent, Sequence { at, index, number }) => {
                 put_parent(*parent, key);
-                key.extend_from_slice(&at.0.to_be_bytes());
-                key.extend_from_slice(&index.to_be_bytes());
-                key.extend_from_slice(&number.to_be_bytes());
+                key.put(at.0.to_be_bytes());
+                key.put(index.to_be_bytes());
+                key.put(number.to_be_bytes());
             }
             Self::Reversal(transfer) => put_transfer(b'r', *transfer, key),
             Self::Legs(transfer) => put_transfer(b'j', *transfer, key),
             Self::Incoming(transfer) => put_transfer(b'i', *transfer, key),
             Self::Event(EventKey { account, place: EventPlace { index, number } }) => {
-                key.push(b'e');
-                key.extend_from_slice(&account.to_u128().to_be_bytes());
-                key.extend_from_slice(&index.to_be_bytes());
-                key.extend_from_slice(&number.to_be_bytes());
+                key.put([b'e']);
+                key.put(account.to_u128().to_be_bytes());
+                key.put(index.to_be_bytes());
+                key.put(number.to_be_bytes());
             }
             Self::Posting(posting) => {
-                key.push(b'p');
-                key.extend_from_slice(&posting.account.to_u128().to_be_bytes());
-                key.extend_from_slice(&posting.index.to_be_bytes());
-                key.extend_from_slice(&posting.position.to_be_bytes());
-                key.push(posting.line);
+                key.put([b'p']);
+                key.put(posting.account.to_u128().to_be_bytes());
+                key.put(posting.index.to_be_bytes());
+                key.put(posting.position.to_be_bytes());
+                key.put([posting.line]);
             }
         }
     }
@@ -205,9 +213,10 @@ impl Fields<'_> {
     }
 }
 
-fn put_parent(parent: Parent, key: &mut Vec<u8>) {
-    key.extend_from_slice(&[b'x', parent.family.0]);
-    key.extend_from_slice(&parent.owner.to_be_bytes());
+#[inline]
+fn put_parent(parent: Parent, key: &mut Short) {
+    key.put([b'x', parent.family.0]);
+    key.put(parent.owner.to_be_bytes());
 }
 
 /// The part of a child record's key that names its parent. `None` for other records.
@@ -217,11 +226,12 @@ pub fn parent_key(key: &[u8]) -> Option<&[u8]> {
     key.get(..BYTES).filter(|prefix| prefix.starts_with(b"x"))
 }
 
-fn put_transfer(kind: u8, transfer: TransferId, key: &mut Vec<u8>) {
-    key.push(kind);
-    key.extend_from_slice(&transfer.shard.to_be_bytes());
-    key.extend_from_slice(&transfer.index.to_be_bytes());
-    key.extend_from_slice(&transfer.position.to_be_bytes());
+#[inline]
+fn put_transfer(kind: u8, transfer: TransferId, key: &mut Short) {
+    key.put([kind]);
+    key.put(transfer.shard.to_be_bytes());
+    key.put(transfer.index.to_be_bytes());
+    key.put(transfer.position.to_be_bytes());
 }
 
 /// When the idempotency key in a name was made, by its maker's clock, if it tells. What all names of a volume are older than is
@@ -289,6 +299,7 @@ impl ColdRecord {
     }
 
     /// Writes a posting. The name of a transfer that has it from elsewhere follows the rest, where there is one.
+    #[inline]
     pub(crate) fn set_posting(&mut self, posting: &Posting) {
         self.set(&ColdName::Posting(posting.key), &PostingBody::of(posting));
         if let Some(part_of) = posting.part_of {
@@ -319,6 +330,23 @@ pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
 /// A posting's part in the digest. Its name is in it, so it is hashed once only: there are two for every transfer.
 pub(crate) fn posting_part(posting: &Posting) -> u128 {
     hash::part(&(b'p', posting))
+}
+
+/// The parts of the other records that payments leave. Each equals that of its [`ColdName`] and [`ColdValue`], whose variants hash as
+/// their numbers, and is computed without building them.
+#[inline]
+pub(crate) fn outcome_part(scoped: &ScopedKey, kept: &KeptOutcome) -> u128 {
+    hash::part(&(0_isize, scoped, 0_isize, kept))
+}
+
+#[inline]
+pub(crate) fn incoming_part(transfer: &TransferId, incoming: &Incoming) -> u128 {
+    hash::part(&(5_isize, transfer, 5_isize, incoming))
+}
+
+#[inline]
+pub(crate) fn event_part(key: &EventKey, event: &Event) -> u128 {
+    hash::part(&(7_isize, key, 7_isize, event))
 }
 
 /// A child record's part in the digest. Its value may be long, and is hashed by itself.

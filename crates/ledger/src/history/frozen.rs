@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use crate::directory::LEVEL_3;
 use crate::history::recent::Chunk;
 use crate::ledger::Ledger;
 use crate::model::id::Time;
@@ -16,6 +17,8 @@ mod records;
 pub struct History {
     shard: u16,
     number: u64,
+    accounts: usize,
+    is_packed: bool,
     chunks: Vec<Arc<Chunk>>,
 }
 
@@ -39,7 +42,14 @@ impl Ledger {
     /// What was frozen before and is not [evicted](Self::evict) is part of it again: whoever has written a volume evicts before he freezes.
     pub fn freeze_history(&mut self) -> History {
         let number = self.recent.open_number();
-        History { shard: self.books.shard, number, chunks: self.recent.freeze() }
+        let (accounts, is_packed) = (self.accounts.len(), self.directory.level() >= LEVEL_3);
+        History {
+            shard: self.books.shard,
+            number,
+            accounts,
+            is_packed,
+            chunks: self.recent.freeze(),
+        }
     }
 
     /// Lets go of a history by its [number](History::number), once look-ups find it in a volume.
@@ -66,10 +76,16 @@ impl History {
         self.chunks.iter().fold(0, |sum: u128, chunk| sum.wrapping_add(chunk.digest))
     }
 
-    /// A bound on its records: there are never more.
+    /// Whether its volume may be packed. Snapshots carry volumes to other nodes, so that needs feature level 3.
     #[must_use]
-    pub fn records_max(&self) -> u64 {
-        self.chunks.iter().map(|chunk| chunk.records_max()).fold(0, u64::saturating_add)
+    pub const fn is_packed(&self) -> bool {
+        self.is_packed
+    }
+
+    /// A bound on the items in its volume's filter. An account's postings share one, as do its events, and a parent's children.
+    #[must_use]
+    pub fn filter_items_max(&self) -> u64 {
+        self.chunks.iter().map(|chunk| chunk.filter_items_max(self.accounts) as u64).sum()
     }
 
     /// The log times of its first and its last record; `None` when it has none.

@@ -144,6 +144,7 @@ impl Row {
         TransferId { shard, index: self.index, position: self.position }
     }
 
+    #[inline]
     pub(crate) fn debit_posting(&self, links: Links) -> Posting {
         Posting {
             key: PostingKey {
@@ -162,6 +163,7 @@ impl Row {
         }
     }
 
+    #[inline]
     pub(crate) fn credit_posting(&self, links: Links) -> Posting {
         Posting {
             key: PostingKey {
@@ -194,6 +196,11 @@ impl LinePlace {
 
     pub(crate) const fn credit(row: u64) -> Self {
         Self(row.wrapping_add(1).wrapping_mul(2).wrapping_add(1))
+    }
+
+    /// How many lines lie between the start of a row and this one. `None` if it is before that row.
+    pub(crate) fn number_from(self, row: u64) -> Option<usize> {
+        self.0.checked_sub(Self::debit(row).0)?.try_into().ok()
     }
 
     /// The row's number, and whether it is the row's credit.

@@ -20,3 +20,4 @@ pub(crate) mod journal;
 pub(crate) mod recent;
 mod reports;
 pub(crate) mod retention;
+pub mod runs;

@@ -7,7 +7,7 @@
 //! Outcomes, ended holds and ended orders that are forgotten before any volume has them are taken out, so that their names can be used
 //! anew and no volume ever has a name twice.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -19,9 +19,11 @@ use crate::accounts::hold::Hold;
 use crate::collections::index::{Index, Place};
 use crate::collections::list::List;
 use crate::collections::series::Series;
+use crate::collections::small_bytes::SmallBytes;
 use crate::hash::{self, Fixed};
 use crate::history::children::{Child, ChildScan, Direction, Parent, Sequence};
 use crate::history::cold::{ColdName, ColdValue, Incoming, KeptOutcome, child_part, posting_part};
+use crate::history::cold::{event_part, incoming_part, outcome_part};
 use crate::history::frozen::HistoryBytes;
 use crate::history::journal::{JournalKind, LinePlace, Links, PostingKey, Remote, Row};
 use crate::history::retention::Retention;
@@ -64,7 +66,7 @@ impl OutcomeRow {
     }
 
     fn digest(&self) -> u128 {
-        cold_part(ColdName::Outcome(self.scoped()), ColdValue::Outcome(self.kept()))
+        outcome_part(&self.scoped(), &self.kept())
     }
 }
 
@@ -139,31 +141,49 @@ fn order_part(order: &Order) -> u128 {
 /// so they need no index; one that did not would be kept apart.
 #[derive(Clone, Debug, Default)]
 struct Arrivals {
-    in_order: BTreeMap<u16, List<(TransferId, Incoming)>>,
+    /// By the sender's number.
+    in_order: Vec<ArrivalsFrom>,
     others: HashMap<TransferId, Incoming, Fixed>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct ArrivalsFrom {
+    /// Kept apart from its row, which has long left the processor's cache.
+    last: Option<TransferId>,
+    rows: List<(TransferId, Incoming)>,
 }
 
 impl Arrivals {
     fn insert(&mut self, transfer: TransferId, incoming: Incoming) {
-        let before = self.in_order.entry(transfer.shard).or_default();
-        let last = before.len().checked_sub(1).and_then(|last| before.get(last));
-        if last.is_none_or(|(last, _)| *last < transfer) {
-            before.push((transfer, incoming));
+        let shard = usize::from(transfer.shard);
+        if self.in_order.len() <= shard {
+            self.in_order.resize_with(shard.saturating_add(1), ArrivalsFrom::default);
+        }
+        if let Some(before) =
+            self.in_order.get_mut(shard).filter(|before| before.last < Some(transfer))
+        {
+            before.last = Some(transfer);
+            before.rows.push((transfer, incoming));
         } else {
             self.others.insert(transfer, incoming);
         }
     }
 
     fn get(&self, transfer: &TransferId) -> Option<&Incoming> {
-        let in_order = self.in_order.get(&transfer.shard).and_then(|arrived| {
-            let number = arrived.partition_point(|(name, _)| name < transfer);
-            arrived.get(number).filter(|(name, _)| name == transfer).map(|(_, incoming)| incoming)
-        });
+        let in_order = self.in_order.get(usize::from(transfer.shard)).and_then(
+            |ArrivalsFrom { rows: arrived, .. }| {
+                let number = arrived.partition_point(|(name, _)| name < transfer);
+                arrived
+                    .get(number)
+                    .filter(|(name, _)| name == transfer)
+                    .map(|(_, incoming)| incoming)
+            },
+        );
         self.others.get(transfer).or(in_order)
     }
 
     fn len(&self) -> usize {
-        let in_order = self.in_order.values().map(List::len);
+        let in_order = self.in_order.iter().map(|from| from.rows.len());
         in_order.fold(self.others.len(), usize::saturating_add)
     }
 
@@ -171,7 +191,7 @@ impl Arrivals {
         let others = self.others.iter().map(|(transfer, incoming)| (*transfer, incoming));
         let is_newest =
             |(transfer, _): &&(TransferId, Incoming)| !self.others.contains_key(transfer);
-        let in_order = self.in_order.values().flat_map(List::iter).filter(is_newest);
+        let in_order = self.in_order.iter().flat_map(|from| from.rows.iter()).filter(is_newest);
         in_order.map(|(transfer, incoming)| (*transfer, incoming)).chain(others)
     }
 }
@@ -187,10 +207,11 @@ pub(crate) struct Chunk {
     pub(crate) orders: HashMap<OrderId, Order, Fixed>,
     pub(crate) reversals: HashMap<TransferId, TransferId, Fixed>,
     pub(crate) events: Series<AccountId, EventPlace, Event>,
-    pub(crate) children: Series<Parent, Sequence, Arc<[u8]>>,
+    pub(crate) children: Series<Parent, Sequence, SmallBytes>,
     incoming: Arrivals,
     /// What due accounts stand for, as their rows number it.
     remotes: List<Remote>,
+    pub(crate) multi_leg_journals: usize,
     pub(crate) times: Option<(Time, Time)>,
     pub(crate) digest: u128,
     outcomes: Outcomes,
@@ -212,6 +233,7 @@ impl Chunk {
             children: Series::new(),
             incoming: Arrivals::default(),
             remotes: List::new(),
+            multi_leg_journals: 0,
             times: None,
             digest: 0,
             outcomes: Outcomes::new(outcomes),
@@ -234,19 +256,20 @@ impl Chunk {
         bytes.chain([self.events.bytes(), self.children.bytes(), self.value_bytes]).sum()
     }
 
-    /// A bound on its records: a row has two postings, and its journal perhaps a record of its legs.
-    pub(crate) fn records_max(&self) -> u64 {
-        let rows = self.rows.len().saturating_mul(3);
+    /// A bound on its filter items, in a ledger with so many accounts.
+    pub(crate) fn filter_items_max(&self, accounts: usize) -> usize {
+        let with_postings = self.rows.len().saturating_mul(2).min(accounts);
         let others = [
+            self.multi_leg_journals,
+            self.outcomes.rows.len(),
             self.holds.len(),
             self.orders.len(),
             self.reversals.len(),
-            self.events.len(),
-            self.children.len(),
+            self.events.keys_len(),
+            self.children.keys_len(),
             self.incoming.len(),
         ];
-        let records = others.into_iter().fold(rows, usize::saturating_add);
-        u64::try_from(records.saturating_add(self.outcomes.rows.len())).unwrap_or(u64::MAX)
+        others.into_iter().fold(with_postings, usize::saturating_add)
     }
 
     /// The outcomes that are not forgotten, in the order of their execution.
@@ -264,6 +287,7 @@ impl Chunk {
     }
 
     /// What a row of this chunk knows of elsewhere.
+    #[inline]
     pub(crate) fn links(&self, row: &Row) -> Links {
         let reverses = match row.kind {
             JournalKind::Reversal => self.reverses.get(&(row.index, row.position)).copied(),
@@ -274,10 +298,12 @@ impl Chunk {
             | JournalKind::Order
             | JournalKind::Refund => None,
         };
-        let remote = row.remote.and_then(|number| {
-            self.remotes.get(usize::try_from(number.get()).ok()?.checked_sub(1)?).copied()
-        });
-        Links { reverses, remote }
+        Links { reverses, remote: self.remote(row) }
+    }
+
+    #[inline]
+    pub(crate) fn remote(&self, row: &Row) -> Option<Remote> {
+        self.remotes.get(usize::try_from(row.remote?.get()).ok()?.checked_sub(1)?).copied()
     }
 
     /// Payments that other shards sent, by their names there, in no order that means anything.
@@ -501,8 +527,7 @@ impl Recent {
     }
 
     pub(crate) fn keep_event(&mut self, key: EventKey, event: Event) {
-        let part = cold_part(ColdName::Event(key), ColdValue::Event(event.clone()));
-        self.open.count(event.at, part);
+        self.open.count(event.at, event_part(&key, &event));
         self.open.value_bytes = self.open.value_bytes.saturating_add(event.what.len());
         self.open.events.insert(key.account, key.place, event);
     }
@@ -528,14 +553,14 @@ impl Recent {
         chunks.flat_map(move |chunk| chunk.events.range(first.account, first.place, last.place))
     }
 
-    pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: Arc<[u8]>) {
-        self.open.count(now, child_part(ColdName::Child(key.0, key.1), &value));
+    pub(crate) fn keep_child(&mut self, now: Time, key: (Parent, Sequence), value: &[u8]) {
+        self.open.count(now, child_part(ColdName::Child(key.0, key.1), value));
         self.open.value_bytes = self.open.value_bytes.saturating_add(value.len());
-        self.open.children.insert(key.0, key.1, value);
+        self.open.children.insert(key.0, key.1, value.into());
     }
 
     pub(crate) fn newest_child(&self, parent: Parent) -> Option<&[u8]> {
-        self.chunks().find_map(|chunk| chunk.children.last(&parent).map(Arc::as_ref))
+        self.chunks().find_map(|chunk| chunk.children.last(&parent).map(|value| &**value))
     }
 
     pub(crate) fn children(&self, scan: &ChildScan) -> Vec<Child> {
@@ -543,7 +568,7 @@ impl Recent {
         for chunk in self.chunks() {
             let range = chunk.children.range(scan.parent, scan.after, scan.before);
             let range = range.filter(|(sequence, _)| ![scan.after, scan.before].contains(sequence));
-            let all = range.map(|(sequence, value)| Child { sequence, value: value.clone() });
+            let all = range.map(|(sequence, value)| Child { sequence, value: value.to_shared() });
             match scan.direction {
                 Direction::OldestFirst => scan.merge(&mut found, all.take(limit)),
                 Direction::NewestFirst => scan.merge(&mut found, all.rev().take(limit)),
@@ -553,15 +578,13 @@ impl Recent {
     }
 
     pub(crate) fn keep_incoming(&mut self, transfer: TransferId, incoming: Incoming) {
-        let (name, value) = (ColdName::Incoming(transfer), ColdValue::Incoming(incoming));
-        self.open.count(incoming.at, cold_part(name, value));
+        self.open.count(incoming.at, incoming_part(&transfer, &incoming));
         self.open.incoming.insert(transfer, incoming);
     }
 
     pub(crate) fn keep_row(&mut self, mut row: Row, links: Links) {
-        for posting in [row.debit_posting(links), row.credit_posting(links)] {
-            self.open.count(row.at, posting_part(&posting));
-        }
+        let debit = posting_part(&row.debit_posting(links));
+        self.open.count(row.at, debit.wrapping_add(posting_part(&row.credit_posting(links))));
         for side in [row.debit, row.credit] {
             self.lines = self.lines.wrapping_add(u64::from(!AccountKind::reserves(side)));
         }
@@ -579,6 +602,7 @@ impl Recent {
     /// Counts the record that a journal of several legs will have of its own.
     pub(crate) fn keep_legs(&mut self, at: Time, name: ColdName, value: ColdValue) {
         self.open.count(at, cold_part(name, value));
+        self.open.multi_leg_journals = self.open.multi_leg_journals.saturating_add(1);
     }
 
     /// Freezes the open chunk, and says which chunks the next volume must have.

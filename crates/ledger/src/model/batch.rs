@@ -308,6 +308,7 @@ impl Command {
 
     /// What it does, as far as keys are concerned.
     #[must_use]
+    #[inline]
     pub const fn operation(&self) -> Operation {
         match self {
             Self::Open { .. } => Operation::Open,
@@ -465,6 +466,7 @@ impl Command {
 
     /// The account, hold or order that it is about, as its 16 bytes: part of the key's scope, and what routing reads.
     #[must_use]
+    #[inline]
     pub const fn subject(&self) -> u128 {
         match self {
             Self::Open { account, .. }
@@ -511,6 +513,7 @@ pub struct Request {
 impl Request {
     /// The key within its scope.
     #[must_use]
+    #[inline]
     pub const fn scoped_key(&self) -> ScopedKey {
         ScopedKey {
             key: self.key,
@@ -612,6 +615,7 @@ fn split_record(bytes: &[u8]) -> Result<(&[u8], &[u8]), BatchError> {
 ///
 /// # Errors
 /// [`BatchError::Record`] when it is no request, or a request whose fields are out of their ranges.
+#[inline]
 pub fn get_record(record: &[u8], position: usize) -> Result<Request, BatchError> {
     let read = transfer::get(record).map_or_else(|| codec::get_hot(record), Ok);
     read.map_err(|error| BatchError::Record { position, why: error.to_string() })
@@ -685,36 +689,28 @@ impl Batch {
         Ok(Self { at, requests, fingerprints })
     }
 
-    /// Deals the requests into `parts` batches with the same stamp, keeping their order. `part_of` has an entry for each request.
-    #[must_use]
-    pub fn split(self, parts: usize, part_of: &[usize]) -> Vec<Self> {
-        // Each part is likely to get as many messages as requests.
-        let room = self.requests.len().div_ceil(parts.max(1)).saturating_mul(2);
-        let mut batches: Vec<Self> = (0..parts).map(|_| Self::empty(self.at)).collect();
-        for ((request, fingerprint), part) in
-            self.requests.into_iter().zip(self.fingerprints).zip(part_of)
-        {
-            let batch = batches.get_mut(*part).expect("the caller names one of the parts");
-            if batch.requests.is_empty() {
-                batch.requests.reserve(room);
-                batch.fingerprints.reserve(room);
-            }
-            batch.requests.push(request);
-            batch.fingerprints.push(fingerprint);
-        }
-        batches
-    }
-
     /// A batch that only lets time pass.
     #[must_use]
     pub const fn empty(at: Time) -> Self {
         Self { at, requests: Vec::new(), fingerprints: Vec::new() }
     }
 
-    /// Removes the requests, and keeps their memory.
-    pub fn clear(&mut self) {
+    /// Empties it for another stamp, and keeps its memory.
+    pub fn reset(&mut self, at: Time) {
+        self.at = at;
         self.requests.clear();
         self.fingerprints.clear();
+    }
+
+    #[inline]
+    pub(crate) fn push(&mut self, request: Request, fingerprint: u128) {
+        self.requests.push(request);
+        self.fingerprints.push(fingerprint);
+    }
+
+    /// One of [`Self::items`].
+    pub(crate) fn item(&self, place: usize) -> Option<(&Request, u128)> {
+        self.requests.get(place).zip(self.fingerprints.get(place).copied())
     }
 
     /// Appends as many deliveries as fit, and says whether all did. They have no key, and so need no fingerprint.
@@ -760,6 +756,20 @@ impl Batch {
     /// # Errors
     /// When the bytes are no batch, to the last one.
     pub fn decode(bytes: &[u8]) -> Result<Self, BatchError> {
+        let (at, count, records) = Self::decode_head(bytes)?;
+        let mut batch = Self {
+            at,
+            requests: Vec::with_capacity(count),
+            fingerprints: Vec::with_capacity(count),
+        };
+        Self::decode_records(records, count, |request, fingerprint| {
+            batch.push(request, fingerprint);
+        })?;
+        Ok(batch)
+    }
+
+    /// A batch's stamp, its count, and its records.
+    pub(crate) fn decode_head(bytes: &[u8]) -> Result<(Time, usize, &[u8]), BatchError> {
         let (version, rest) = bytes.split_first().ok_or(BatchError::Short)?;
         if *version != codec::FORMAT {
             return Err(BatchError::Format(*version));
@@ -771,21 +781,24 @@ impl Batch {
         if count > BATCH_REQUESTS_MAX {
             return Err(BatchError::TooLarge);
         }
-        let mut requests = Vec::with_capacity(count);
-        let mut fingerprints = Vec::with_capacity(count);
-        for record in records(rest) {
-            let record = record?;
-            if requests.len() == count {
-                return Err(BatchError::TooLarge);
-            }
-            let request = get_record(record, requests.len())?;
-            fingerprints.push(fingerprint(&request, record));
-            requests.push(request);
+        Ok((Time(u64::from_le_bytes(*stamp)), count, rest))
+    }
+
+    /// Reads exactly `count` requests, each with its fingerprint.
+    #[inline]
+    pub(crate) fn decode_records(
+        bytes: &[u8],
+        count: usize,
+        mut take: impl FnMut(Request, u128),
+    ) -> Result<(), BatchError> {
+        let mut records = records(bytes);
+        for position in 0..count {
+            let record = records.next().ok_or(BatchError::Short)??;
+            let request = get_record(record, position)?;
+            let fingerprint = fingerprint(&request, record);
+            take(request, fingerprint);
         }
-        if requests.len() != count {
-            return Err(BatchError::Short);
-        }
-        Ok(Self { at: Time(u64::from_le_bytes(*stamp)), requests, fingerprints })
+        records.next().transpose()?.map_or(Ok(()), |_| Err(BatchError::TooLarge))
     }
 }
 
@@ -798,6 +811,10 @@ fn fingerprint(request: &Request, record: &[u8]) -> u128 {
 }
 
 fn command_fingerprint(command: &Command, encoded: &[u8]) -> u128 {
+    // A message has no key, so nothing is compared with it.
+    if let Command::Deliver { .. } = command {
+        return 0;
+    }
     if let Command::Attached(attached) = command {
         return attached.fingerprint();
     }

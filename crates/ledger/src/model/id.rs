@@ -220,11 +220,16 @@ impl OrderId {
 }
 
 fn read_hex(text: &str) -> Result<u128, IdError> {
-    let digits: String = text.chars().filter(|c| *c != '-').collect();
-    if digits.len() != 32 || !digits.bytes().all(|b| b.is_ascii_hexdigit()) {
-        return Err(IdError::Digits);
+    let (mut bits, mut digits) = (0_u128, 0_usize);
+    for byte in text.bytes().filter(|byte| *byte != b'-') {
+        if !byte.is_ascii_hexdigit() {
+            return Err(IdError::Digits);
+        }
+        // Letters have bit 6. A branch would be guessed wrongly for every other digit of an id.
+        bits = bits << 4 | u128::from((byte & 0xf).wrapping_add((byte >> 6).wrapping_mul(9)));
+        digits = digits.saturating_add(1);
     }
-    u128::from_str_radix(&digits, 16).map_err(|_| IdError::Digits)
+    if digits == 32 { Ok(bits) } else { Err(IdError::Digits) }
 }
 
 /// A transfer, named by where its journal stands: it says itself which shard's log to ask, and where.

@@ -266,7 +266,9 @@ impl Orders {
                     by_deadline.remove(&(due, order.id));
                 }
             }
-            by_deadline.extend(order.due.map(|due| (due, order.id)));
+            if before.is_none_or(|before| before.order.due != order.due) {
+                by_deadline.extend(order.due.map(|due| (due, order.id)));
+            }
             idle.extend(is_idle.then(|| idle_key(&order)));
             let part = hash::word(&order);
             *digest = digest.wrapping_add(part.into());

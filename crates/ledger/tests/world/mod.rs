@@ -166,6 +166,7 @@ impl World {
             }
         }
         assert_eq!(sum, image.history().digest());
+        assert_is_stored_whole(image.history());
         self.generations.push(Generation {
             pages: image.pages().collect(),
             cold: self.cold.clone(),
@@ -301,6 +302,27 @@ impl World {
         let filed = self.cold.get(&name.key())?;
         Some(ColdValue::read(name, &filed.value).unwrap())
     }
+}
+
+/// What a volume is given unpacks to the history's records.
+fn assert_is_stored_whole(history: &ledger::History) {
+    let mut expected = history.records();
+    let mut check = |key: &[u8], value: &[u8]| {
+        let record = expected.next().unwrap();
+        assert_eq!((key, value), (&*record.key, &*record.value));
+    };
+    let stored = history.store(|stored| match stored {
+        ledger::runs::Stored::Record(record) => {
+            check(&record.key, &record.value);
+            Ok(())
+        }
+        ledger::runs::Stored::Run { first, packed, .. } => {
+            ledger::runs::unpack(first, packed, &mut check)
+                .filter(|()| history.is_packed())
+                .ok_or(())
+        }
+    });
+    assert_eq!((stored, expected.next()), (Ok(()), None));
 }
 
 /// When an outcome or the end of a hold was decided; `None` for history.

@@ -1,5 +1,8 @@
 //! The shares that were opened, as they are stored: whoever takes the next one copies the others, and reads none of them.
 
+use bincode::de::Decoder;
+use bincode::de::read::Reader;
+use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount};
 
@@ -9,8 +12,24 @@ const RECEIVER_BYTES: usize = 16;
 const SHARE_BYTES: usize = 24;
 
 /// Shares one after the other: 16 bytes for the receiver and 8 for the amount, both little-endian.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode)]
 pub(super) struct Opened(Vec<u8>);
+
+/// Leaves room for every share. So the next one moves nothing, and the allocator hands out the same block again and again.
+impl<C> Decode<C> for Opened {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        const BYTES_MAX: usize = super::SHARES_MAX * SHARE_BYTES;
+        let (len, mut bytes) = (usize::decode(decoder)?, Vec::with_capacity(BYTES_MAX));
+        if len > BYTES_MAX {
+            return Err(DecodeError::LimitExceeded);
+        }
+        bytes.resize(len, 0);
+        decoder.reader().read(&mut bytes)?;
+        Ok(Self(bytes))
+    }
+}
+
+bincode::impl_borrow_decode!(Opened);
 
 impl Opened {
     /// How many.
@@ -31,7 +50,6 @@ impl Opened {
 
     /// One more.
     pub(super) fn push(&mut self, Share { receiver, amount }: Share) {
-        self.0.reserve_exact(SHARE_BYTES);
         self.0.extend_from_slice(&receiver.to_u128().to_le_bytes());
         self.0.extend_from_slice(&amount.minor().to_le_bytes());
     }

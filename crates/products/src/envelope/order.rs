@@ -113,12 +113,14 @@ impl Body {
     }
 
     fn step(&self) -> Step {
-        Step::new(encode(self), self.envelope.expires_at)
+        let mut bytes = Vec::with_capacity(BYTES);
+        codec::put_hot(self, &mut bytes);
+        Step::new(bytes, self.envelope.expires_at)
     }
 }
 
 fn encode(content: &impl Encode) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(BYTES);
+    let mut bytes = Vec::with_capacity(64);
     codec::put_hot(content, &mut bytes);
     bytes
 }
@@ -171,9 +173,10 @@ impl Product for Envelopes {
     }
 
     fn listing(&self, order: &Order) -> Option<Listing> {
-        let Body { sender, is_paid, envelope, .. } = Body::of(order);
+        // Every claim asks, so the shares are not copied.
+        let (sender, is_paid) = codec::peek_hot(&order.body).ok()?;
         let state = match order.ended_at {
-            Some(_) if envelope.left == 0 => lists::ENVELOPE_EMPTY,
+            Some(_) if Body::of(order).envelope.left == 0 => lists::ENVELOPE_EMPTY,
             Some(_) => lists::ENVELOPE_EXPIRED,
             None if is_paid => lists::ENVELOPE_OPEN,
             None => lists::ENVELOPE_UNPAID,

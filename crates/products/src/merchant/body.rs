@@ -80,6 +80,11 @@ impl Body {
         codec::get_hot(&order.body).expect("a charge's body was written here")
     }
 
+    /// The first three fields of an order's body. The ledger's indexes ask for them several times in each step.
+    pub(super) fn head(order: &Order) -> (Terms, Time, Option<(AccountId, Payment)>) {
+        codec::peek_hot(&order.body).expect("a charge's body was written here")
+    }
+
     /// Reads it for a step, in the version of the level in force.
     pub(super) fn upgraded(order: &Order, present: Present<'_>) -> Self {
         let mut body = Self::of(order);

@@ -98,14 +98,14 @@ impl Product for Charges {
 
     /// The merchant's bucket stays open until the charge is settled and empty.
     fn links(&self, order: &Order) -> Links {
-        let Body { terms, paid, .. } = Body::of(order);
+        let (terms, _, paid) = Body::head(order);
         let is_settled = paid.is_some_and(|(_, payment)| payment.is_finished());
         let bucket = AccountId::in_slot(terms.merchant.to_u128(), order.id.slot());
         Links { awaits: (!is_settled || order.balance > 0).then_some(bucket), ..Links::default() }
     }
 
     fn listing(&self, order: &Order) -> Option<Listing> {
-        let Body { terms, paid, .. } = Body::of(order);
+        let (terms, _, paid) = Body::head(order);
         let state = match paid {
             Some((_, payment)) if payment.is_finished() => lists::CHARGE_SETTLED,
             Some(_) => lists::CHARGE_PAID,

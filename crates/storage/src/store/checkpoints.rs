@@ -28,6 +28,7 @@ use std::{
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak},
 };
 
+use super::Runs;
 use super::{
     Checkpoint, Cold, Files, FilterOf, Left, LogIndex, Pages, StateStore, StoreError, Volume,
     VolumeFacts, aside,
@@ -46,6 +47,8 @@ pub struct Parts {
     pub store: Arc<dyn StateStore>,
     /// What records in volumes are looked for by.
     pub filter_of: FilterOf,
+    /// How packed records are read.
+    pub runs: Runs,
 }
 
 /// One shard's directory.
@@ -416,11 +419,14 @@ pub(super) fn purge_upto(manifest: &Manifest) -> Option<LogIndex> {
 
 /// Opens the volumes that a checkpoint names.
 fn open_volumes(
-    files: &dyn Files,
+    parts: &Parts,
     dir: &Path,
     facts: &[VolumeFacts],
 ) -> Result<Vec<Arc<Volume>>, StoreError> {
-    facts.iter().map(|facts| Ok(Arc::new(Volume::open(files, dir, facts)?))).collect()
+    facts
+        .iter()
+        .map(|facts| Ok(Arc::new(Volume::open(&*parts.files, dir, facts, parts.runs)?)))
+        .collect()
 }
 
 fn load<T>(
@@ -429,7 +435,7 @@ fn load<T>(
     checkpoint: &Checkpoint,
     attempt: impl FnOnce(&Checkpoint, &mut Pages<'_>) -> Result<T, StoreError>,
 ) -> Result<(T, Vec<Arc<Volume>>), StoreError> {
-    let volumes = open_volumes(&*parts.files, dir, &checkpoint.volumes)?;
+    let volumes = open_volumes(parts, dir, &checkpoint.volumes)?;
     let path = dir.join(checkpoint.dir_name());
     let generation = Generation::open(&parts.store, path.clone(), checkpoint.pages.seal)?;
     Ok((read_image(&generation, &path, checkpoint, attempt)?, volumes))

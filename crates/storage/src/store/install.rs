@@ -168,7 +168,7 @@ impl Install<'_> {
         let volumes = self.incoming.iter().skip(1).zip(&checkpoint.volumes);
         let open = |(incoming, facts): (&Incoming, &VolumeFacts)| match &incoming.held {
             Some(held) => Ok(held.clone()),
-            None => Ok(Arc::new(Volume::open(&*parts.files, dir, facts)?)),
+            None => Ok(Arc::new(Volume::open(&*parts.files, dir, facts, parts.runs)?)),
         };
         volumes.map(open).collect()
     }

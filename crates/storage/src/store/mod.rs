@@ -82,6 +82,6 @@ pub use state_store::{
     BATCH_LEN_MAX, GenerationReader, GenerationWriter, PAGE_LEN_MAX, Page, StateStore,
 };
 pub use volume::{
-    FilterItem, FilterOf, Interval, Left, LogIndex, LogTimeMs, MadeMs, Range, RangeRev, Sought,
-    Stretch, Volume, VolumeFacts, VolumePlan, VolumeWriter, at_once,
+    FilterItem, FilterOf, Format, Interval, Left, LogIndex, LogTimeMs, MadeMs, Range, RangeRev,
+    Run, Runs, Sought, Stretch, Unpack, Volume, VolumeFacts, VolumePlan, VolumeWriter, at_once,
 };

@@ -73,7 +73,7 @@ pub(super) fn dir() -> PathBuf {
 
 pub(super) fn sim_parts(disk: &SimFiles) -> Parts {
     let files: Arc<SimFiles> = Arc::new(disk.clone());
-    Parts { store: Arc::new(FileStore(disk.clone())), files, filter_of }
+    Parts { store: Arc::new(FileStore(disk.clone())), files, filter_of, runs: super::Runs::NONE }
 }
 
 pub(super) fn memory_parts(disk: &SimFiles, store: &MemoryStore) -> Parts {
@@ -120,7 +120,7 @@ pub(super) fn spill_records(
     step: u64,
     records: &Records,
 ) -> Result<(), StoreError> {
-    checkpoints.spill(interval(step), records.len() as u64, |volume| {
+    checkpoints.spill(interval(step), super::Format::Plain, records.len() as u64, |volume| {
         records.iter().try_for_each(|(key, value)| volume.add(key, value))?;
         Ok(digest(records))
     })

@@ -43,7 +43,7 @@ impl Checkpoints {
     }
 
     fn scrub_volume(&self, facts: &VolumeFacts, pace: &mut Pace<'_>) -> Result<(), StoreError> {
-        let opened = Volume::open(&*self.parts.files, &self.dir, facts);
+        let opened = Volume::open(&*self.parts.files, &self.dir, facts, self.parts.runs);
         let found = opened.and_then(|volume| volume.check(pace));
         let is_named = || {
             let names = self.state().manifest.volume_names();

@@ -10,6 +10,7 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::{Arc, PoisonError};
 
+use super::Format;
 use super::current::{self, Manifest};
 use super::{
     Checkpoints, Files, Interval, Left, LogIndex, StoreError, Volume, VolumeFacts, VolumePlan,
@@ -62,12 +63,13 @@ impl Checkpoints {
     pub fn spill(
         &self,
         interval: Interval,
+        format: Format,
         filter_items_max: u64,
         fill: impl FnOnce(&mut VolumeWriter) -> Result<u128, StoreError>,
     ) -> Result<(), StoreError> {
-        let (files, filter_of) = (&*self.parts.files, self.parts.filter_of);
+        let (files, filter_of, runs) = (&*self.parts.files, self.parts.filter_of, self.parts.runs);
         let written = self.spill_by(interval, |number| {
-            let plan = VolumePlan { number, interval, filter_of, filter_items_max };
+            let plan = VolumePlan { number, interval, filter_of, format, runs, filter_items_max };
             let mut writer = VolumeWriter::create(files, &self.dir, plan)?;
             let digest = fill(&mut writer)?;
             writer.finish(digest).map(Some)
@@ -120,7 +122,7 @@ impl Checkpoints {
             let mut state = self.state();
             (state.take_number(), state.installs)
         };
-        let open = |facts| Volume::open(&*self.parts.files, &self.dir, &facts);
+        let open = |facts| Volume::open(&*self.parts.files, &self.dir, &facts, self.parts.runs);
         let Some(written) = write(number).transpose().map(|facts| facts.and_then(open)) else {
             self.discard(&interval.file_name(number));
             return Ok(false);

@@ -5,16 +5,19 @@
 
 use std::hash::Hash;
 use std::hint::black_box;
+use std::ops::Range;
+use std::sync::Arc;
 
 use hashbrown::HashMap;
 
 use crate::hash::Fixed;
+use crate::history::recent::Chunk;
 
 /// Groups that are counted at the most: with more, their table leaves the processor's caches and sorting is faster.
 const GROUPS_MAX: usize = 1 << 17;
 
 /// How many records are looked up one after the other, with nothing between them.
-const PREFETCH_BATCH: usize = 256;
+const PAGE_RECORDS: usize = 256;
 
 /// A 128-bit id in halves: as one number it would be aligned to 16 bytes, and make what holds it a third larger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -89,8 +92,41 @@ where
         members.push([group, number]);
         (sizes.len() <= GROUPS_MAX).then_some(())
     })?;
-    let mut groups: Vec<(G, u32)> = groups.into_iter().collect();
-    groups.sort_unstable();
+    Some(placed(groups.into_iter().collect(), sizes, members.into_iter()))
+}
+
+/// The lines of consecutive chunks, by account and then in the order of the log. A line's number is twice its row's, and one more for a
+/// credit. Each line names its account's line before, so no account is looked up.
+pub(super) fn lines_by_account(chunks: &[Arc<Chunk>]) -> Vec<u32> {
+    let first_row = chunks.first().map_or(0, |chunk| chunk.first_row);
+    let rows: usize = chunks.iter().map(|chunk| chunk.rows.len()).sum();
+    let (mut groups, mut sizes) = (Vec::new(), Vec::<u32>::new());
+    let mut group_of: Vec<u32> = Vec::with_capacity(rows.saturating_mul(2));
+    chunks.iter().flat_map(|chunk| chunk.rows.iter()).for_each(|row| {
+        for (account, before) in [(&row.debit, row.debit_before), (&row.credit, row.credit_before)]
+        {
+            let known = before.number_from(first_row).and_then(|line| group_of.get(line).copied());
+            let group = known.unwrap_or_else(|| {
+                let group = u32::try_from(sizes.len()).expect("a chunk is far below 2^32 rows");
+                groups.push((Halves::of(account.to_u128()), group));
+                sizes.push(0);
+                group
+            });
+            let size = sizes.get_mut(group as usize).expect("it was pushed");
+            *size = size.saturating_add(1);
+            group_of.push(group);
+        }
+    });
+    placed(groups, sizes, group_of.into_iter().zip(0..u32::MAX).map(Into::into))
+}
+
+/// Puts each member, a group and a number, into its place.
+fn placed<G: Copy + Ord>(
+    mut groups: Vec<(G, u32)>,
+    sizes: Vec<u32>,
+    members: impl ExactSizeIterator<Item = [u32; 2]>,
+) -> Vec<u32> {
+    groups.sort_unstable_by_key(|(name, _)| *name);
     // From here on, instead of a group's size: where its next record belongs.
     let (mut places, mut end) = (sizes, 0_u32);
     for (_, group) in groups {
@@ -103,24 +139,21 @@ where
         *numbers.get_mut(*place as usize).expect("there is room for each") = number;
         *place = place.saturating_add(1);
     }
-    Some(numbers)
+    numbers
 }
 
-/// The same things, whose rows are in the processor's cache when their turn comes. They lie all over the memory: a processor that has
-/// only look-ups to do waits for many of them at once, and for each alone when it has other work between.
-pub(super) fn prefetched<T: Copy, R>(
-    mut things: impl Iterator<Item = T>,
-    read: impl Fn(T) -> R,
-) -> impl Iterator<Item = T> {
-    let gather = std::iter::from_fn(move || {
-        let mut some = Vec::with_capacity(PREFETCH_BATCH);
-        some.extend(things.by_ref().take(PREFETCH_BATCH));
-        for thing in &some {
-            black_box(read(*thing));
-        }
-        (!some.is_empty()).then_some(some)
-    });
-    gather.flatten()
+/// Divides so many records into pages that fit into the processor's cache.
+pub(super) fn pages(len: usize) -> impl Iterator<Item = Range<usize>> {
+    (0..len)
+        .step_by(PAGE_RECORDS)
+        .map(move |first| first..first.saturating_add(PAGE_RECORDS).min(len))
+}
+
+/// Brings rows into the processor's cache. They lie all over the memory, and with nothing in between it waits for many at once.
+pub(super) fn prefetch<T, R>(rows: &[T], read: impl Fn(&T) -> R) {
+    for row in rows {
+        black_box(read(row));
+    }
 }
 
 #[cfg(test)]

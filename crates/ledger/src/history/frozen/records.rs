@@ -3,33 +3,28 @@
 //! There are millions, and memory has them in the order of the log. They are not sorted by comparing names: postings and outcomes
 //! are brought together by their accounts ([`super::grouping`]), and then are in order, or nearly.
 
-use std::cmp::Reverse;
 use std::iter::once_with;
 
 use bincode::Encode;
 
 use super::History;
-use super::grouping::{Halves, by_group, prefetched};
+use super::grouping::{Halves, by_group, lines_by_account, pages, prefetch};
 use crate::accounts::hold::Hold;
 use crate::collections::series::Series;
 use crate::history::children::{Parent, Sequence};
+use crate::history::cold::KeptOutcome;
 use crate::history::cold::{ColdName, ColdRecord, Incoming};
-use crate::history::journal::{JournalKind, Row};
+use crate::history::journal::Posting;
 use crate::history::recent::{Chunk, OutcomeRow};
+use crate::history::runs::{Packed, Packer, Stored};
 use crate::model::batch::Leg;
 use crate::model::event::{Event, EventKey, EventPlace};
-use crate::model::id::{AccountId, Time, TransferId};
+use crate::model::id::{AccountId, TransferId};
 use crate::model::key::ScopedKey;
 use crate::orders::order::Order;
 
-/// One of a row's two lines: its chunk, the row, and whether it is the credit.
-type Line<'a> = (&'a Chunk, &'a Row, bool);
-
-/// A record of the volume. Those of which every transfer leaves some are not written before their turn.
+/// A record that is written when its turn comes.
 enum Source<'a> {
-    Outcome(&'a OutcomeRow),
-    Line(Line<'a>),
-    Incoming((TransferId, &'a Incoming)),
     Child(&'a Parent, &'a Sequence, &'a [u8]),
     Event(&'a AccountId, &'a EventPlace, &'a Event),
     Written(Box<ColdRecord>),
@@ -44,10 +39,6 @@ impl Source<'_> {
 
     fn write(self, to: &mut ColdRecord) {
         match self {
-            Self::Outcome(row) => to.set(&ColdName::Outcome(row.scoped()), &row.kept()),
-            Self::Line((chunk, row, true)) => to.set_posting(&row.credit_posting(chunk.links(row))),
-            Self::Line((chunk, row, false)) => to.set_posting(&row.debit_posting(chunk.links(row))),
-            Self::Incoming((transfer, incoming)) => to.set(&ColdName::Incoming(transfer), incoming),
             Self::Child(parent, sequence, value) => to.set_child((*parent, *sequence), value),
             Self::Event(&account, &place, event) => {
                 to.set(&ColdName::Event(EventKey { account, place }), event);
@@ -57,55 +48,56 @@ impl Source<'_> {
     }
 }
 
+/// Each record in memory of its own.
+fn owned<T>(
+    all: impl Iterator<Item = T>,
+    write: fn(T, &mut ColdRecord),
+) -> impl Iterator<Item = ColdRecord> {
+    all.map(move |source| {
+        let mut record = ColdRecord { key: Vec::with_capacity(40), value: Vec::with_capacity(64) };
+        write(source, &mut record);
+        record
+    })
+}
+
 impl History {
     /// The records of the volume, in the order of their names.
     pub fn records(&self) -> impl Iterator<Item = ColdRecord> {
-        self.sources().map(|source| {
-            let mut record =
-                ColdRecord { key: Vec::with_capacity(40), value: Vec::with_capacity(64) };
-            source.write(&mut record);
-            record
-        })
+        // Sorting takes memory, so each kind is sorted when its turn comes.
+        owned(self.first_kinds(), Source::write)
+            .chain(owned(self.incoming().flatten(), |it, to| it.write(to)))
+            .chain(owned(self.legs(), Source::write))
+            .chain(owned(once_with(|| self.outcomes()).flatten().flatten(), |it, to| it.write(to)))
+            .chain(owned(once_with(|| self.postings()).flatten().flatten(), |it, to| it.write(to)))
+            .chain(owned(self.last_kinds(), Source::write))
     }
 
-    /// Shows [`Self::records`] one after the other in the same memory, for whoever keeps none of them.
+    /// Shows [`Self::records`] as a volume stores them: with runs, if it [is packed](Self::is_packed).
     ///
     /// # Errors
     /// The first of `take`.
-    pub fn each_record<E>(
-        &self,
-        mut take: impl FnMut(&ColdRecord) -> Result<(), E>,
-    ) -> Result<(), E> {
-        let mut record = ColdRecord::default();
-        self.sources().try_for_each(|source| {
-            source.write(&mut record);
-            take(&record)
-        })
+    pub fn store<E>(&self, take: impl FnMut(Stored<'_>) -> Result<(), E>) -> Result<(), E> {
+        let mut packer = Packer::new(self.is_packed, take);
+        self.first_kinds().try_for_each(|source| packer.single(|to| source.write(to)))?;
+        self.incoming().try_for_each(|some| packer.pack(&some))?;
+        self.legs().try_for_each(|source| packer.single(|to| source.write(to)))?;
+        self.outcomes().try_for_each(|some| packer.pack(&some))?;
+        self.postings().try_for_each(|some| packer.pack(&some))?;
+        self.last_kinds().try_for_each(|source| packer.single(|to| source.write(to)))
     }
 
-    fn sources(&self) -> impl Iterator<Item = Source<'_>> {
+    fn first_kinds(&self) -> impl Iterator<Item = Source<'_>> {
         let holds = self.ended_holds().map(|hold| Source::written(&ColdName::Hold(hold.id), &hold));
-        let legs =
-            self.legs().map(|(transfer, legs)| Source::written(&ColdName::Legs(transfer), &legs));
-        let outcomes = || self.outcomes().map(Source::Outcome);
-        let postings = || self.lines().map(Source::Line);
+        self.events().chain(holds)
+    }
+
+    fn last_kinds(&self) -> impl Iterator<Item = Source<'_>> {
         let reversals = self
             .reversals()
             .map(|(transfer, by)| Source::written(&ColdName::Reversal(transfer), &by));
         let orders =
             || self.ended_orders().map(|order| Source::written(&ColdName::Order(order.id), order));
-        let incoming = self.incoming().map(Source::Incoming);
-        // The two that take most memory to put in order are put in order one after the other.
-        once_with(|| self.events())
-            .flatten()
-            .chain(holds)
-            .chain(incoming)
-            .chain(legs)
-            .chain(once_with(outcomes).flatten())
-            .chain(once_with(postings).flatten())
-            .chain(reversals)
-            .chain(once_with(orders).flatten())
-            .chain(once_with(|| self.children()).flatten())
+        reversals.chain(once_with(orders).flatten()).chain(once_with(|| self.children()).flatten())
     }
 
     fn children(&self) -> impl Iterator<Item = Source<'_>> {
@@ -132,9 +124,10 @@ impl History {
         holds.into_iter()
     }
 
-    fn legs(&self) -> impl Iterator<Item = (TransferId, (Vec<Leg>, Time, JournalKind))> {
+    fn legs(&self) -> impl Iterator<Item = Source<'_>> {
         self.chunks
             .iter()
+            .filter(|chunk| chunk.multi_leg_journals > 0)
             .flat_map(|chunk| {
                 chunk.rows.iter().filter(|row| row.leg == 1).map(move |row| (chunk, row))
             })
@@ -144,54 +137,60 @@ impl History {
                     credit: row.credit,
                     amount: row.amount,
                 });
-                (row.transfer(self.shard), (legs.collect(), row.at, row.kind))
+                let name = ColdName::Legs(row.transfer(self.shard));
+                Source::written(&name, &(legs.collect::<Vec<_>>(), row.at, row.kind))
             })
     }
 
-    fn outcomes(&self) -> impl Iterator<Item = &OutcomeRow> {
+    fn outcomes(&self) -> impl Iterator<Item = Vec<(ScopedKey, KeptOutcome)>> {
         let len = self.chunks.iter().map(|chunk| chunk.outcomes_len()).sum();
-        let subjects = || {
-            let rows =
-                self.chunks.iter().flat_map(|chunk| chunk.outcomes()).map(OutcomeRow::scoped);
-            let subjects = rows.map(|scoped| (scoped.tenant, Halves::of(scoped.subject)));
-            subjects.zip(0..)
-        };
-        let rows = by_group(len, subjects).into_iter().map(|number| {
-            let (chunk, number) = self.chunk_with(number as usize, Chunk::outcomes_len);
-            chunk.outcome_at(number).expect("an outcome lies in its chunk")
-        });
-        let mut rows = prefetched(rows, |row| *row).peekable();
-        // One subject's outcomes, the next one last. Keys made later are mostly used later, and then there is little to sort.
-        let mut group = Vec::new();
-        std::iter::from_fn(move || {
-            if group.is_empty() {
-                let ScopedKey { tenant, subject, .. } = rows.peek()?.scoped();
-                let is_its =
-                    |scoped: ScopedKey| (scoped.tenant, scoped.subject) == (tenant, subject);
-                while let Some(row) = rows.next_if(|row| is_its(row.scoped())) {
-                    let ScopedKey { operation, key, .. } = row.scoped();
-                    group.push((operation, Halves::of(key.to_u128()), row));
-                }
-                group.sort_unstable_by_key(|(operation, key, _)| Reverse((*operation, *key)));
+        let subject = |row: &OutcomeRow| (row.scoped().tenant, Halves::of(row.scoped().subject));
+        let subjects =
+            || self.chunks.iter().flat_map(|chunk| chunk.outcomes()).map(subject).zip(0..);
+        let numbers = by_group(len, subjects).into_iter();
+        let mut rows: Vec<&OutcomeRow> = numbers
+            .map(|number| {
+                let (chunk, number) = self.chunk_with(number as usize, Chunk::outcomes_len);
+                chunk.outcome_at(number).expect("an outcome lies in its chunk")
+            })
+            .collect();
+        let mut sorted = 0;
+        pages(len).map(move |page| {
+            prefetch(rows.get(page.clone()).unwrap_or_default(), |row| **row);
+            // Keys made later are mostly used later, so one subject's outcomes are nearly in order.
+            while sorted < page.end {
+                let mut subjects = rows
+                    .get_mut(sorted..)
+                    .unwrap_or_default()
+                    .chunk_by_mut(|one, next| subject(one) == subject(next));
+                let own = subjects.next().expect("the page has rows");
+                own.sort_unstable_by_key(|row| (row.scoped().operation, row.scoped().key));
+                sorted = sorted.saturating_add(own.len());
             }
-            group.pop().map(|(.., row)| row)
+            rows.get(page)
+                .unwrap_or_default()
+                .iter()
+                .map(|row| (row.scoped(), row.kept()))
+                .collect()
         })
     }
 
-    /// Rows lie in the order of the log, which is that of an account's postings. A line's number is twice its row's, and one more for a
-    /// credit.
-    fn lines(&self) -> impl Iterator<Item = Line<'_>> {
-        let rows: usize = self.chunks.iter().map(|chunk| chunk.rows.len()).sum();
-        let accounts = || {
-            let rows = self.chunks.iter().flat_map(|chunk| chunk.rows.iter());
-            let accounts = rows.flat_map(|row| [row.debit, row.credit]);
-            accounts.map(|account| Halves::of(account.to_u128())).zip(0..)
-        };
-        let lines = by_group(rows.saturating_mul(2), accounts).into_iter().map(|line| {
-            let (chunk, row) = self.chunk_with(line as usize / 2, |chunk| chunk.rows.len());
-            (chunk, chunk.rows.get(row).expect("a row lies in its chunk"), line % 2 == 1)
-        });
-        prefetched(lines, |(_, row, _)| *row)
+    fn postings(&self) -> impl Iterator<Item = Vec<Posting>> {
+        let lines = lines_by_account(&self.chunks);
+        pages(lines.len()).map(move |page| {
+            let rows = lines.get(page).unwrap_or_default().iter().map(|&line| {
+                let (chunk, row) = self.chunk_with(line as usize / 2, |chunk| chunk.rows.len());
+                (chunk, chunk.rows.get(row).expect("a row lies in its chunk"), line % 2 == 1)
+            });
+            let rows: Vec<_> = rows.collect();
+            prefetch(&rows, |(_, row, _)| **row);
+            prefetch(&rows, |(chunk, row, _)| chunk.remote(row));
+            let postings = rows.iter().map(|&(chunk, row, is_credit)| {
+                let links = chunk.links(row);
+                if is_credit { row.credit_posting(links) } else { row.debit_posting(links) }
+            });
+            postings.collect()
+        })
     }
 
     /// The chunk that has a record, and its number there, of records that are numbered through all chunks.
@@ -205,12 +204,19 @@ impl History {
         unreachable!("only records of these chunks are numbered")
     }
 
-    fn incoming(&self) -> impl Iterator<Item = (TransferId, &Incoming)> {
+    fn incoming(&self) -> impl Iterator<Item = Vec<(TransferId, Incoming)>> {
         let chunks = self.chunks.iter();
         let mut incoming: Vec<(TransferId, &Incoming)> =
             chunks.flat_map(|chunk| chunk.incoming()).collect();
         incoming.sort_unstable_by_key(|(transfer, _)| *transfer);
-        incoming.into_iter()
+        pages(incoming.len()).map(move |page| {
+            incoming
+                .get(page)
+                .unwrap_or_default()
+                .iter()
+                .map(|&(transfer, it)| (transfer, *it))
+                .collect()
+        })
     }
 
     fn reversals(&self) -> impl Iterator<Item = (TransferId, TransferId)> {

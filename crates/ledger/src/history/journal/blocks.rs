@@ -10,8 +10,10 @@
 use std::sync::Arc;
 
 use super::Journal;
+use super::booked::put_transfer;
 use super::booked::{BookedJournal, BookedLeg};
 use crate::codec;
+use crate::codec::Short;
 use crate::directory::LEVEL_2;
 use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
 use crate::history::cold::Corrupt;
@@ -161,10 +163,17 @@ impl Ledger {
             writer.position = position;
             codec::put_cold(&self.now, &mut writer.block);
         }
-        let head = (position, journal.kind, journal.reverses, journal.legs.len());
-        codec::put_cold(&head, &mut writer.block);
+        let mut bytes = Short::new();
+        bytes.put_cold(position);
+        bytes.put([journal.kind as u8]);
+        put_transfer(journal.reverses, &mut bytes);
+        bytes.put_cold(journal.legs.len() as u64);
+        if journal.legs.is_empty() {
+            bytes.move_to(&mut writer.block);
+        }
         for leg in journal.legs.iter().map(BookedLeg::of) {
-            codec::put_cold(&leg, &mut writer.block);
+            leg.put(&mut bytes);
+            bytes.move_to(&mut writer.block);
             writer.mention(leg.debit.owner(), true);
             writer.mention(leg.credit.owner(), false);
         }
@@ -188,7 +197,7 @@ impl Ledger {
             let blocks = own.chunk_by(|one, next| one.block == next.block).filter_map(<[_]>::first);
             positions.extend(blocks.flat_map(|mention| mention.block.to_be_bytes()));
             let sequence = Sequence::of_journal(self.now, (self.index, block));
-            self.recent.keep_child(self.now, (parent, sequence), positions.as_slice().into());
+            self.recent.keep_child(self.now, (parent, sequence), positions);
             positions.clear();
         }
         mentions.clear();
@@ -197,7 +206,7 @@ impl Ledger {
     fn close_block(&mut self) {
         let BlockWriter { block, position, .. } = &mut self.blocks;
         let sequence = Sequence::of_journal(Time(0), (self.index, *position));
-        self.recent.keep_child(self.now, (Parent::JOURNAL, sequence), block.as_slice().into());
+        self.recent.keep_child(self.now, (Parent::JOURNAL, sequence), block);
         block.clear();
     }
 }

@@ -4,6 +4,7 @@ use bincode::{Decode, Encode};
 
 use super::{JournalKind, PostedLeg, Posting, PostingKey};
 use crate::accounts::account::{Account, AccountKind};
+use crate::codec::Short;
 use crate::history::children::Sequence;
 use crate::model::amount::{Amount, Currency};
 use crate::model::event::EventPlace;
@@ -62,10 +63,37 @@ impl BookedLeg {
         }
     }
 
+    /// Appends what its derived encoding would, at most 124 bytes.
+    #[inline]
+    pub(super) fn put(&self, to: &mut Short) {
+        for side in [&self.debit, &self.credit] {
+            to.put_cold(side.account.to_u128());
+            to.put_cold(side.tenant.0);
+            to.put_cold_signed(side.balance);
+        }
+        to.put_cold(self.amount.minor());
+        to.put_cold(self.currency.number());
+        to.put([self.counterparty.is_some().into()]);
+        if let Some(counterparty) = self.counterparty {
+            to.put_cold(counterparty.to_u128());
+        }
+        put_transfer(self.part_of, to);
+    }
+
     /// A side as statements name it: a system account is replaced by the counterparty.
     #[must_use]
     pub fn party(&self, side: &BookedSide) -> AccountId {
         self.counterparty.filter(|_| side.owner().is_none()).unwrap_or(side.account)
+    }
+}
+
+#[inline]
+pub(super) fn put_transfer(transfer: Option<TransferId>, to: &mut Short) {
+    to.put([transfer.is_some().into()]);
+    if let Some(TransferId { shard, index, position }) = transfer {
+        to.put_cold(shard);
+        to.put_cold(index);
+        to.put_cold(position);
     }
 }
 

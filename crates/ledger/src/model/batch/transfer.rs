@@ -35,6 +35,7 @@ pub(super) fn put(request: &Request, to: &mut Vec<u8>) -> Option<()> {
 }
 
 /// Reads a transfer's record; `None` when it is another one, or wrong.
+#[inline]
 pub(super) fn get(record: &[u8]) -> Option<Request> {
     let record: &[u8; BYTES] = record.try_into().ok()?;
     let (key, rest) = record.split_first_chunk()?;

@@ -42,10 +42,11 @@ impl Ledger {
     pub(crate) fn settle_due(
         &mut self,
         requests: usize,
+        positions: usize,
         mut round: Round,
         fetched: &Fetched,
     ) -> u16 {
-        let first = u16::try_from(requests).expect("a batch has at most 2,048 requests");
+        let first = u16::try_from(positions).expect("a batch has at most 2,048 requests");
         let (mut position, mut budget) = (first, timer_budget(requests));
         loop {
             if !self.deliver_next(position, &mut round, fetched) {

@@ -1,7 +1,5 @@
 //! Keeps the indexes up to date during apply.
 
-use std::sync::Arc;
-
 use super::listing::{ListState, Listing, event_index};
 use super::live::LiveEntry;
 use crate::accounts::hold::Hold;
@@ -78,7 +76,7 @@ impl Ledger {
     pub(crate) fn list_event(&mut self, tenant: TenantId, EventKey { account, place }: EventKey) {
         if self.is_indexing() {
             let key = (event_index(tenant), place.position(self.now));
-            self.recent.keep_child(self.now, key, account.to_u128().to_be_bytes().into());
+            self.recent.keep_child(self.now, key, &account.to_u128().to_be_bytes());
         }
     }
 
@@ -120,9 +118,8 @@ impl Ledger {
     }
 
     fn write_to_disk(&mut self, LiveEntry { id, tenant, position, listing, .. }: LiveEntry) {
-        let value: Arc<[u8]> = id.to_be_bytes().into();
         for scope in listing.scopes(tenant) {
-            self.recent.keep_child(self.now, (scope.parent(), position), Arc::clone(&value));
+            self.recent.keep_child(self.now, (scope.parent(), position), &id.to_be_bytes());
         }
     }
 }

@@ -22,7 +22,12 @@ fn shard(disk: &SimFiles, steps: u64) -> Checkpoints {
 /// The real disk, with new generations by this backend.
 pub(super) fn real_parts(writes: Backend) -> Parts {
     let files: Arc<dyn Files> = Arc::new(RealFiles);
-    Parts { store: Arc::new(DiskStore::new(files.clone(), writes)), files, filter_of }
+    Parts {
+        store: Arc::new(DiskStore::new(files.clone(), writes)),
+        files,
+        filter_of,
+        runs: crate::store::Runs::NONE,
+    }
 }
 
 fn names(disk: &SimFiles) -> Vec<String> {

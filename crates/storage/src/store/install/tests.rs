@@ -261,7 +261,12 @@ fn a_generation_of_sled_arrives_in_another_backend() {
     let root = tempfile::tempdir().expect("a directory");
     let files: std::sync::Arc<dyn Files> = std::sync::Arc::new(RealFiles);
     let store = std::sync::Arc::new(SledStore::new(files.clone()));
-    let parts = super::super::Parts { files, store, filter_of: sample::filter_of };
+    let parts = super::super::Parts {
+        files,
+        store,
+        filter_of: sample::filter_of,
+        runs: crate::store::Runs::NONE,
+    };
     let sender = sample::open(parts, &root.path().join("shard")).expect("new").0;
     (1..=3).for_each(|step| drop(write(&sender, step).expect("a whole disk")));
     let snapshot = snapshot(&sender);

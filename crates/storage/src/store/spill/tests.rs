@@ -110,7 +110,7 @@ fn a_snapshot_neither_brings_it_nor_leaves_it() {
 fn a_snapshot_overtakes_a_spill_that_is_under_way() {
     let disk = SimFiles::default();
     let receiver = shard(&disk, 1, 1);
-    let spilled = receiver.spill(interval(2), 8, |volume| {
+    let spilled = receiver.spill(interval(2), crate::store::Format::Plain, 8, |volume| {
         receive(&receiver, &shard(&SimFiles::default(), 5, 5));
         history(2).iter().try_for_each(|(key, value)| volume.add(key, value)).map(|()| 0)
     });

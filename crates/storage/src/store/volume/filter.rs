@@ -99,7 +99,7 @@ impl FilterBuilder {
         let first = |(block, _): &(usize, u64)| self.filter.bits.get(block.wrapping_mul(BLOCK_LEN));
         std::hint::black_box(hashed.iter().filter_map(first).fold(0, |all, byte| all ^ byte));
         for (block, low) in hashed {
-            if let Some(block) = self.filter.bits.chunks_exact_mut(BLOCK_LEN).nth(block) {
+            if let Some(block) = self.filter.bits.as_chunks_mut::<BLOCK_LEN>().0.get_mut(block) {
                 for (byte, bit) in probes(low) {
                     block.get_mut(byte).into_iter().for_each(|byte| *byte |= bit);
                 }
@@ -133,10 +133,9 @@ fn fold(bits: &[u8]) -> Vec<u8> {
 }
 
 fn halves(item: FilterItem) -> (u64, u64) {
-    let hash = xxh3_128(&item.0.to_le_bytes()).to_le_bytes();
-    let (low, high) = hash.split_at(8);
-    let half = |bytes: &[u8]| bytes.iter().rev().fold(0, |sum, byte| sum << 8 | u64::from(*byte));
-    (half(high), half(low))
+    let hash = xxh3_128(&item.0.to_le_bytes());
+    let half = |bits: u128| u64::try_from(bits & u128::from(u64::MAX)).expect("64 bits fit");
+    (half(hash >> 64), half(hash))
 }
 
 fn block_of(high: u64, blocks: u64) -> usize {

@@ -1,6 +1,6 @@
 //! The bytes of a volume, and what is known of one without opening it.
 
-use std::{ops, path::Path};
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
@@ -79,7 +79,7 @@ pub struct VolumeFacts {
     pub records: u64,
     /// The caller's digest over its records, which adds up (wrapping) when volumes are merged.
     pub digest: u128,
-    /// Our own sum over the records, which does the same.
+    /// Our own sum over the records and runs as they are stored.
     pub sum: u128,
     /// How many items the filter was fed; one that comes several times in a row counts once.
     pub filter_items: u64,
@@ -115,11 +115,35 @@ pub(super) const BLOCK_LEN_MAX: usize = 16 << 10;
 /// Longest record: it gets a block of its own, and readers hold a block in memory.
 pub(in crate::store) const RECORD_LEN_MAX: usize = 1 << 20;
 
-/// First bytes of the file.
-pub(super) const HEAD: [u8; 8] = *b"PAYVOL\0\x02";
+/// How a volume's blocks are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Format {
+    /// Record by record. Every release reads it.
+    Plain,
+    /// With [runs](super::Run) and compression. Releases before feature level 3 cannot read it.
+    Packed,
+}
 
-/// Last bytes of the file: length of the footer, then this.
-pub(super) const TAIL: [u8; 8] = *b"\x02LOVYAP\0";
+/// Bytes before the first block.
+pub(super) const HEAD_LEN: usize = 8;
+
+impl Format {
+    /// First bytes of the file.
+    pub(super) const fn head(self) -> [u8; HEAD_LEN] {
+        match self {
+            Self::Plain => *b"PAYVOL\0\x02",
+            Self::Packed => *b"PAYVOL\0\x03",
+        }
+    }
+
+    /// Last bytes of the file, after the footer's length. No checksum covers the head, so these repeat its version.
+    pub(super) const fn tail(self) -> [u8; 8] {
+        match self {
+            Self::Plain => *b"\x02LOVYAP\0",
+            Self::Packed => *b"\x03LOVYAP\0",
+        }
+    }
+}
 
 /// Length of the tail.
 pub(super) const TAIL_LEN: u64 = 12;
@@ -148,53 +172,6 @@ pub(super) struct Footer {
     pub(super) index: Section,
 }
 
-/// Appends a record: the length of what its key shares with the one before, the rest, the value.
-#[inline]
-pub(super) fn put_record(block: &mut Vec<u8>, shared: usize, (key, value): (&[u8], &[u8])) {
-    let rest = key.get(shared..).unwrap_or_default();
-    let lens = [shared, rest.len(), value.len()];
-    if shared | rest.len() | value.len() < 0x80 {
-        block.extend_from_slice(&lens.map(|len| len.to_le_bytes()[0]));
-    } else {
-        lens.into_iter().for_each(|len| encoding::put_varint(block, len as u64));
-    }
-    block.extend_from_slice(rest);
-    block.extend_from_slice(value);
-}
-
-/// Steps over the record at `at`: makes `key` its key, and returns where its value lies.
-/// `None`: the block makes no sense there.
-#[inline]
-pub(super) fn next_record(
-    block: &[u8],
-    at: &mut usize,
-    key: &mut Vec<u8>,
-) -> Option<ops::Range<usize>> {
-    let mut rest = block.get(*at..)?;
-    let [shared, key_len, value_len] = take_lens(&mut rest)?;
-    if shared > key.len() {
-        return None;
-    }
-    key.truncate(shared);
-    key.extend_from_slice(encoding::take(&mut rest, key_len)?);
-    let value_at = block.len().checked_sub(rest.len())?;
-    encoding::take(&mut rest, value_len)?;
-    *at = block.len().checked_sub(rest.len())?;
-    Some(value_at..*at)
-}
-
-/// The three lengths in front of a record: nearly always a byte each.
-#[inline]
-fn take_lens(bytes: &mut &[u8]) -> Option<[usize; 3]> {
-    let (lens @ [shared, key_len, value_len], rest) = bytes.split_first_chunk()?;
-    if shared | key_len | value_len < 0x80 {
-        *bytes = rest;
-        return Some(lens.map(usize::from));
-    }
-    let mut take = || encoding::take_varint(bytes);
-    Some([take()?, take()?, take()?])
-}
-
 /// One block, as the index knows it. The block's first key lies in a string shared by all.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BlockAt {
@@ -217,7 +194,7 @@ impl Index {
     pub(super) fn decode(mut bytes: &[u8]) -> Option<Self> {
         let mut index = Self::with_room_for(bytes)?;
         let mut key = Vec::new();
-        let mut offset = HEAD.len() as u64;
+        let mut offset = HEAD_LEN as u64;
         let count = encoding::take_varint(&mut bytes)?;
         for _ in 0..count {
             take_key(&mut bytes, &mut key)?;

@@ -6,6 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use super::Format;
+use super::reader::read_format;
 use super::{
     Interval, VolumeFacts,
     format::{FOOTER, Footer, Index},
@@ -19,6 +21,7 @@ pub struct Left {
     path: PathBuf,
     file: Box<dyn FileReader>,
     footer: Footer,
+    format: Format,
 }
 
 impl fmt::Debug for Left {
@@ -32,7 +35,8 @@ impl Left {
     pub(in crate::store) fn open(files: &dyn Files, path: PathBuf) -> Option<Self> {
         let file = files.open(&path).ok()?;
         let footer = read_footer(&*file, &path, file.file_len().ok()?, FOOTER).ok()?;
-        Some(Self { path, file, footer })
+        let format = read_format(&*file, &path).ok()?;
+        Some(Self { path, file, footer, format })
     }
 
     pub(in crate::store) const fn interval(&self) -> Interval {
@@ -54,8 +58,8 @@ impl Left {
         dir: &Path,
         number: u64,
     ) -> Result<Option<VolumeFacts>, StoreError> {
-        let Self { path, file, footer } = self;
-        let mut out = Out::create(files, dir.join(footer.interval.file_name(number)))?;
+        let Self { path, file, footer, format } = self;
+        let mut out = Out::create(files, dir.join(footer.interval.file_name(number)), *format)?;
         let [Ok(filter), Ok(index)] =
             [footer.filter, footer.index].map(|at| read_section(&**file, path, at))
         else {

@@ -9,6 +9,7 @@ use super::{
     FilterOf, Interval, Volume, VolumeFacts, VolumePlan, VolumeWriter, format::corrupt,
     range::Cursor,
 };
+use crate::store::encoding::record_sum;
 use crate::store::{Files, Pace, StoreError};
 
 /// At least so many neighbours become one volume. A record is rewritten about as often as volumes grow
@@ -89,13 +90,18 @@ pub(in crate::store) fn merge(
     pace: &mut Pace<'_>,
 ) -> Result<VolumeFacts, StoreError> {
     let facts = || run.iter().map(|volume| *volume.facts());
-    let Some(interval) = facts().map(|facts| facts.interval).reduce(Interval::until) else {
+    let interval = facts().map(|facts| facts.interval).reduce(Interval::until);
+    let Some((interval, densest)) = interval.zip(run.iter().max_by_key(|volume| volume.format))
+    else {
         return Err(corrupt(dir, 0, "nothing was to be merged"));
     };
     let filter_items_max = facts().fold(0_u64, |sum, facts| sum.saturating_add(facts.filter_items));
-    let plan = VolumePlan { number, interval, filter_of, filter_items_max };
+    let (format, runs) = (densest.format, densest.runs);
+    let plan = VolumePlan { number, interval, filter_of, format, runs, filter_items_max };
     let mut writer = VolumeWriter::create(files, dir, plan)?;
-    if let Err(error) = add_all(&mut writer, run, pace) {
+    writer.compressor.switch_on();
+    let mut sum = facts().fold(0, |sum: u128, facts| sum.wrapping_add(facts.sum));
+    if let Err(error) = add_all(&mut writer, run, &mut sum, pace) {
         drop(writer);
         if matches!(error, StoreError::GivenUp | StoreError::Unsorted { .. }) {
             files.remove(&dir.join(plan.file_name()))?;
@@ -103,16 +109,18 @@ pub(in crate::store) fn merge(
         return Err(error);
     }
     let records = facts().fold(0_u64, |sum, facts| sum.saturating_add(facts.records));
-    let sum = facts().fold(0, |sum: u128, facts| sum.wrapping_add(facts.sum));
+
     if (writer.records(), writer.sum()) != (records, sum) {
         return Err(corrupt(dir, 0, "a merged volume is not the union of its run"));
     }
     writer.finish(facts().fold(0, |digest: u128, facts| digest.wrapping_add(facts.digest)))
 }
 
+/// Corrects the expected `sum` for the packed records that it has to unpack.
 fn add_all(
     writer: &mut VolumeWriter,
     run: &[Arc<Volume>],
+    sum: &mut u128,
     pace: &mut Pace<'_>,
 ) -> Result<(), StoreError> {
     let mut cursors = Vec::with_capacity(run.len());
@@ -130,20 +138,34 @@ fn add_all(
         if !pace(added as u64) {
             return Err(StoreError::GivenUp);
         }
-        added = add_some(writer, &mut cursors)?;
+        added = add_some(writer, &mut cursors, sum)?;
         cursors.iter_mut().for_each(Cursor::forget_behind);
     }
     Ok(())
 }
 
 /// One step: adds the next records, until they are enough or there are none. Says how many bytes they had.
-fn add_some(writer: &mut VolumeWriter, cursors: &mut Vec<Cursor>) -> Result<usize, StoreError> {
+fn add_some(
+    writer: &mut VolumeWriter,
+    cursors: &mut Vec<Cursor>,
+    sum: &mut u128,
+) -> Result<usize, StoreError> {
     let mut added = 0_usize;
     while let Some(mut cursor) = cursors.pop() {
         // An account's records of one volume follow each other, and so do most outcomes.
         let has_more = loop {
+            if let Some(run) = cursor.entries.run()
+                && cursors.last().is_some_and(|other| other.key() <= run.last)
+            {
+                // Another volume's record belongs in between.
+                *sum = sum.wrapping_sub(record_sum(run.first, run.packed));
+                cursor.unpack(|key, value| *sum = sum.wrapping_add(record_sum(key, value)))?;
+            }
             let (key, value) = (cursor.key(), cursor.value());
-            writer.add(key, value)?;
+            match cursor.entries.run() {
+                Some(run) => writer.add_run(run)?,
+                None => writer.add(key, value)?,
+            }
             added = added.saturating_add(key.len()).saturating_add(value.len());
             if !cursor.advance()? {
                 break false;

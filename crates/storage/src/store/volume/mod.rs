@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! head      magic, version
-//! blocks    at most 16 KiB each (one long record may exceed it): records, prefix-compressed
+//! blocks    at most 16 KiB each (one long record may exceed it): records and runs, perhaps compressed
 //! filter    a blocked Bloom filter over the items that the caller draws from its records
 //! index     per block: first key, length, CRC; then the last key of all
 //! footer    sealed: counts, interval, sums; where filter and index lie, and their checksums
@@ -21,6 +21,8 @@
 //! - **Invariant:** volumes of a checkpoint lie in log order, and their intervals do not overlap.
 //! - **Invariant:** a volume is never changed. It is dropped when no checkpoint names it, and none will.
 
+mod block;
+mod compression;
 mod filter;
 mod format;
 mod left;
@@ -34,9 +36,10 @@ mod writer;
 #[allow(clippy::arithmetic_side_effects, reason = "tests count small things")]
 mod tests;
 
+pub use block::{Run, Runs, Unpack};
 pub(super) use format::PREFIX;
 pub use format::{
-    FilterItem, FilterOf, Interval, LogIndex, LogTimeMs, MadeMs, Sought, VolumeFacts,
+    FilterItem, FilterOf, Format, Interval, LogIndex, LogTimeMs, MadeMs, Sought, VolumeFacts,
 };
 pub use left::Left;
 pub use merge::at_once;

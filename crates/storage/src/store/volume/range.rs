@@ -1,21 +1,19 @@
 //! Walks through a volume in key order, either way, a block at a time.
 
-use std::{ops, sync::Arc};
+use std::sync::Arc;
 
 use super::Volume;
+use super::block::Entries;
 use crate::store::{Page, StoreError};
 
 /// How much a cursor leaves behind before it says so.
 const FORGET_LEN: u64 = 4 << 20;
 
-/// Stands on one record of a volume after another, upwards, without copying it.
+/// Stands on one record or run of a volume after another, upwards, without copying it.
 pub(super) struct Cursor {
     volume: Arc<Volume>,
     next_block: usize,
-    block: Vec<u8>,
-    at: usize,
-    key: Vec<u8>,
-    value: ops::Range<usize>,
+    pub(super) entries: Entries,
     /// Up to here it has said that nobody reads.
     forgotten: u64,
 }
@@ -24,32 +22,30 @@ impl Cursor {
     /// Stands before the first record of the block that holds `from`, or would.
     pub(super) fn before(volume: Arc<Volume>, from: &[u8]) -> Self {
         let next_block = volume.index().blocks_below(from, true).saturating_sub(1);
-        Self {
-            volume,
-            next_block,
-            block: Vec::new(),
-            at: 0,
-            key: Vec::new(),
-            value: 0..0,
-            forgotten: 0,
-        }
+        Self { volume, next_block, entries: Entries::default(), forgotten: 0 }
     }
 
-    /// Steps to the next record; `false` at the end.
+    /// Steps to the next entry; `false` at the end.
     #[inline]
     pub(super) fn advance(&mut self) -> Result<bool, StoreError> {
-        while self.at >= self.block.len() {
+        while self.entries.is_at_end() {
             if self.next_block >= self.volume.index().blocks.len() {
                 return Ok(false);
             }
-            self.block = self.volume.block(self.next_block)?;
+            self.entries = self.volume.block(self.next_block)?;
             self.next_block = self.next_block.saturating_add(1);
-            self.at = 0;
-            self.key.clear();
         }
-        let number = self.next_block.saturating_sub(1);
-        self.value = self.volume.step(number, &self.block, &mut self.at, &mut self.key)?;
+        self.entries.advance().ok_or_else(|| self.undecodable())?;
         Ok(true)
+    }
+
+    /// See [`Entries::unpack`].
+    pub(super) fn unpack(&mut self, each: impl FnMut(&[u8], &[u8])) -> Result<(), StoreError> {
+        self.entries.unpack(self.volume.runs, each).ok_or_else(|| self.undecodable())
+    }
+
+    fn undecodable(&self) -> StoreError {
+        self.volume.undecodable(self.next_block.saturating_sub(1))
     }
 
     /// Says that nobody is about to read again what lies behind, once it is worth saying.
@@ -63,11 +59,11 @@ impl Cursor {
     }
 
     pub(super) fn key(&self) -> &[u8] {
-        &self.key
+        self.entries.first_key()
     }
 
     pub(super) fn value(&self) -> &[u8] {
-        self.block.get(self.value.clone()).unwrap_or_default()
+        self.entries.value()
     }
 }
 
@@ -89,6 +85,9 @@ impl Range {
         while self.cursor.advance()? {
             if self.cursor.key() >= self.to.as_slice() {
                 return Ok(None);
+            }
+            if self.cursor.entries.run().is_some_and(|run| run.last >= self.from.as_slice()) {
+                self.cursor.unpack(|_, _| {})?;
             }
             if self.cursor.key() >= self.from.as_slice() {
                 return Ok(Some((self.cursor.key().to_vec(), self.cursor.value().to_vec())));
@@ -134,27 +133,14 @@ impl RangeRev {
     fn step(&mut self) -> Result<Option<Page>, StoreError> {
         while self.records.is_empty() && self.blocks > 0 {
             self.blocks = self.blocks.saturating_sub(1);
-            self.read(self.blocks)?;
+            self.volume.visit(self.blocks, &self.lower..&self.upper, |key, value| {
+                self.records.push((key.to_vec(), value.to_vec()));
+            })?;
             if self.volume.index().first_key(self.blocks) <= self.lower.as_slice() {
                 self.blocks = 0;
             }
         }
         Ok(self.records.pop())
-    }
-
-    fn read(&mut self, number: usize) -> Result<(), StoreError> {
-        let block = self.volume.block(number)?;
-        let (mut at, mut key) = (0, Vec::new());
-        while at < block.len() {
-            let value = self.volume.step(number, &block, &mut at, &mut key)?;
-            if key >= self.upper {
-                break;
-            }
-            if key >= self.lower {
-                self.records.push((key.clone(), block.get(value).unwrap_or_default().to_vec()));
-            }
-        }
-        Ok(())
     }
 }
 

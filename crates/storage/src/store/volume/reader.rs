@@ -9,6 +9,8 @@ use std::{
 use serde::de::DeserializeOwned;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
+use super::block::{Entries, Runs};
+use super::{Format, compression};
 use super::{
     Range, RangeRev, Sought, VolumeFacts,
     filter::Filter,
@@ -26,6 +28,8 @@ pub struct Volume {
     facts: VolumeFacts,
     index: Index,
     filter: Filter,
+    pub(super) format: Format,
+    pub(super) runs: Runs,
 }
 
 impl fmt::Debug for Volume {
@@ -37,18 +41,19 @@ impl fmt::Debug for Volume {
 impl Volume {
     /// Opens the volume that `facts` describe, and checks all of it but the blocks, which are checked
     /// each time they are read.
-    pub fn open(files: &dyn Files, dir: &Path, facts: &VolumeFacts) -> Result<Self, StoreError> {
+    pub fn open(
+        files: &dyn Files,
+        dir: &Path,
+        facts: &VolumeFacts,
+        runs: Runs,
+    ) -> Result<Self, StoreError> {
         let path = &dir.join(facts.file_name());
         let file = files.open(path)?;
         let len = file.file_len()?;
         if len != facts.len {
             return Err(corrupt(path, len, "the length is not that of the checkpoint"));
         }
-        let mut head = [0; format::HEAD.len()];
-        file.read_at(&mut head, 0)?;
-        if head != format::HEAD {
-            return Err(corrupt(path, 0, "the head is not that of a volume"));
-        }
+        let format = read_format(&*file, path)?;
         let footer: Footer = read_footer(&*file, path, len, FOOTER)?;
         if !footer.tells(facts) {
             return Err(corrupt(path, len, "the footer is not that of the checkpoint"));
@@ -59,7 +64,7 @@ impl Volume {
         let index = read_section(&*file, path, footer.index)?;
         let index = Index::decode(&index)
             .ok_or_else(|| corrupt(path, footer.index.offset, "the index does not decode"))?;
-        Ok(Self { path: path.clone(), file, facts: *facts, index, filter })
+        Ok(Self { path: path.clone(), file, facts: *facts, index, filter, format, runs })
     }
 
     /// What the checkpoint knows of this volume.
@@ -81,17 +86,11 @@ impl Volume {
         if below == 0 || wanted > self.index.last_key.as_slice() {
             return Ok(None);
         }
-        let number = below.saturating_sub(1);
-        let block = self.block(number)?;
-        let (mut at, mut key) = (0, Vec::new());
-        while at < block.len() {
-            let value = self.step(number, &block, &mut at, &mut key)?;
-            if key.as_slice() >= wanted {
-                let value = block.get(value).unwrap_or_default();
-                return Ok((key == wanted).then(|| value.to_vec()));
-            }
-        }
-        Ok(None)
+        let (mut found, next) = (None, [wanted, &[0]].concat());
+        self.visit(below.saturating_sub(1), wanted..&next, |_, value| {
+            found = Some(value.to_vec());
+        })?;
+        Ok(found)
     }
 
     /// The records from `from` up to and without `to`, upwards.
@@ -141,24 +140,50 @@ impl Volume {
     }
 
     /// Reads a block, and refuses one whose checksum differs.
-    pub(super) fn block(&self, number: usize) -> Result<Vec<u8>, StoreError> {
-        let at = self.index.blocks.get(number);
-        at.map_or(Ok(Vec::new()), |at| read_block(&*self.file, &self.path, at))
+    pub(super) fn block(&self, number: usize) -> Result<Entries, StoreError> {
+        let Some(at) = self.index.blocks.get(number) else { return Ok(Entries::default()) };
+        let stored = read_block(&*self.file, &self.path, at)?;
+        let block = match self.format {
+            Format::Plain => Some(stored),
+            Format::Packed => compression::expand(stored),
+        };
+        block.map(Entries::new).ok_or_else(|| self.undecodable(number))
     }
 
-    /// Steps over a record of a block, see [`format::next_record`].
-    #[inline]
-    pub(super) fn step(
+    /// Shows a block's records within a range of keys, upwards.
+    pub(super) fn visit(
         &self,
         number: usize,
-        block: &[u8],
-        at: &mut usize,
-        key: &mut Vec<u8>,
-    ) -> Result<std::ops::Range<usize>, StoreError> {
-        format::next_record(block, at, key).ok_or_else(|| {
-            let offset = self.index.blocks.get(number).map_or(0, |block| block.offset);
-            corrupt(&self.path, offset, "a block does not decode")
-        })
+        keys: std::ops::Range<&[u8]>,
+        mut each: impl FnMut(&[u8], &[u8]),
+    ) -> Result<(), StoreError> {
+        let mut entries = self.block(number)?;
+        while !entries.is_at_end() {
+            entries.advance().ok_or_else(|| self.undecodable(number))?;
+            if entries.last_key() < keys.start {
+                continue;
+            }
+            if entries.first_key() >= keys.end {
+                break;
+            }
+            if let Some(run) = entries.run() {
+                let mut within = |key: &[u8], value: &[u8]| {
+                    if keys.start <= key && key < keys.end {
+                        each(key, value);
+                    }
+                };
+                (self.runs.records)(run.first, run.packed, &mut within)
+                    .ok_or_else(|| self.undecodable(number))?;
+            } else {
+                each(entries.first_key(), entries.value());
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn undecodable(&self, block: usize) -> StoreError {
+        let offset = self.index.blocks.get(block).map_or(0, |block| block.offset);
+        corrupt(&self.path, offset, "a block does not decode")
     }
 }
 
@@ -169,6 +194,13 @@ impl Footer {
         let told = VolumeFacts { interval, records, digest, sum, filter_items, newest, ..*facts };
         told == *facts
     }
+}
+
+pub(super) fn read_format(file: &dyn FileReader, path: &Path) -> Result<Format, StoreError> {
+    let mut head = [0; format::HEAD_LEN];
+    file.read_at(&mut head, 0)?;
+    let format = [Format::Plain, Format::Packed].into_iter().find(|format| format.head() == head);
+    format.ok_or_else(|| corrupt(path, 0, "the head is not that of a volume"))
 }
 
 pub(super) fn read_block(
@@ -196,7 +228,7 @@ pub(super) fn read_footer<T: DeserializeOwned>(
     file.read_at(&mut tail, tail_at)?;
     let (footer_len, mark) = tail.split_first_chunk::<4>().ok_or_else(no_tail)?;
     let footer_len = u64::from(u32::from_le_bytes(*footer_len));
-    if mark != format::TAIL || footer_len > FOOTER_LEN_MAX {
+    if mark != read_format(file, path)?.tail() || footer_len > FOOTER_LEN_MAX {
         return Err(no_tail());
     }
     let offset = tail_at.checked_sub(footer_len).ok_or_else(no_tail)?;

@@ -23,9 +23,8 @@ pub(in crate::store) struct Sweep<'a> {
     volume: &'a Volume,
     /// Blocks below this one have not been passed.
     blocks: usize,
-    block: Vec<u8>,
-    /// The block's keys, one after another.
-    keys: Vec<u8>,
+    /// The block's keys and values, one after another.
+    bytes: Vec<u8>,
     /// Where key and value lie of the block's records that have not been passed, the next at the end.
     records: Vec<(ops::Range<usize>, ops::Range<usize>)>,
 }
@@ -34,7 +33,7 @@ impl<'a> Sweep<'a> {
     /// Stands above the last record.
     pub(in crate::store) fn above(volume: &'a Volume) -> Self {
         let blocks = volume.index().blocks.len();
-        Self { volume, blocks, block: Vec::new(), keys: Vec::new(), records: Vec::new() }
+        Self { volume, blocks, bytes: Vec::new(), records: Vec::new() }
     }
 
     /// Adds a stretch's records to those found of it in newer volumes, downwards, until there are enough. The stretch must
@@ -51,7 +50,7 @@ impl<'a> Sweep<'a> {
                 }
                 break;
             };
-            let key = self.keys.get(key.clone()).unwrap_or_default();
+            let key = self.bytes.get(key.clone()).unwrap_or_default();
             if key < stretch.lower.as_slice() {
                 break;
             }
@@ -59,7 +58,7 @@ impl<'a> Sweep<'a> {
                 if found.last().is_some_and(|(newer, _)| newer.as_slice() <= key) {
                     return Err(self.volume.unsorted());
                 }
-                let value = self.block.get(value.clone()).unwrap_or_default();
+                let value = self.bytes.get(value.clone()).unwrap_or_default();
                 found.push((key.to_vec(), value.to_vec()));
             }
             self.records.pop();
@@ -77,18 +76,15 @@ impl<'a> Sweep<'a> {
         let below = index.blocks_below(&stretch.upper, false).min(self.blocks);
         let Some(number) = below.checked_sub(1) else { return Ok(false) };
         self.blocks = number;
-        self.block = self.volume.block(number)?;
-        self.keys.clear();
-        let (mut at, mut key) = (0, Vec::new());
-        while at < self.block.len() {
-            let value = self.volume.step(number, &self.block, &mut at, &mut key)?;
-            if key >= stretch.upper {
-                break;
-            }
-            let start = self.keys.len();
-            self.keys.extend_from_slice(&key);
-            self.records.push((start..self.keys.len(), value));
-        }
+        self.bytes.clear();
+        self.volume.visit(number, &[]..&stretch.upper, |key, value| {
+            let places = [key, value].map(|part| {
+                let start = self.bytes.len();
+                self.bytes.extend_from_slice(part);
+                start..self.bytes.len()
+            });
+            self.records.push(places.into());
+        })?;
         Ok(true)
     }
 }

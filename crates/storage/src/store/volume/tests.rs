@@ -4,8 +4,8 @@ use proptest::{collection, prelude::*, sample::SizeRange};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
-    FilterItem, Interval, LogIndex, LogTimeMs, Sought, Volume, VolumeFacts, VolumePlan, at_once,
-    merge,
+    FilterItem, Format, Interval, LogIndex, LogTimeMs, Run, Runs, Sought, Volume, VolumeFacts,
+    VolumePlan, at_once, merge,
 };
 use crate::store::{Cold, Files, StoreError, Stretch, VolumeWriter, sim_files::SimFiles};
 
@@ -33,7 +33,14 @@ fn dir() -> &'static Path {
 }
 
 fn plan(number: u64, filter_items_max: u64) -> VolumePlan {
-    VolumePlan { number, interval: interval(number), filter_of: whole_key, filter_items_max }
+    VolumePlan {
+        number,
+        interval: interval(number),
+        filter_of: whole_key,
+        format: Format::Plain,
+        runs: RUNS,
+        filter_items_max,
+    }
 }
 
 fn write(files: &dyn Files, number: u64, records: &Model) -> VolumeFacts {
@@ -45,8 +52,45 @@ fn write(files: &dyn Files, number: u64, records: &Model) -> VolumeFacts {
     writer.finish(u128::from(number)).expect("sealable")
 }
 
+/// A run of these tests is its records in bincode.
+const RUNS: Runs = Runs { records: UNPACK, filter_keys: UNPACK };
+const UNPACK: super::Unpack = |_, packed, each| {
+    let (records, _): (Model, _) =
+        bincode::decode_from_slice(packed, bincode::config::standard()).ok()?;
+    records.iter().for_each(|(key, value)| each(key, value));
+    Some(())
+};
+
+/// A packed volume with runs of `len` records, and a single record after each.
+fn write_packed(files: &dyn Files, number: u64, records: &Model, len: usize) -> VolumeFacts {
+    let plan = VolumePlan { format: Format::Packed, ..plan(number, records.len() as u64) };
+    let mut writer = VolumeWriter::create(files, dir(), plan).unwrap();
+    for some in records.iter().collect::<Vec<_>>().chunks(len + 1) {
+        let ((key, value), run) = some.split_last().unwrap();
+        if let Some(((first, _), (last, _))) = run.first().zip(run.last()) {
+            let packed = &bincode::encode_to_vec(run, bincode::config::standard()).unwrap();
+            writer
+                .add_run(Run { first, last, records: run.len().try_into().unwrap(), packed })
+                .unwrap();
+        }
+        writer.add(key, value).unwrap();
+    }
+    writer.finish(u128::from(number)).unwrap()
+}
+
+#[test]
+fn a_merge_compresses_packed_volumes_only() {
+    let (files, model) = (SimFiles::default(), ledger_like(3_000));
+    let (plain, packed) = (write(&files, 1, &model), write_packed(&files, 2, &model, 0));
+    let [plain, packed] = [plain, packed].map(|facts| {
+        merge(&files, dir(), &[open(&files, &facts)], (9, whole_key), &mut at_once).unwrap()
+    });
+    assert!(packed.len * 4 < plain.len * 3, "{} of {} bytes", packed.len, plain.len);
+    assert_eq!(up(&open(&files, &packed), &[], &[9]), Vec::from_iter(model));
+}
+
 fn open(files: &dyn Files, facts: &VolumeFacts) -> Arc<Volume> {
-    Arc::new(Volume::open(files, dir(), facts).expect("whole"))
+    Arc::new(Volume::open(files, dir(), facts, RUNS).expect("whole"))
 }
 
 fn volume(records: &Model) -> Arc<Volume> {
@@ -89,8 +133,11 @@ proptest! {
     #[test]
     fn a_volume_answers_as_a_map(
         model in models(), low in keys(0..9), high in keys(0..9), asked in collection::vec(keys(0..9), 30),
+        run_len in prop::option::of(0..9_usize),
     ) {
-        let volume = volume(&model);
+        let files = SimFiles::default();
+        let packed = run_len.map(|len| open(&files, &write_packed(&files, 1, &model, len)));
+        let volume = packed.unwrap_or_else(|| volume(&model));
         for key in asked.iter().chain(model.keys()) {
             prop_assert_eq!(volume.get(key).expect("readable"), model.get(key).cloned());
             let item = whole_key(key, &[]).expect("always some");
@@ -103,6 +150,23 @@ proptest! {
             expected.reverse();
             prop_assert_eq!(down(&volume, high, low), expected);
         }
+    }
+
+    #[test]
+    fn runs_merge_with_each_other_and_with_plain_volumes(model in models(), stripe in 1..20_usize) {
+        let (files, mut parts) = (SimFiles::default(), [const { Model::new() }; 3]);
+        for (place, (key, value)) in model.clone().into_iter().enumerate() {
+            parts[place / stripe % 3].insert(key, value);
+        }
+        let facts = [
+            write(&files, 1, &parts[0]),
+            write_packed(&files, 2, &parts[1], 3),
+            write_packed(&files, 3, &parts[2], 7),
+        ];
+        let volumes = facts.map(|facts| open(&files, &facts));
+        let merged = open(&files, &merge(&files, dir(), &volumes, (9, whole_key), &mut at_once).unwrap());
+        prop_assert!(model.keys().all(|key| merged.may_contain(item(key))));
+        prop_assert_eq!(up(&merged, &[], &[0xff; 10]), Vec::from_iter(model));
     }
 
     #[test]
@@ -135,7 +199,7 @@ fn every_flipped_bit_and_every_cut_is_seen() {
     let facts = write(&files, 1, &model);
     let path = dir().join(facts.file_name());
     let read_all = |files: &SimFiles| {
-        let volume = Arc::new(Volume::open(files, dir(), &facts)?);
+        let volume = Arc::new(Volume::open(files, dir(), &facts, RUNS)?);
         volume.range(&[], &[0xff; 40]).collect::<Result<Vec<_>, _>>()
     };
     assert_eq!(read_all(&files).expect("whole").len(), 400);
@@ -148,7 +212,7 @@ fn every_flipped_bit_and_every_cut_is_seen() {
         files.flip(&path, offset);
     }
     let short = VolumeFacts { len: facts.len - 1, ..facts };
-    assert!(Volume::open(&files, dir(), &short).is_err());
+    assert!(Volume::open(&files, dir(), &short, RUNS).is_err());
 }
 
 #[test]
@@ -183,7 +247,7 @@ fn another_volume_under_the_same_name_is_refused() {
     let files = SimFiles::default();
     let mut facts = write(&files, 1, &ledger_like(10));
     facts.digest ^= 1;
-    assert!(matches!(Volume::open(&files, dir(), &facts), Err(StoreError::Corrupt { .. })));
+    assert!(matches!(Volume::open(&files, dir(), &facts, RUNS), Err(StoreError::Corrupt { .. })));
 }
 
 #[test]

@@ -4,6 +4,9 @@ use std::path::{Path, PathBuf};
 
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
+use super::Format;
+use super::block::{self, Run, Runs};
+use super::compression::Compressor;
 use super::{
     FilterOf, Interval, MadeMs, Sought, VolumeFacts,
     filter::FilterBuilder,
@@ -27,6 +30,10 @@ pub struct VolumePlan {
     pub interval: Interval,
     /// What records are looked for by.
     pub filter_of: FilterOf,
+    /// How its blocks are stored.
+    pub format: Format,
+    /// How its runs are read.
+    pub runs: Runs,
     /// At most so many items will be drawn from the records.
     pub filter_items_max: u64,
 }
@@ -45,6 +52,7 @@ pub struct VolumeWriter {
     plan: VolumePlan,
     filter: FilterBuilder,
     index: IndexBuilder,
+    pub(super) compressor: Compressor,
     block: Vec<u8>,
     /// First key of the block; it is written out in full, so that a block is read by itself.
     block_key: Option<Vec<u8>>,
@@ -57,6 +65,7 @@ pub struct VolumeWriter {
 /// The file, gathered into larger writes, digested on the way.
 pub(super) struct Out {
     file: Box<dyn FileWriter>,
+    format: Format,
     path: PathBuf,
     gathered: Vec<u8>,
     unsynced: usize,
@@ -68,10 +77,11 @@ impl VolumeWriter {
     /// Begins a volume in `dir`, under a name that nothing has.
     pub fn create(files: &dyn Files, dir: &Path, plan: VolumePlan) -> Result<Self, StoreError> {
         Ok(Self {
-            out: Out::create(files, dir.join(plan.file_name()))?,
+            out: Out::create(files, dir.join(plan.file_name()), plan.format)?,
             plan,
             filter: FilterBuilder::new(plan.filter_items_max),
             index: IndexBuilder::default(),
+            compressor: Compressor::default(),
             block: Vec::new(),
             block_key: None,
             last_key: Vec::new(),
@@ -83,33 +93,56 @@ impl VolumeWriter {
 
     /// Adds a record. Its key must be above the one before.
     pub fn add(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
-        let len = key.len().saturating_add(value.len());
+        let alone = Run { first: key, last: key, records: 1, packed: value };
+        self.add_entry(alone, |to, shared| block::put_record(to, shared, (key, value)))?;
+        self.add_to_filter(key, value);
+        Ok(())
+    }
+
+    /// Adds a run to a packed volume. Its first key must be above the one before.
+    pub fn add_run(&mut self, run: Run<'_>) -> Result<(), StoreError> {
+        assert_eq!(self.plan.format, Format::Packed, "only packed volumes have runs");
+        self.add_entry(run, |to, shared| block::put_run(to, shared, run))?;
+        let keys = self.plan.runs.filter_keys;
+        keys(run.first, run.packed, &mut |key, value| self.add_to_filter(key, value))
+            .ok_or(StoreError::Refused { what: "a run does not decode" })
+    }
+
+    /// `put` is told how many bytes the first key shares with the one before it in the block.
+    #[inline]
+    fn add_entry(
+        &mut self,
+        Run { first, last, records, packed }: Run<'_>,
+        put: impl Fn(&mut Vec<u8>, usize),
+    ) -> Result<(), StoreError> {
+        let len = first.len().saturating_add(packed.len());
         if len > RECORD_LEN_MAX {
             return Err(StoreError::TooLong { what: "a record", len, len_max: RECORD_LEN_MAX });
         }
-        let shared = encoding::shared_len(&self.last_key, key);
-        if self.records > 0 && key.get(shared) <= self.last_key.get(shared) {
+        let shared = encoding::shared_len(&self.last_key, first);
+        if self.records > 0 && first.get(shared) <= self.last_key.get(shared) {
             return Err(StoreError::Unsorted { path: self.out.path.clone() });
         }
         let before = self.block.len();
-        format::put_record(&mut self.block, if before == 0 { 0 } else { shared }, (key, value));
+        put(&mut self.block, if before == 0 { 0 } else { shared });
         if before > 0 && self.block.len() > BLOCK_LEN_MAX {
             self.block.truncate(before);
             self.end_block()?;
-            format::put_record(&mut self.block, 0, (key, value));
+            put(&mut self.block, 0);
         }
-        if self.block_key.is_none() {
-            self.block_key = Some(key.to_vec());
-        }
+        self.block_key.get_or_insert_with(|| first.to_vec());
         self.last_key.clear();
-        self.last_key.extend_from_slice(key);
-        self.records = self.records.saturating_add(1);
-        self.sum = self.sum.wrapping_add(encoding::record_sum(key, value));
+        self.last_key.extend_from_slice(last);
+        self.records = self.records.saturating_add(records.into());
+        self.sum = self.sum.wrapping_add(encoding::record_sum(first, packed));
+        Ok(())
+    }
+
+    fn add_to_filter(&mut self, key: &[u8], value: &[u8]) {
         if let Some(Sought { item, made }) = (self.plan.filter_of)(key, value) {
             self.filter.add(item);
             self.newest = self.newest.max(made);
         }
-        Ok(())
     }
 
     /// Writes filter, index and footer, and makes the file's bytes last. Its name is the caller's to
@@ -140,6 +173,9 @@ impl VolumeWriter {
     }
 
     fn end_block(&mut self) -> Result<(), StoreError> {
+        if self.plan.format == Format::Packed {
+            self.compressor.compress(&mut self.block);
+        }
         let crc = format::block_crc(&self.block, self.out.len);
         let first_key = self.block_key.take().unwrap_or_default();
         self.index.add(&first_key, &self.block, crc);
@@ -151,11 +187,22 @@ impl VolumeWriter {
 
 impl Out {
     /// Begins a volume's file.
-    pub(super) fn create(files: &dyn Files, path: PathBuf) -> Result<Self, StoreError> {
+    pub(super) fn create(
+        files: &dyn Files,
+        path: PathBuf,
+        format: Format,
+    ) -> Result<Self, StoreError> {
         let file = files.create(&path)?;
-        let mut out =
-            Self { file, path, gathered: Vec::new(), unsynced: 0, hash: Xxh3::new(), len: 0 };
-        out.write(&format::HEAD)?;
+        let mut out = Self {
+            file,
+            format,
+            path,
+            gathered: Vec::new(),
+            unsynced: 0,
+            hash: Xxh3::new(),
+            len: 0,
+        };
+        out.write(&format.head())?;
         Ok(out)
     }
 
@@ -192,7 +239,7 @@ impl Out {
         self.write(&sealed)?;
         let sealed_len = u32::try_from(sealed.len()).expect("a footer has a fixed size");
         self.write(&sealed_len.to_le_bytes())?;
-        self.write(&format::TAIL)?;
+        self.write(&self.format.tail())?;
         self.file.write(&self.gathered)?;
         self.file.sync()?;
         self.file.forget();

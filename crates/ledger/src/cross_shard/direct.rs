@@ -1,0 +1,80 @@
+//! Direct payments: within a joint step, the payee's ledger books a payment at the position of the request that made it.
+//!
+//! Both journals are those that a message would cause. What is saved is the wait, the answer, and the steps that would carry them.
+//! A payment that the payee refuses goes through the channel after all, and comes back like any other.
+//!
+//! **Invariant:** a payment is direct only while no message is on its way between the two shards, in either direction. So it overtakes
+//! nothing. And since a cut sends its markers at once, both shards are on the same side of every cut.
+
+use crate::accounts::account::AccountKind;
+use crate::cross_shard::channels::{Message, Numbered};
+use crate::cross_shard::dispatch::Dispatch;
+use crate::history::journal::JournalKind;
+use crate::ledger::Ledger;
+use crate::model::batch::Command;
+use crate::model::id::{AccountId, OrderId};
+use crate::model::rejection::Rejection;
+use crate::orders::product::Input;
+
+impl Ledger {
+    /// The account that a transfer or an envelope claim may pay directly. An order cannot be paid so, because it may have to be fetched.
+    pub(super) fn direct_payee(&self, command: &Command) -> Option<AccountId> {
+        let mut payee = None;
+        if let Command::Transfer { credit, .. } = command.bare() {
+            payee = Some(*credit);
+        } else if let Command::Act { order, action } = command.bare()
+            && order.kind() == Some(AccountKind::Envelope)
+        {
+            self.products.of(*order)?.recipients(Input::Action(action), &mut |it| payee = Some(it));
+        }
+        payee.filter(|payee| OrderId::of_payee(*payee).is_none())
+    }
+
+    /// Whether no message is on its way between the two, and nothing from this one waits for an answer.
+    pub(super) fn is_settled_with(&self, other: &Self) -> bool {
+        other.has_read_all(self)
+            && self.has_read_all(other)
+            && self.unsettled(other.books.shard) == 0
+    }
+
+    fn has_read_all(&self, sender: &Self) -> bool {
+        self.inbox(sender.books.shard) == sender.last_sent(self.books.shard)
+    }
+
+    /// Credits the payment of a request that was just executed, in a ledger with which this one was settled before.
+    /// Returns whether the request has nothing left to dispatch.
+    pub(crate) fn pay_directly(
+        &mut self,
+        position: u16,
+        executed: &Result<Option<Dispatch>, Rejection>,
+        to: &mut Self,
+    ) -> bool {
+        let Ok(Some(dispatch)) = executed else {
+            self.deliver_payout(position, to);
+            return true;
+        };
+        let ([away], JournalKind::Transfer, None) =
+            (dispatch.away.as_slice(), dispatch.kind, &dispatch.spent_by)
+        else {
+            return false;
+        };
+        let payment = dispatch.payment(self.transfer_at(position), away);
+        // The request's annotation may have gone ahead.
+        to.has_read_all(self) && to.take_payment(position, self.books.shard, &payment).is_ok()
+    }
+
+    /// An order's payout is in the channel already, perhaps with a report behind it.
+    fn deliver_payout(&mut self, position: u16, to: &mut Self) {
+        let (own, peer) = (self.books.shard, to.books.shard);
+        let next = self.outbox(peer, to.inbox(own)).next();
+        if let Some(Numbered { number, message: Message::Pay(payment) }) = next
+            && payment.is_from_order()
+            && payment.kind == JournalKind::Order
+            && to.take_payment(position, own, &payment).is_ok()
+        {
+            to.channels.peer(own).applied(number);
+            self.channels.peer(peer).settle(number, 1);
+            self.channels.leg_settled(&payment, None);
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! The step in which the shards of a group apply one log entry's requests together, from feature level 3 on.
+//!
+//! Each shard begins a step of its own. The requests then run in the order of the entry, each on its shard and at its position in the
+//! entry. No other request has that position, so the payee's shard can use it for a [direct payment](super::direct).
+
+use crate::apply::{PREFETCHED, PREFETCHED_MIN};
+use crate::collections::index::Place;
+use crate::directory::LevelUnknown;
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::batch::{Batch, BatchError};
+use crate::model::groups::GroupId;
+use crate::model::id::Time;
+use crate::model::outcome::{Decided, Said};
+use crate::model::slots::Slot;
+
+/// A log entry, dealt out to the shards of a group. A shard is known by its *place* in the group. The buffers serve entry after entry.
+#[derive(Debug)]
+pub struct GroupEntry {
+    group: GroupId,
+    parts: Vec<Part>,
+    /// One for each request, in the order of the entry.
+    routes: Vec<Route>,
+}
+
+#[derive(Debug)]
+struct Part {
+    batch: Batch,
+    /// The accounts that other shards may pay directly.
+    payees: Vec<Place>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Route {
+    own: usize,
+    payee: Option<usize>,
+}
+
+/// A shard that takes part in a joint step.
+#[derive(Debug)]
+pub struct Participant<'a> {
+    ledger: &'a mut Ledger,
+    fetched: &'a Fetched,
+    /// How many of its requests and payees have had their turn.
+    requests: usize,
+    payees: usize,
+}
+
+impl<'a> Participant<'a> {
+    /// A ledger with the records that its [batch](GroupEntry::batch) needs.
+    pub const fn new(ledger: &'a mut Ledger, fetched: &'a Fetched) -> Self {
+        Self { ledger, fetched, requests: 0, payees: 0 }
+    }
+}
+
+const TAKES_PART: &str = "every shard with work takes part";
+
+impl GroupEntry {
+    /// Empty buffers for a group.
+    #[must_use]
+    pub fn new(group: GroupId) -> Self {
+        let part = |_| Part { batch: Batch::empty(Time(0)), payees: Vec::new() };
+        Self { group, parts: group.shards().map(part).collect(), routes: Vec::new() }
+    }
+
+    /// Reads the next entry. `any` is one of the group's ledgers, which knows the products and the number of shards.
+    /// A request that names no shard of the group, such as an operator's audit record, goes to the first.
+    ///
+    /// # Errors
+    /// When the bytes are no batch.
+    pub fn read(&mut self, bytes: &[u8], any: &Ledger) -> Result<(), BatchError> {
+        let Self { group, parts, routes } = self;
+        let place_of = |id: u128| {
+            let shard = any.books.shards.shard(Slot::of(id));
+            group.has(shard).then(|| usize::from(shard.wrapping_sub(group.first())))
+        };
+        let (at, count, records) = Batch::decode_head(bytes)?;
+        routes.clear();
+        for part in parts.iter_mut() {
+            part.batch.reset(at);
+            part.payees.clear();
+        }
+        Batch::decode_records(records, count, |request, fingerprint| {
+            let mut route =
+                Route { own: place_of(request.command.subject()).unwrap_or(0), payee: None };
+            if parts.len() > 1
+                && let Some(payee) = any.direct_payee(&request.command)
+            {
+                route.payee = place_of(payee.to_u128()).filter(|place| *place != route.own);
+                if let Some(part) = route.payee.and_then(|place| parts.get_mut(place)) {
+                    part.payees.push(Place::of(&payee));
+                }
+            }
+            parts
+                .get_mut(route.own)
+                .expect("a place in the group")
+                .batch
+                .push(request, fingerprint);
+            routes.push(route);
+        })
+    }
+
+    /// How many requests it has.
+    #[must_use]
+    pub const fn requests(&self) -> usize {
+        self.routes.len()
+    }
+
+    /// A shard's own requests.
+    #[must_use]
+    pub fn batch(&self, place: usize) -> &Batch {
+        &self.part(place).batch
+    }
+
+    /// How many requests run on a shard or may pay it. A shard with any must take part.
+    #[must_use]
+    pub fn work(&self, place: usize) -> usize {
+        let Part { batch, payees } = self.part(place);
+        batch.requests().len().saturating_add(payees.len())
+    }
+
+    fn part(&self, place: usize) -> &Part {
+        self.parts.get(place).expect("a place in the group")
+    }
+
+    /// Applies the entry as the next step of each participant. Returns the answers in the order of the entry, and the rest of each
+    /// participant's result.
+    ///
+    /// # Errors
+    /// As [`Ledger::try_apply`].
+    ///
+    /// # Panics
+    /// As [`Ledger::try_apply`], and when a shard with [work](Self::work) does not take part.
+    pub fn apply(
+        &self,
+        shards: &mut [Option<Participant<'_>>],
+    ) -> Result<(Vec<Said>, Vec<Decided>), LevelUnknown> {
+        let mut open = Vec::with_capacity(shards.len());
+        for (place, shard) in shards.iter_mut().enumerate() {
+            let Some(Participant { ledger, fetched, .. }) = shard else { continue };
+            open.push(ledger.begin_step(
+                ledger.index.saturating_add(1),
+                self.batch(place),
+                fetched,
+            )?);
+        }
+        let mut answers = Vec::with_capacity(self.routes.len());
+        for (route, position) in self.routes.iter().zip(0..) {
+            answers.push(self.apply_request(position, *route, shards)?);
+        }
+        let ended = shards
+            .iter_mut()
+            .flatten()
+            .zip(open)
+            .map(|(shard, step)| shard.ledger.end_step(step, self.routes.len(), shard.fetched));
+        Ok((answers, ended.collect()))
+    }
+
+    #[inline]
+    fn apply_request(
+        &self,
+        position: u16,
+        route: Route,
+        shards: &mut [Option<Participant<'_>>],
+    ) -> Result<Said, LevelUnknown> {
+        // The shards share the processor's caches, so each looks less far ahead.
+        let ahead = if self.parts.len() > 1 { PREFETCHED / 4 } else { PREFETCHED };
+        let (own, neighbour) = match route.payee {
+            None => (shards.get_mut(route.own).expect(TAKES_PART), None),
+            Some(place) => {
+                let [own, payee] = shards.get_disjoint_mut([route.own, place]).expect(TAKES_PART);
+                let payee = payee.as_mut().expect(TAKES_PART);
+                if let Some(next) = upcoming(&self.part(place).payees, payee.payees, ahead) {
+                    payee.ledger.accounts.prefetch(next);
+                }
+                payee.payees = payee.payees.saturating_add(1);
+                (own, Some(&mut *payee.ledger))
+            }
+        };
+        let (own, batch) = (own.as_mut().expect(TAKES_PART), self.batch(route.own));
+        if let Some(next) = upcoming(batch.requests(), own.requests, ahead) {
+            own.ledger.prefetch(next.iter());
+        }
+        let request = batch.item(own.requests).expect("each route has its request");
+        own.requests = own.requests.saturating_add(1);
+        let neighbour = neighbour.filter(|other| own.ledger.is_settled_with(other));
+        let said = own.ledger.apply_once(position, request, own.fetched, neighbour);
+        own.ledger.unknown_level.map_or(Ok(said), Err)
+    }
+}
+
+/// The next items to prefetch, once those before them are done. `ahead` is a power of two.
+fn upcoming<T>(items: &[T], done: usize, ahead: usize) -> Option<&[T]> {
+    let rest = items
+        .get(done..)
+        .filter(|rest| done & ahead.wrapping_sub(1) == 0 && rest.len() >= PREFETCHED_MIN)?;
+    rest.chunks(ahead).next()
+}

@@ -1,0 +1,143 @@
+//! Packs the records that every transfer leaves into *runs*, from feature level 3 on.
+//!
+//! A run holds one account's postings, one subject's outcomes, or the arrivals from one shard. Each record is stored as its difference
+//! from the one before, so most times, steps and balances take one byte or none.
+//!
+//! **Invariant:** a run unpacks to exactly the keys and values that its records would have alone. Digests and reads do not change.
+
+mod fields;
+mod kinds;
+
+use self::fields::Reader;
+pub(super) use self::kinds::Packed;
+use self::kinds::{Arrival, KeyedOutcome};
+use crate::codec::Short;
+use crate::history::cold::{ColdName, ColdRecord};
+use crate::history::journal::Posting;
+
+/// Records in a run, which then has 2 to 4 KiB. Reading one record unpacks its whole run.
+const RUN_RECORDS_MAX: usize = 128;
+
+/// Fewer records are stored singly, which is faster and hardly larger.
+const RUN_RECORDS_MIN: usize = 3;
+
+/// What a volume is given next.
+#[derive(Clone, Copy, Debug)]
+pub enum Stored<'a> {
+    /// A single record.
+    Record(&'a ColdRecord),
+    /// Several.
+    Run {
+        /// The key of the first.
+        first: &'a [u8],
+        /// The key of the last.
+        last: &'a [u8],
+        /// How many there are.
+        records: u16,
+        /// What [`unpack`] reads.
+        packed: &'a [u8],
+    },
+}
+
+/// Writes records singly or as runs, always in the same memory.
+pub(super) struct Packer<F> {
+    take: F,
+    is_on: bool,
+    record: ColdRecord,
+    last: ColdRecord,
+}
+
+impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
+    pub(super) fn new(is_on: bool, take: F) -> Self {
+        Self { take, is_on, record: ColdRecord::default(), last: ColdRecord::default() }
+    }
+
+    pub(super) fn single(&mut self, write: impl FnOnce(&mut ColdRecord)) -> Result<(), E> {
+        write(&mut self.record);
+        (self.take)(Stored::Record(&self.record))
+    }
+
+    /// Stores records that are in the order of their names.
+    pub(super) fn pack<T: Packed>(&mut self, all: &[T]) -> Result<(), E> {
+        for related in all.chunk_by(|one, next| next.continues(one)) {
+            for run in related.chunks(RUN_RECORDS_MAX) {
+                match run {
+                    [first, .., last] if self.is_on && run.len() >= RUN_RECORDS_MIN => {
+                        self.run(run, first, last)?;
+                    }
+                    few => few.iter().try_for_each(|record| self.single(|to| record.write(to)))?,
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn run<T: Packed>(&mut self, run: &[T], first: &T, last: &T) -> Result<(), E> {
+        self.record.set(&first.name(), &());
+        self.last.set(&last.name(), &());
+        let (origin, mut bytes) =
+            (T::origin(first.name()).expect("a name of its own kind"), Short::new());
+        let mut before = &origin;
+        for record in run {
+            record.pack(before, &mut bytes);
+            bytes.move_to(&mut self.record.value);
+            before = record;
+        }
+        let ColdRecord { key: first, value: packed } = &self.record;
+        let records = run.len().try_into().expect("a run is short");
+        (self.take)(Stored::Run { first, last: &self.last.key, records, packed })
+    }
+}
+
+/// Shows the keys and values of a run. `None` if the bytes are no run.
+pub fn unpack(first: &[u8], packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -> Option<()> {
+    unpack_any(ColdName::parse(first).ok()?, packed, true, each)
+}
+
+/// Shows the keys that a filter needs, without values. An account's postings share one filter item, so their first key is enough.
+pub fn filter_keys(first: &[u8], packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -> Option<()> {
+    let name = ColdName::parse(first).ok()?;
+    if let ColdName::Posting(_) = name {
+        each(first, &[]);
+        return Some(());
+    }
+    unpack_any(name, packed, false, each)
+}
+
+fn unpack_any(
+    first: ColdName,
+    packed: &[u8],
+    with_values: bool,
+    each: &mut dyn FnMut(&[u8], &[u8]),
+) -> Option<()> {
+    if let Some(origin) = Posting::origin(first) {
+        unpack_from(origin, packed, with_values, each)
+    } else if let Some(origin) = KeyedOutcome::origin(first) {
+        unpack_from(origin, packed, with_values, each)
+    } else {
+        unpack_from(Arrival::origin(first)?, packed, with_values, each)
+    }
+}
+
+fn unpack_from(
+    mut current: impl Packed,
+    packed: &[u8],
+    with_values: bool,
+    each: &mut dyn FnMut(&[u8], &[u8]),
+) -> Option<()> {
+    let (mut reader, mut record) = (Reader(packed), ColdRecord::default());
+    record.key.reserve(40);
+    while !reader.0.is_empty() {
+        current.advance(&mut reader)?;
+        if with_values {
+            current.write(&mut record);
+        } else {
+            record.set(&current.name(), &());
+        }
+        each(&record.key, &record.value);
+    }
+    Some(())
+}
+
+#[cfg(test)]
+mod tests;

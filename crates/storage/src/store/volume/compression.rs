@@ -1,0 +1,55 @@
+//! The blocks of a packed volume as they are stored: LZ4 or as they are, and then four bytes with the original length or zero.
+
+use lz4::block::{compress_to_buffer, decompress};
+
+use super::format::RECORD_LEN_MAX;
+
+/// After a block that did not shrink by a quarter, so many are not tried. Neighbouring blocks are alike, and runs are dense already.
+const SKIPPED_BLOCKS: u8 = 15;
+
+/// Compresses the blocks of one volume, where that pays.
+#[derive(Default)]
+pub(super) struct Compressor {
+    buffer: Vec<u8>,
+    to_skip: u8,
+    is_on: bool,
+}
+
+impl Compressor {
+    /// Only merges compress. A spill is on the payments' way, and its blocks are soon written again.
+    pub(super) const fn switch_on(&mut self) {
+        self.is_on = true;
+    }
+
+    /// Turns a block into its stored form.
+    pub(super) fn compress(&mut self, block: &mut Vec<u8>) {
+        let mut original_len = 0;
+        if let Some(left) = self.to_skip.checked_sub(1) {
+            self.to_skip = left;
+        } else if self.is_on {
+            self.buffer.resize((block.len() / 4).saturating_mul(3), 0);
+
+            match compress_to_buffer(block, None, false, &mut self.buffer) {
+                Ok(len) => {
+                    original_len = i32::try_from(block.len()).expect("a record has a bound");
+                    self.buffer.truncate(len);
+                    std::mem::swap(block, &mut self.buffer);
+                }
+                Err(_does_not_fit) => self.to_skip = SKIPPED_BLOCKS,
+            }
+        }
+        block.extend_from_slice(&original_len.to_le_bytes());
+    }
+}
+
+/// The block with this stored form. `None` if it does not decode.
+pub(super) fn expand(mut stored: Vec<u8>) -> Option<Vec<u8>> {
+    let (bytes, original_len) = stored.split_last_chunk()?;
+    let original_len = i32::from_le_bytes(*original_len);
+    if original_len == 0 {
+        stored.truncate(bytes.len());
+        return Some(stored);
+    }
+    let len = usize::try_from(original_len).ok().filter(|len| *len / 2 <= RECORD_LEN_MAX)?;
+    decompress(bytes, Some(original_len)).ok().filter(|block| block.len() == len)
+}
