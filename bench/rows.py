@@ -33,10 +33,20 @@ CLAIMS = ["envelope-rush", *SPAWN, "--connections", "50", "--batch", "64", "--vi
 MANY = {"postgres": _postgres(bulk=80, clients=4), "redis": _redis(connections=50, pipeline=64)}
 # One transfer a request.
 ONE = {"postgres": _postgres(clients=32), "redis": _redis(connections=256)}
-ONE_TIGERBEETLE = _tigerbeetle(clients=32, batch=1)
+# Its client joins concurrent callers into one request. At best that has all 256 of them, and costs the callers nothing.
+ONE_TIGERBEETLE = _tigerbeetle(clients=1, batch=256)
 PAID_CLAIMS = {"redis": _redis(connections=50, pipeline=64, claims="paid")}
 
 ROWS = [
+    {"name": "sharded-full", "group": "sharded", "title": "16 shards in one group, full batches",
+     "ours": ["transfer-uniform", *SPAWN, *SHARDED], "peers": {"tigerbeetle": _tigerbeetle()}},
+    {"name": "sharded-3-groups", "group": "sharded", "title": "16 shards in three groups, single gRPC calls",
+     "ours": [*ONE_CALL, "--shards", "16", "--groups", "3", "--connections", "4", "--inflight", "64"],
+     "peers": {"postgres": ONE["postgres"], "tigerbeetle": ONE_TIGERBEETLE}},
+    {"name": "sharded-http", "group": "sharded", "title": "16 shards in one group, single HTTP calls",
+     "ours": [*ONE_CALL, *SHARDED, "--connections", "256", "--door", "http"], "peers": {"redis": ONE["redis"]}},
+    {"name": "sharded-checkout", "group": "sharded", "title": "16 shards in one group, checkouts",
+     "ours": ["checkout", *SPAWN, *SHARDED], "peers": {}},
     {"name": "sharded-single", "group": "sharded", "title": "16 shards in one group, single calls, random payees",
      "ours": [*ONE_CALL, *SHARDED, "--connections", "4", "--inflight", "64"],
      "peers": {**ONE, "tigerbeetle": ONE_TIGERBEETLE}},
@@ -129,7 +139,7 @@ BY_NAME = {row["name"]: row for row in ROWS}
 assert len(BY_NAME) == len(ROWS) and all(row.get("base", row["name"]) in BY_NAME for row in ROWS)
 
 # The rows that have a speed target. `bench/run targets` selects them.
-TARGETS = ["sharded", "cross4", "full-uniform", "single-http-256", "one-at-a-time", "checkout", "spring-festival"]
+TARGETS = ["full-uniform", "sharded-full", "sharded-envelopes", "sharded-3-groups", "sharded-http", "sharded-checkout"]
 
 
 def chosen(names):

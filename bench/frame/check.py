@@ -167,7 +167,7 @@ class Tables(unittest.TestCase):
     def test_rows_are_found_by_name_and_group(self):
         self.assertEqual([row["name"] for row in rows.chosen(["cross", "full-hot"])], ["full-hot", "cross-0", "cross-10", "cross-50", "cross-100"])
         targets = [row["name"] for row in rows.chosen(["targets"])]
-        self.assertEqual((targets[:2], len(targets)), (["sharded-single", "sharded-envelopes"], 9))
+        self.assertEqual((targets[:2], len(targets)), (["sharded-full", "sharded-3-groups"], 6))
         self.assertEqual(len(rows.chosen([])), len(rows.ROWS))
         with self.assertRaises(SystemExit):
             rows.chosen(["nothing"])
@@ -185,17 +185,19 @@ class LongRuns(unittest.TestCase):
     """What `bench/steady` makes of a run."""
 
     @staticmethod
-    def holding(last_per_s=100, last_rss=10, disk=200, slowest=9):
-        """Which checks hold of two minutes."""
+    def holding(last_per_s=100, last_rss=10, disk=200, p99=500_000, last_p99=1.0, stall="sync"):
+        """Which checks hold of three minutes."""
         first = {"per_s": 100, "p99_ms": 1.0, "rss_bytes": 10, "disk_bytes": 1}
-        seconds = [first] * 60 + [first | {"per_s": last_per_s, "rss_bytes": last_rss}] * 61
-        summary = {"posted": 10, "disk_bytes": {"n1": 1, "n2": disk * 10}, "latency_us": {"p99": 1, "max": slowest}}
+        seconds = [first] * 120 + [first | {"per_s": last_per_s, "p99_ms": last_p99, "rss_bytes": last_rss}] * 61
+        summary = {"posted": 10, "disk_bytes": {"n1": 1, "n2": disk * 10}, "latency_us": {"p99": p99},
+                   "stalls": [{"name": stall, "count": 1, "p99_within_us": None}]}
         return [holds for _, _, holds in steady.checks(steady.minutes(seconds), summary)]
 
     def test_each_check_fails_by_itself(self):
-        self.assertEqual(self.holding(), [True] * 4)
-        for place, broken in enumerate([{"last_per_s": 94}, {"last_rss": 13}, {"disk": 301}, {"slowest": 11}]):
-            self.assertEqual(self.holding(**broken), [other != place for other in range(4)])
+        self.assertEqual(self.holding(), [True] * 6)
+        faults = [{"last_per_s": 94}, {"last_p99": 1.6}, {"last_rss": 13}, {"disk": 301}, {"p99": 500_001}, {"stall": "spill"}]
+        for place, broken in enumerate(faults):
+            self.assertEqual(self.holding(**broken), [other != place for other in range(6)])
 
     def test_a_second_is_read(self):
         line = "  61 s  posted    99012/s  attempts    99012/s  rejected      0/s  failed      0/s  p50     12.5 ms  p99     40.1 ms  open 7"

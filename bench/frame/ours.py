@@ -93,11 +93,12 @@ def run(row, folder, seconds, binary=BINARY):
     watch = proc.Watch(folder.parent)
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     try:
-        said, ended = [], None
+        said, ended, history_files = [], None, None
         for line in process.stdout:
             said.append(line)
             if MEASURED in line:
                 ended = time.monotonic()
+                history_files = min(len(list(node.glob("*/vol-*"))) for node in (folder / "data").iterdir())
         process.stdout.close()
         code = process.wait()
         watch.stop()
@@ -108,6 +109,7 @@ def run(row, folder, seconds, binary=BINARY):
             raise RuntimeError(f"{binary} is a {profile} build")
         outcome = parse_summary(json.loads((folder / "summary.json").read_text(encoding="utf-8")))
         outcome["written"] = None if ended is None else watch.between(ended - outcome["seconds"], ended)
+        outcome["history_files"] = history_files
         outcome["command"] = " ".join(["paycore", "bench", *row["ours"], "--duration", f"{seconds:g}s"])
         return outcome
     finally:

@@ -5,11 +5,15 @@ from statistics import mean, median
 
 SECOND = re.compile(r" *(\d+) s +posted +(\d+)/s .* p50 +([\d.]+) ms +p99 +([\d.]+) ms")
 
-LAST_TO_FIRST_MIN = 0.95
+# The last minute is compared with the second, because memory still fills in the first.
+RATE_KEPT_MIN = 0.95
+P99_GROWTH_MAX = 1.5
 # Filters and indexes of volumes stay in memory, some bytes a transfer: nothing else may grow.
 MEMORY_GROWTH_MAX = 1.25
 DISK_BYTES_MAX = 300
-MAX_TO_P99_MAX = 10
+WAIT_US_MAX = 500_000
+# The causes of a stall that lie with the disk or the operating system.
+OUTSIDE_CAUSES = ("sync", "scheduler")
 
 
 def parse_second(line):
@@ -37,17 +41,19 @@ def minutes(seconds):
 def checks(each, summary):
     """What must hold, what was seen, and whether that is enough."""
     half, latency = len(each) // 2, summary["latency_us"]
-    held = each[-1]["per_s"] / each[0]["per_s"]
+    held, slower = (each[-1][figure] / each[1][figure] for figure in ("per_s", "p99_ms"))
     grown = max(minute["rss_bytes"] for minute in each[half:]) / max(minute["rss_bytes"] for minute in each[:half])
     disk = max(summary["disk_bytes"].values()) / summary["posted"]
-    tail = latency["max"] / latency["p99"]
+    own = [stall["name"] for stall in summary.get("stalls", [])
+           if stall["name"] not in OUTSIDE_CAUSES and (stall["p99_within_us"] or float("inf")) > WAIT_US_MAX]
     return [
-        (f"the last minute has {LAST_TO_FIRST_MIN:.0%} of the first", f"{held:.1%}", held >= LAST_TO_FIRST_MIN),
+        (f"the last minute has {RATE_KEPT_MIN:.0%} of the second's rate", f"{held:.1%}", held >= RATE_KEPT_MIN),
+        (f"the last minute has at most {P99_GROWTH_MAX} × the second's p99", f"{slower:.2f} ×", slower <= P99_GROWTH_MAX),
         (f"the second half takes {MEMORY_GROWTH_MAX} × the memory of the first at the most", f"{grown:.2f} ×",
          grown <= MEMORY_GROWTH_MAX),
         (f"{DISK_BYTES_MAX} bytes on the disk a transfer and replica at the most", f"{disk:.0f}", disk <= DISK_BYTES_MAX),
-        (f"nobody waits more than {MAX_TO_P99_MAX} × p99",
-         f"{tail:.1f} × ({latency['max'] / 1e3:,.0f} and {latency['p99'] / 1e3:,.0f} ms)", tail <= MAX_TO_P99_MAX),
+        (f"p99 is at most {WAIT_US_MAX // 1000} ms", f"{latency['p99'] / 1e3:,.0f} ms", latency["p99"] <= WAIT_US_MAX),
+        (f"no node stalls itself for more than {WAIT_US_MAX // 1000} ms", ", ".join(own) or "none", not own),
     ]
 
 

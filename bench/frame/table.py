@@ -117,6 +117,9 @@ def markdown(result):
     for row in result["rows"]:
         lines += row_lines(row, result["names"])
     notes = [f"- {row['name']}: {note}" for row in result["rows"] for note in row["notes"]]
+    unwritten = [row["name"] for row in result["rows"] if any(run.get("history_files") == 0 for run in row["runs"].get("ours", []))]
+    if unwritten:
+        lines += ["", f"**Too short: paycore wrote no history in {', '.join(unwritten)}.** Raise `--seconds`."]
     if notes:
         lines += ["", "Not measured:", "", *notes]
     lines += ["", "How each row is made: `bench/run --list`. All runs and their settings: `results.json`.", ""]

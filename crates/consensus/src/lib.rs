@@ -20,8 +20,8 @@
 //!                       ├──────▶ transport ─▶ the followers
 //!                       ▼ committed
 //!                    machine ─▶ apply: deal the requests out to the shards
-//!                                 │  round 1   shard 0 debits A ─▶ shard 1 credits B
-//!                                 │  round 2   shard 0 ◀─ confirmation: the outcome is final
+//!                                 │  joint step   shard 0 debits A, and shard 1 credits B
+//!                                 │  rounds       any messages that are left, and their answers
 //!                                 ▼
 //!                    each step of a shard: fetch what memory lacks ─▶ Ledger::apply
 //!                                 ├──▶ spill: the shard's history goes into a volume
@@ -29,8 +29,8 @@
 //! ```
 //!
 //! Shards talk through numbered channels, whether or not they share a group. Inside a group, every replica moves the messages itself
-//! while it applies. Between groups, the leader relays them into the other log. The ledger cannot tell the difference, and a message
-//! that a regrouping sends both ways is applied once.
+//! while it applies. Between groups, the leader relays them into the other log. A message that a regrouping sends both ways is applied
+//! once. Most payments inside a group need no message at all: see [`ledger::GroupEntry`].
 //!
 //! A shard may take several *steps* in one entry, or none, so it counts them itself. Transfer names, cursors and volumes use steps, and
 //! keep rising when the shard changes its group. Only in a group of epoch 0, which has one shard, is the step the log index.

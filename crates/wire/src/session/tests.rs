@@ -146,7 +146,8 @@ proptest! {
         let account = Made::Account(AccountId::from_u128(5));
         let made = some.iter().map(|reply| (*reply, Some(account)));
         let plain = some.iter().chain([&no, &Reply::Failure(Failure::NoLeader)]);
-        let all: Vec<_> = plain.map(|reply| (*reply, None)).chain(made).collect();
+        let shares = some.iter().zip([1, 300, u32::MAX]).map(|(it, share)| Reply::of(it.answer().unwrap(), share));
+        let all: Vec<_> = plain.copied().chain(shares).map(|reply| (reply, None)).chain(made).collect();
         let mut answer = Outcomes::new(id, all.len());
         for (reply, made) in &all {
             answer.push(reply, *made);
