@@ -137,6 +137,7 @@ impl Ledger {
         self.answer_meta();
         self.post_funding(&funding);
         self.flush_blocks();
+        self.total_changes.flush(&mut self.totals);
         if let Err(violation) = self.audit_controls() {
             panic!("entry {}: {violation}", self.index);
         }

@@ -7,6 +7,7 @@ use crate::accounts::account::{Account, AccountKind, FreezeScope};
 use crate::accounts::active_holds::Holds;
 use crate::accounts::hold::Hold;
 use crate::accounts::protection::DebitId;
+use crate::accounts::total_changes::TotalChanges;
 use crate::collections::table::{Record, Table};
 use crate::cross_shard::channels::Channels;
 use crate::directory::{Directory, LevelUnknown};
@@ -90,6 +91,7 @@ pub struct Ledger {
     pub(crate) blocks: BlockWriter,
     pub(crate) backfill: Option<Backfill>,
     pub(crate) totals: Totals,
+    pub(crate) total_changes: TotalChanges,
     /// The receivables of the dormant orders. The audit ties them to the accounts, so the digest leaves them out.
     pub(crate) dormant_debt: Totals,
     /// The accounts' and active holds' part of the digest.
@@ -137,6 +139,7 @@ impl Ledger {
             blocks: BlockWriter::default(),
             backfill: None,
             totals: BTreeMap::new(),
+            total_changes: TotalChanges::default(),
             dormant_debt: Totals::new(),
             accounts_digest: 0,
             sealed: 0,
@@ -378,8 +381,7 @@ impl Ledger {
             (&leg.credit, crate::accounts::account::Side::Credit),
         ] {
             let change = if account.kind.side() == grows_by { minor } else { minor.wrapping_neg() };
-            let total = self.totals.entry(key(account)).or_default();
-            *total = total.checked_add(change).expect("a total of 10^18 accounts fits");
+            self.total_changes.add(key(account), change, &mut self.totals);
         }
     }
 

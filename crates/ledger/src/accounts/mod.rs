@@ -21,4 +21,5 @@ mod lifecycle;
 pub(crate) mod payment_meter;
 pub(crate) mod protection;
 mod reverse;
+pub(crate) mod total_changes;
 pub(crate) mod transfer;

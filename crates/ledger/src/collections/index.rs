@@ -7,8 +7,8 @@
 //! read, and [`Index::prefetch`] brings it near. A library's table has two places for a name, far apart, and shows neither.
 
 use std::hash::{BuildHasher, Hash};
-use std::hint::black_box;
 
+use crate::collections::prefetch::prefetch;
 use crate::hash::Fixed;
 
 /// Parts of an index. Each grows by itself, so that no growth takes longer than a sixty-fourth of all; and they differ in size, so that
@@ -82,19 +82,13 @@ impl Index {
         Self { small: Part::with_slots(0), parts: slots.map(Part::with_slots).collect() }
     }
 
-    /// Brings the slots of some places into the processor's cache. Nothing here waits for what was read before, so the processor waits
-    /// for dozens of them at once.
+    /// Starts loading the slots of some places.
     pub(crate) fn prefetch(&self, places: &[Place]) {
-        let mut all = 0;
         for place in places {
             let part = self.part(*place);
-            let home = part.home(place.hash);
-            // A search that begins at the end of a cache line often ends in the next one.
-            for at in [home, home.wrapping_add(3)] {
-                all ^= part.slots.get(at).map_or(0, |[hash, _]| *hash);
-            }
+            // A search reads a few slots.
+            prefetch(part.slots.as_ptr().wrapping_add(part.home(place.hash)).cast::<[Slot; 4]>());
         }
-        black_box(all);
     }
 
     /// The row at a place that is the right one.

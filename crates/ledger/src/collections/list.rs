@@ -2,6 +2,8 @@
 //!
 //! A plain vector of a million rows stalls when it grows, for as long as copying a hundred megabytes takes.
 
+use crate::collections::prefetch::prefetch;
+
 /// Rows in a segment.
 const SEGMENT_ROWS: usize = 4_096;
 
@@ -36,6 +38,8 @@ impl<T> List<T> {
             self.full.push(std::mem::replace(&mut self.open, Vec::with_capacity(SEGMENT_ROWS)));
         }
         self.open.push(row);
+        // A group writes to more lists in turn than the processor can follow by itself.
+        prefetch(self.open.as_ptr_range().end.wrapping_add(1));
         number
     }
 

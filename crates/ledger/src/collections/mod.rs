@@ -5,6 +5,7 @@
 
 pub(crate) mod index;
 pub(crate) mod list;
+pub(crate) mod prefetch;
 pub(crate) mod series;
 pub(crate) mod small_bytes;
 pub(crate) mod table;

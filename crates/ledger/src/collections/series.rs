@@ -10,10 +10,13 @@ use hashbrown::HashMap;
 
 use crate::hash::Fixed;
 
+type Run<P, V> = (P, Vec<(P, V)>);
+
 /// A map from a key and a position to a value.
 #[derive(Clone, Debug)]
 pub(crate) struct Series<K, P, V> {
-    runs: HashMap<K, Vec<(P, V)>, Fixed>,
+    /// Each with the position of its last row, so that an insertion need not wait for that row.
+    runs: HashMap<K, Run<P, V>, Fixed>,
     /// Each lies before the last row of its key's run.
     late: BTreeMap<(K, P), V>,
     len: usize,
@@ -34,14 +37,15 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
 
     /// About how much memory it takes, without what its values point to. Runs count as half full.
     pub(crate) fn bytes(&self) -> usize {
-        let keys = self.runs.capacity().saturating_mul(size_of::<(K, Vec<V>)>());
+        let keys = self.runs.capacity().saturating_mul(size_of::<(K, P, Vec<V>)>());
         keys.saturating_add(self.len.saturating_mul(size_of::<[(P, V); 2]>()))
     }
 
     pub(crate) fn insert(&mut self, key: K, position: P, value: V) {
         // Most keys never get a second row.
-        let run = self.runs.entry(key).or_insert_with(|| Vec::with_capacity(1));
-        if run.last().is_none_or(|(last, _)| *last < position) {
+        let (last, run) = self.runs.entry(key).or_insert_with(|| (position, Vec::with_capacity(1)));
+        if run.is_empty() || *last < position {
+            *last = position;
             run.push((position, value));
         } else if let Ok(found) = run.binary_search_by_key(&position, |(at, _)| *at) {
             *run.get_mut(found).expect("it was found") = (position, value);
@@ -53,12 +57,12 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
     }
 
     pub(crate) fn last(&self, key: &K) -> Option<&V> {
-        self.runs.get(key)?.last().map(|(_, value)| value)
+        self.runs.get(key)?.1.last().map(|(_, value)| value)
     }
 
     /// A key's rows from one position to another, both included, in order.
     pub(crate) fn range(&self, key: K, first: P, last: P) -> Rows<'_, K, P, V> {
-        let Some(run) = self.runs.get(&key).filter(|_| first <= last) else {
+        let Some((_, run)) = self.runs.get(&key).filter(|_| first <= last) else {
             return Rows { run: &[], late: Range::default() };
         };
         let inside =
@@ -76,7 +80,7 @@ impl<K: Copy + Ord + Hash, P: Copy + Ord, V> Series<K, P, V> {
             let mut runs: Vec<_> = series.runs.iter().collect();
             runs.sort_unstable_by_key(|(key, _)| *key);
             rows.reserve(series.len);
-            for (key, run) in runs {
+            for (key, (_, run)) in runs {
                 rows.extend(run.iter().map(|(at, value)| (key, at, value)));
             }
             rows.extend(series.late.iter().map(|((key, at), value)| (key, at, value)));

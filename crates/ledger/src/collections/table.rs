@@ -4,10 +4,10 @@
 //! costs a few milliseconds. While an image holds a page, what is written to it is kept beside it ([`leaf`]).
 
 use std::hash::Hash;
-use std::hint::black_box;
 use std::sync::Arc;
 
 use crate::collections::index::{Index, Place};
+use crate::collections::prefetch::prefetch;
 
 mod leaf;
 
@@ -57,20 +57,13 @@ impl<V: Record> Table<V> {
         self.find(id).map(|(_, record)| record)
     }
 
-    /// Brings the records of some ids into the processor's cache, all of them before any is asked for. They lie all over the memory: a
-    /// processor that has only look-ups to do waits for many of them at once, and for each alone when it has other work between.
-    pub(crate) fn prefetch(&self, ids: &[Place])
-    where
-        V: Copy,
-    {
-        // Slots, pages, records: each is needed for the next.
+    /// Starts loading the records of some ids. Their slots come first, since those say where they are.
+    pub(crate) fn prefetch(&self, ids: &[Place]) {
         self.index.prefetch(ids);
-        let mut rows = Vec::with_capacity(ids.len());
-        rows.extend(ids.iter().filter_map(|id| self.index.find(*id, |_| true)).map(place));
-        let mut cells: Vec<&Option<V>> = Vec::with_capacity(ids.len());
-        cells.extend(rows.into_iter().filter_map(|(page, row)| self.pages.get(page)?.cell(row)));
-        for cell in cells {
-            black_box(*cell);
+        for (page, row) in ids.iter().filter_map(|id| self.index.find(*id, |_| true)).map(place) {
+            if let Some(cell) = self.pages.get(page).and_then(|page| page.cell(row)) {
+                prefetch(cell);
+            }
         }
     }
 

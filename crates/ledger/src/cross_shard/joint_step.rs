@@ -5,6 +5,7 @@
 
 use crate::apply::{PREFETCHED, PREFETCHED_MIN};
 use crate::collections::index::Place;
+use crate::collections::prefetch::prefetch;
 use crate::directory::LevelUnknown;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -164,7 +165,7 @@ impl GroupEntry {
         shards: &mut [Option<Participant<'_>>],
     ) -> Result<Said, LevelUnknown> {
         // The shards share the processor's caches, so each looks less far ahead.
-        let ahead = if self.parts.len() > 1 { PREFETCHED / 4 } else { PREFETCHED };
+        let ahead = if self.parts.len() > 1 { PREFETCHED / 16 } else { PREFETCHED };
         let (own, neighbour) = match route.payee {
             None => (shards.get_mut(route.own).expect(TAKES_PART), None),
             Some(place) => {
@@ -181,6 +182,7 @@ impl GroupEntry {
         if let Some(next) = upcoming(batch.requests(), own.requests, ahead) {
             own.ledger.prefetch(next.iter());
         }
+        prefetch(batch.requests().as_ptr().wrapping_add(own.requests).wrapping_add(ahead));
         let request = batch.item(own.requests).expect("each route has its request");
         own.requests = own.requests.saturating_add(1);
         let neighbour = neighbour.filter(|other| own.ledger.is_settled_with(other));

@@ -103,6 +103,7 @@ impl Outcomes {
         self.row(row).map(OutcomeRow::kept)
     }
 
+    #[inline]
     fn insert(&mut self, row: OutcomeRow) {
         let place = Place::of(&row.scoped());
         self.newest = self.newest.max(row.key.time());
@@ -298,12 +299,12 @@ impl Chunk {
             | JournalKind::Order
             | JournalKind::Refund => None,
         };
-        Links { reverses, remote: self.remote(row) }
+        Links { reverses, remote: self.remote(row).copied() }
     }
 
     #[inline]
-    pub(crate) fn remote(&self, row: &Row) -> Option<Remote> {
-        self.remotes.get(usize::try_from(row.remote?.get()).ok()?.checked_sub(1)?).copied()
+    pub(crate) fn remote(&self, row: &Row) -> Option<&Remote> {
+        self.remotes.get(usize::try_from(row.remote?.get()).ok()?.checked_sub(1)?)
     }
 
     /// Payments that other shards sent, by their names there, in no order that means anything.
@@ -504,6 +505,7 @@ impl Recent {
         self.chunks().fold(0, |sum: u128, chunk| sum.wrapping_add(chunk.digest))
     }
 
+    #[inline]
     pub(crate) fn keep_outcome(&mut self, scoped: ScopedKey, kept: KeptOutcome) {
         let row = OutcomeRow::new(scoped, kept);
         self.open.count(kept.at, row.digest());

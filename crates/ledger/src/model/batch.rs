@@ -25,6 +25,7 @@ use crate::accounts::account::{AccountKind, Authority, FreezeScope};
 #[cfg(next_level)]
 use crate::accounts::extend::LEVEL_EXTEND;
 use crate::codec;
+use crate::collections::prefetch::prefetch;
 use crate::cross_shard::channels::Message;
 use crate::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST, Name, Record};
 use crate::hash;
@@ -705,6 +706,7 @@ impl Batch {
     #[inline]
     pub(crate) fn push(&mut self, request: Request, fingerprint: u128) {
         self.requests.push(request);
+        prefetch(self.requests.as_ptr_range().end.wrapping_add(1));
         self.fingerprints.push(fingerprint);
     }
 

@@ -254,7 +254,7 @@ impl FromStr for TransferId {
 
     fn from_str(text: &str) -> Result<Self, IdError> {
         let numbers = text.strip_prefix("tr_").ok_or(IdError::Prefix("tr_"))?;
-        let mut parts = numbers.split('-');
+        let mut parts = numbers.split(['-']);
         let mut next = || parts.next().ok_or(IdError::Transfer);
         let (shard, index, position) = (next()?, next()?, next()?);
         let id = Self {

@@ -38,6 +38,7 @@ impl Ledger {
     fn begin_cut(&mut self, number: u64, extent: Extent, brought_by: Option<u16>) {
         // What was taken in before the cut is answered before the marker.
         self.answer_peers();
+        self.total_changes.flush(&mut self.totals);
         let shards = self.books.shards;
         let end = match extent {
             Extent::Sums | Extent::Whole => shards.count(),

@@ -4,7 +4,6 @@
 //! they are sorted.
 
 use std::hash::Hash;
-use std::hint::black_box;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -16,7 +15,7 @@ use crate::history::recent::Chunk;
 /// Groups that are counted at the most: with more, their table leaves the processor's caches and sorting is faster.
 const GROUPS_MAX: usize = 1 << 17;
 
-/// How many records are looked up one after the other, with nothing between them.
+/// Records that are gathered and packed at a time.
 const PAGE_RECORDS: usize = 256;
 
 /// A 128-bit id in halves: as one number it would be aligned to 16 bytes, and make what holds it a third larger.
@@ -147,13 +146,6 @@ pub(super) fn pages(len: usize) -> impl Iterator<Item = Range<usize>> {
     (0..len)
         .step_by(PAGE_RECORDS)
         .map(move |first| first..first.saturating_add(PAGE_RECORDS).min(len))
-}
-
-/// Brings rows into the processor's cache. They lie all over the memory, and with nothing in between it waits for many at once.
-pub(super) fn prefetch<T, R>(rows: &[T], read: impl Fn(&T) -> R) {
-    for row in rows {
-        black_box(read(row));
-    }
 }
 
 #[cfg(test)]

@@ -8,8 +8,9 @@ use std::iter::once_with;
 use bincode::Encode;
 
 use super::History;
-use super::grouping::{Halves, by_group, lines_by_account, pages, prefetch};
+use super::grouping::{Halves, by_group, lines_by_account, pages};
 use crate::accounts::hold::Hold;
+use crate::collections::prefetch::prefetch;
 use crate::collections::series::Series;
 use crate::history::children::{Parent, Sequence};
 use crate::history::cold::KeptOutcome;
@@ -22,6 +23,9 @@ use crate::model::event::{Event, EventKey, EventPlace};
 use crate::model::id::{AccountId, TransferId};
 use crate::model::key::ScopedKey;
 use crate::orders::order::Order;
+
+/// How many lines ahead a row is loaded. What the row points to is loaded halfway.
+const LINES_AHEAD: usize = 16;
 
 /// A record that is written when its turn comes.
 enum Source<'a> {
@@ -156,7 +160,6 @@ impl History {
             .collect();
         let mut sorted = 0;
         pages(len).map(move |page| {
-            prefetch(rows.get(page.clone()).unwrap_or_default(), |row| **row);
             // Keys made later are mostly used later, so one subject's outcomes are nearly in order.
             while sorted < page.end {
                 let mut subjects = rows
@@ -167,28 +170,43 @@ impl History {
                 own.sort_unstable_by_key(|row| (row.scoped().operation, row.scoped().key));
                 sorted = sorted.saturating_add(own.len());
             }
-            rows.get(page)
-                .unwrap_or_default()
-                .iter()
-                .map(|row| (row.scoped(), row.kept()))
-                .collect()
+            let mut later = rows.iter().skip(page.end.saturating_add(page.len()));
+            let outcomes = rows.get(page).unwrap_or_default().iter().map(|row| {
+                if let Some(later) = later.next() {
+                    prefetch(*later);
+                }
+                (row.scoped(), row.kept())
+            });
+            outcomes.collect()
         })
     }
 
     fn postings(&self) -> impl Iterator<Item = Vec<Posting>> {
         let lines = lines_by_account(&self.chunks);
         pages(lines.len()).map(move |page| {
-            let rows = lines.get(page).unwrap_or_default().iter().map(|&line| {
-                let (chunk, row) = self.chunk_with(line as usize / 2, |chunk| chunk.rows.len());
-                (chunk, chunk.rows.get(row).expect("a row lies in its chunk"), line % 2 == 1)
-            });
+            let rows = lines
+                .iter()
+                .skip(page.start)
+                .take(page.len().saturating_add(LINES_AHEAD))
+                .map(|&line| {
+                    let (chunk, row) = self.chunk_with(line as usize / 2, |chunk| chunk.rows.len());
+                    (chunk, chunk.rows.get(row).expect("a row lies in its chunk"), line % 2 == 1)
+                });
             let rows: Vec<_> = rows.collect();
-            prefetch(&rows, |(_, row, _)| **row);
-            prefetch(&rows, |(chunk, row, _)| chunk.remote(row));
-            let postings = rows.iter().map(|&(chunk, row, is_credit)| {
-                let links = chunk.links(row);
-                if is_credit { row.credit_posting(links) } else { row.debit_posting(links) }
-            });
+            let postings = rows.iter().take(page.len()).enumerate().map(
+                |(place, &(chunk, row, is_credit))| {
+                    if let Some((_, later, _)) = rows.get(place.wrapping_add(LINES_AHEAD)) {
+                        prefetch(*later);
+                    }
+                    if let Some((chunk, later, _)) = rows.get(place.wrapping_add(LINES_AHEAD / 2))
+                        && let Some(remote) = chunk.remote(later)
+                    {
+                        prefetch(remote);
+                    }
+                    let links = chunk.links(row);
+                    if is_credit { row.credit_posting(links) } else { row.debit_posting(links) }
+                },
+            );
             postings.collect()
         })
     }

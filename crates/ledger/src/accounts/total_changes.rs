@@ -1,0 +1,47 @@
+//! Gathers a step's changes to the running totals. A shard has two totals for each peer, and searching them for every leg is slow.
+
+use crate::accounts::account::AccountKind;
+use crate::ledger::Totals;
+use crate::model::amount::Currency;
+
+type Total = (Currency, AccountKind);
+
+/// Empty between steps.
+#[derive(Debug, Default)]
+pub(crate) struct TotalChanges {
+    /// One for the wallets, one for each due account, and one that the other kinds share.
+    slots: Vec<Option<(Total, i128)>>,
+    used: Vec<usize>,
+}
+
+impl TotalChanges {
+    #[inline]
+    pub(crate) fn add(&mut self, total @ (_, kind): Total, change: i128, totals: &mut Totals) {
+        let number = if let AccountKind::DueTo(peer) | AccountKind::DueFrom(peer) = kind {
+            usize::from(peer).wrapping_add(1) << 1 | usize::from(kind == AccountKind::DueTo(peer))
+        } else {
+            kind.is_system().into()
+        };
+        if self.slots.len() <= number {
+            self.slots.resize(number.saturating_add(1), None);
+        }
+        match self.slots.get_mut(number).expect("room was made for it") {
+            Some((known, sum)) if *known == total => *sum = sum.saturating_add(change),
+            slot => match slot.replace((total, change)) {
+                Some(other) => book(other, totals),
+                None => self.used.push(number),
+            },
+        }
+    }
+
+    /// Brings the totals up to date: at the end of a step, and before a cut within one.
+    pub(crate) fn flush(&mut self, totals: &mut Totals) {
+        let changes = self.used.drain(..).filter_map(|number| self.slots.get_mut(number)?.take());
+        changes.for_each(|change| book(change, totals));
+    }
+}
+
+fn book((total, change): (Total, i128), totals: &mut Totals) {
+    let total = totals.entry(total).or_default();
+    *total = total.checked_add(change).expect("a total of 10^18 accounts fits");
+}
