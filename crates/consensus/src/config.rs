@@ -95,8 +95,8 @@ impl NodeConfig {
         }
     }
 
-    /// Divides a memory budget into twelfths: eight for recent history, and one each for the log's cache and queue. Two are left for
-    /// requests in flight and for sorting a spill.
+    /// Divides a memory budget into twelfths: eight for recent history, and one each for the log's cache, its queue and the leaders'
+    /// queues. One is left for sorting a spill.
     pub const fn set_memory(&mut self, bytes: u64) {
         let twelfth = bytes / 12;
         self.checkpoint.history_bytes_max = twelfth.saturating_mul(8);

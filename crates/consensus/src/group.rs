@@ -54,6 +54,7 @@ pub struct Group {
     pub(crate) state: Arc<GroupState>,
     pub(crate) log: LogStore,
     pub(crate) keeper: Arc<Keeper>,
+    pub(crate) budget: Arc<memory::HistoryBudget>,
     pub(crate) leadership: watch::Receiver<Leadership>,
     pub(crate) has_room: watch::Receiver<bool>,
     pub(crate) clock: Arc<ClusterClock>,
@@ -86,6 +87,12 @@ impl Group {
     #[must_use]
     pub const fn worker(&self) -> &Worker {
         &self.worker
+    }
+
+    /// Its part of the node's memory for requests that wait to be proposed.
+    #[must_use]
+    pub fn queue_bytes(&self) -> u64 {
+        self.budget.queue_share(self.state.shards.len())
     }
 
     /// Whether messages may still wait between its shards. Any entry delivers more of them, also an empty batch.

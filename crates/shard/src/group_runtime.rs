@@ -64,6 +64,7 @@ enum End {
         result: Result<Applied, ProposeError>,
     },
     RoundBegan,
+    Gathered,
     Carried {
         trip: Trip,
         receipt: Option<Receipt>,
@@ -114,6 +115,8 @@ pub struct GroupRuntime<A = AccountState> {
     batches_read: u64,
     relay: Relay,
     awaits_round: bool,
+    /// Set while a small batch waits for more records.
+    is_gathering: bool,
     ticking: bool,
     draining: bool,
     meter: Meter,
@@ -146,6 +149,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             batches_read: 0,
             relay: Relay::default(),
             awaits_round: false,
+            is_gathering: false,
             ticking: false,
             draining: false,
             meter,
@@ -235,6 +239,9 @@ impl<A: AccountActor> GroupRuntime<A> {
         let now = self.log_now();
         let effects = match self.leader_state.as_mut() {
             _ if self.draining => vec![self.refuse(frame, Failure::Draining)],
+            Some(full) if full.waiting_bytes() >= self.group.queue_bytes() => {
+                vec![self.refuse(frame, Failure::Overloaded)]
+            }
             Some(leader_state) => match self.shards.single() {
                 // One lock serves the whole frame.
                 Some(replica) => replica.with_ledger(|ledger| {
@@ -276,11 +283,13 @@ impl<A: AccountActor> GroupRuntime<A> {
     pub fn done(&mut self, done: Done) -> Vec<Work> {
         match done.0 {
             End::Landed { entry, sealed, in_flight, result } => {
+                self.gather_after(&entry, in_flight.elapsed());
                 drop(in_flight);
                 self.landed(*entry, sealed, result);
                 self.deliver_messages();
             }
             End::RoundBegan => self.round_began(),
+            End::Gathered => self.is_gathering = false,
             End::Carried { trip, receipt, leader_term } => {
                 self.carried(&trip, receipt.as_ref(), leader_term);
             }
@@ -396,6 +405,7 @@ impl<A: AccountActor> GroupRuntime<A> {
     fn landed(&mut self, entry: Entry, sealed: Instant, result: Result<Applied, ProposeError>) {
         let arrived = entry.arrived.unwrap_or(sealed);
         let kinds = entry.kinds();
+
         let result = result.map_err(|error| failure(&error));
         self.passage = result.as_ref().ok().map(|applied: &Applied| Passage {
             arrived,

@@ -36,6 +36,9 @@ mod tests;
 /// Frames that may wait at once, over all sessions: with frames of one request each, what the queue holds.
 const FRAMES_MAX: usize = 65_536;
 
+/// Memory that a waiting request takes beside its record: its key, its reply and its place in an actor.
+const REQUEST_OVERHEAD_BYTES: usize = 256;
+
 /// Bytes in front of a record that say how long it is.
 const LENGTH_BYTES: usize = 2;
 
@@ -184,6 +187,12 @@ impl<A: AccountActor> LeaderState<A> {
     pub fn seal(&mut self, now: Time) -> Option<Entry> {
         let batch = self.group.drive()?.seal()?;
         Some(Entry::new(self.leader_term, now.max(self.judged_at), batch))
+    }
+
+    /// About how much memory the requests take that wait to be proposed.
+    pub(crate) fn waiting_bytes(&self) -> u64 {
+        let Weight { items, bytes } = self.group.waiting();
+        items.saturating_mul(REQUEST_OVERHEAD_BYTES).saturating_add(bytes) as u64
     }
 
     /// What the account actors are doing.

@@ -26,6 +26,11 @@ const GAP_MIN: Duration = Duration::from_millis(1);
 /// With fewer waiting groups there is little to share, and no gap.
 const GAP_GROUPS_MIN: usize = 3;
 
+/// How long to gather after entries that took this long, if at all.
+pub(crate) fn gap_after(took: Duration) -> Option<Duration> {
+    Some(took.checked_div(2)?.min(GAP_MAX)).filter(|gap| *gap >= GAP_MIN)
+}
+
 /// The rounds of one thread, which its groups share.
 #[derive(Clone, Debug, Default)]
 pub struct Rounds(Arc<Mutex<Round>>);
@@ -45,6 +50,14 @@ struct Round {
 pub(crate) struct InFlight {
     rounds: Rounds,
     round: u64,
+    since: Instant,
+}
+
+impl InFlight {
+    /// By the clock that a simulation controls.
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.since.elapsed()
+    }
 }
 
 impl Rounds {
@@ -58,7 +71,7 @@ impl Rounds {
         let mut round = self.lock();
         round.in_flight = round.in_flight.saturating_add(1);
         round.began.get_or_insert_with(Instant::now);
-        InFlight { rounds: self.clone(), round: round.number }
+        InFlight { rounds: self.clone(), round: round.number, since: Instant::now() }
     }
 
     /// Waits for the next round. Call it only when there is no room.
@@ -90,9 +103,8 @@ impl Round {
 
     fn landed(&mut self) {
         let took = self.began.map(|began| Instant::now().saturating_duration_since(began));
-        let gap = took.and_then(|took| took.checked_div(2)).unwrap_or_default().min(GAP_MAX);
-        let has_gap = gap >= GAP_MIN && self.waiting.len() >= GAP_GROUPS_MIN;
-        if !has_gap || self.waiting.remove(0).send(Some(gap)).is_err() {
+        let gap = took.and_then(gap_after).filter(|_| self.waiting.len() >= GAP_GROUPS_MIN);
+        if gap.is_none() || self.waiting.remove(0).send(gap).is_err() {
             self.advance();
         }
     }

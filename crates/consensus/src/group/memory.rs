@@ -14,6 +14,9 @@ use crate::shard::spill::Spiller;
 /// Memory is measured once for this part of the share in applied bytes. History is less than ten times as large as its requests.
 const CHECKS_PER_SHARE: u64 = 1_024;
 
+/// Every queue has room for a full frame of transfers.
+const QUEUE_BYTES_MIN: u64 = 4 << 20;
+
 /// A node's memory for recent history.
 #[derive(Debug)]
 pub(crate) struct HistoryBudget {
@@ -29,6 +32,11 @@ impl HistoryBudget {
 
     pub(crate) fn set_shards(&self, shards: usize) {
         self.shards.store(shards as u64, Ordering::Relaxed);
+    }
+
+    /// A leader's queue gets an eighth as much as its history: see [`crate::NodeConfig::set_memory`].
+    pub(crate) fn queue_share(&self, shards: usize) -> u64 {
+        (self.share(shards) / 8).max(QUEUE_BYTES_MIN)
     }
 
     fn share(&self, shards: usize) -> u64 {

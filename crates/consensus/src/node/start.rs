@@ -302,6 +302,7 @@ impl Site {
             log,
             keeper: Arc::clone(&keeper),
             leadership,
+            budget: Arc::clone(&self.history_budget),
             has_room: self.has_room.subscribe(),
             clock: Arc::clone(&self.clock),
             receiver: tokio::sync::Mutex::default(),

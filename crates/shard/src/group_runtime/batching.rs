@@ -1,8 +1,14 @@
 //! Seals what waits into entries, in step with the thread's other groups.
 
+use std::time::Duration;
+
+use ledger::Operation;
+
 use super::{End, GroupRuntime};
 use crate::account::AccountActor;
 use crate::leader_state::LeaderState;
+use crate::proposer::Entry;
+use crate::rounds::gap_after;
 
 /// A batch of this many records does not wait for a round: the entry's own cost is small beside theirs.
 const LARGE_BATCH: usize = 1_024;
@@ -11,7 +17,29 @@ const LARGE_BATCH: usize = 1_024;
 /// each entry in flight before it seals another. An idle group waits for nothing.
 const RECORDS_PER_ENTRY_IN_FLIGHT: usize = 64;
 
+/// An entry with fewer records shows no load, so nothing is gathered after it.
+const BUSY_ENTRY: u32 = 8;
+
+/// Gathering ends early with this many records.
+const GATHERED_ENOUGH: usize = 128;
+
 impl<A: AccountActor> GroupRuntime<A> {
+    /// Call it when an entry has landed. If it had other groups' messages, its answers bring new records from several sides,
+    /// and the first of them would otherwise get an entry of its own.
+    pub(super) fn gather_after(&mut self, entry: &Entry, took: Duration) {
+        let is_worthwhile = entry.count >= BUSY_ENTRY
+            && !self.is_gathering
+            && self.shards.single().is_none()
+            && entry.kinds().contains(&Operation::Deliver);
+        if let Some(gap) = gap_after(took).filter(|_| is_worthwhile) {
+            self.is_gathering = true;
+            self.work(async move {
+                runtime::sleep(gap).await;
+                End::Gathered
+            });
+        }
+    }
+
     /// Proposes what waits, or waits for the next round.
     pub(super) fn propose_waiting(&mut self) {
         while let Some(records) = self.leader_state.as_ref().and_then(LeaderState::sealable) {
@@ -33,6 +61,9 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 
     fn records_min(&self) -> usize {
+        if self.is_gathering {
+            return GATHERED_ENOUGH;
+        }
         let state = self.leader_state.as_ref().filter(|_| self.shards.single().is_none());
         state.map_or(0, LeaderState::entries_in_flight).saturating_mul(RECORDS_PER_ENTRY_IN_FLIGHT)
     }
