@@ -26,9 +26,9 @@ const GAP_MIN: Duration = Duration::from_millis(1);
 /// With fewer waiting groups there is little to share, and no gap.
 const GAP_GROUPS_MIN: usize = 3;
 
-/// How long to gather after entries that took this long, if at all.
-pub(crate) fn gap_after(took: Duration) -> Option<Duration> {
-    Some(took.checked_div(2)?.min(GAP_MAX)).filter(|gap| *gap >= GAP_MIN)
+/// A gap within the bounds. `None` if it is too short to keep.
+pub(crate) fn bounded_gap(wanted: Duration) -> Option<Duration> {
+    Some(wanted.min(GAP_MAX)).filter(|gap| *gap >= GAP_MIN)
 }
 
 /// The rounds of one thread, which its groups share.
@@ -103,7 +103,9 @@ impl Round {
 
     fn landed(&mut self) {
         let took = self.began.map(|began| Instant::now().saturating_duration_since(began));
-        let gap = took.and_then(gap_after).filter(|_| self.waiting.len() >= GAP_GROUPS_MIN);
+        let gap = took
+            .and_then(|took| bounded_gap(took.checked_div(2)?))
+            .filter(|_| self.waiting.len() >= GAP_GROUPS_MIN);
         if gap.is_none() || self.waiting.remove(0).send(gap).is_err() {
             self.advance();
         }

@@ -8,7 +8,7 @@ use super::{End, GroupRuntime};
 use crate::account::AccountActor;
 use crate::leader_state::LeaderState;
 use crate::proposer::Entry;
-use crate::rounds::gap_after;
+use crate::rounds::bounded_gap;
 
 /// A batch of this many records does not wait for a round: the entry's own cost is small beside theirs.
 const LARGE_BATCH: usize = 1_024;
@@ -31,7 +31,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             && !self.is_gathering
             && self.shards.single().is_none()
             && entry.kinds().contains(&Operation::Deliver);
-        if let Some(gap) = gap_after(took).filter(|_| is_worthwhile) {
+        if let Some(gap) = bounded_gap(took).filter(|_| is_worthwhile) {
             self.is_gathering = true;
             self.work(async move {
                 runtime::sleep(gap).await;

@@ -91,7 +91,7 @@ pub trait DiskFile: Send + Sync + 'static {
 
 /// Zeros are written and synced in steps of this size: a helper that floods the device would make
 /// the writer's syncs wait.
-const ZERO_STEP: u64 = 4 << 20;
+pub(super) const ZERO_STEP: u64 = 4 << 20;
 
 static ZEROS: LazyLock<Vec<u8>> =
     LazyLock::new(|| vec![0; usize::try_from(ZERO_STEP).expect("4 MiB fit")]);

@@ -5,12 +5,17 @@
 //! at the same operation on each run.
 
 use std::{
-    sync::{Arc, mpsc},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+        mpsc,
+    },
     thread::JoinHandle,
+    time::{Duration, Instant},
 };
 
 use super::{
-    disk::{Disk, NamedFile, sync_dir, unlink},
+    disk::{Disk, NamedFile, ZERO_STEP, sync_dir, unlink},
     error::LogError,
     failure::Failure,
     format::segment_name,
@@ -46,6 +51,13 @@ pub(crate) trait Housekeeping: Send {
 /// they have their full length. So a new node starts at once, and a small log is small.
 const FIRST_SEGMENT_BYTES: u64 = 4 << 20;
 
+/// The helper spreads a segment's zeros over about half of the time that the last segment lasted. All replicas ask at the same moment,
+/// and a disk with a rate limit answers such a burst by holding up the log's syncs.
+const RESTS_PER_SEGMENT: u32 = 32;
+
+/// After a quiet time, a segment is still ready within four seconds.
+const REST_MAX: Duration = Duration::from_millis(200);
+
 /// The work itself.
 pub(crate) struct SegmentFactory<D> {
     pub(crate) disk: Arc<D>,
@@ -56,9 +68,21 @@ pub(crate) struct SegmentFactory<D> {
 impl<D: Disk> SegmentFactory<D> {
     /// Makes a segment of zeros, durable in bytes and name before anybody may use it.
     pub(crate) fn prepare(&self, number: u32) -> Result<Spare, LogError> {
+        self.prepare_in_steps(number, || {})
+    }
+
+    fn prepare_in_steps(&self, number: u32, mut rest: impl FnMut()) -> Result<Spare, LogError> {
         let file = NamedFile::create(&*self.disk, &segment_name(number))?;
         let len = self.len_of(number);
-        file.zero(0, len)?;
+        let mut at = 0;
+        while at < len {
+            if at > 0 {
+                rest();
+            }
+            let end = at.saturating_add(ZERO_STEP).min(len);
+            file.zero(at, end)?;
+            at = end;
+        }
         sync_dir(&*self.disk)?;
         Ok(Spare { number, file, len })
     }
@@ -118,6 +142,8 @@ pub(crate) struct BackgroundHousekeeping {
     made: mpsc::Receiver<Result<Spare, LogError>>,
     spare: Option<Spare>,
     is_asked: bool,
+    /// The writer waits for the helper, which then does not rest.
+    is_urgent: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -130,12 +156,23 @@ impl BackgroundHousekeeping {
     ) -> Self {
         let (chores, todo) = mpsc::channel();
         let (report, made) = mpsc::channel();
+        let is_urgent = Arc::new(AtomicBool::new(false));
+        let (must_hurry, mut asked_at) = (Arc::clone(&is_urgent), Instant::now());
         let work = move || {
             for chore in todo {
                 match chore {
                     Job::Prepare(number) => {
-                        let spare =
-                            factory.prepare(number).inspect_err(|error| failure.set(error.clone()));
+                        let lasted = std::mem::replace(&mut asked_at, Instant::now()).elapsed();
+                        let pause =
+                            lasted.checked_div(RESTS_PER_SEGMENT).unwrap_or_default().min(REST_MAX);
+                        let rest = || {
+                            if !must_hurry.load(Ordering::Relaxed) {
+                                std::thread::park_timeout(pause);
+                            }
+                        };
+                        let spare = factory
+                            .prepare_in_steps(number, rest)
+                            .inspect_err(|error| failure.set(error.clone()));
                         // Nobody listens when the log is closed meanwhile; the next start finds the
                         // segment.
                         let _ = report.send(spare);
@@ -153,7 +190,14 @@ impl BackgroundHousekeeping {
         };
         let thread = std::thread::Builder::new().name("log-helper".into()).spawn(work);
         let thread = thread.expect("the system has a thread left when a node starts");
-        Self { chores: Some(chores), made, spare, is_asked: false, thread: Some(thread) }
+        Self { chores: Some(chores), made, spare, is_asked: false, is_urgent, thread: Some(thread) }
+    }
+
+    fn hurry(&self) {
+        self.is_urgent.store(true, Ordering::Relaxed);
+        if let Some(helper) = &self.thread {
+            helper.thread().unpark();
+        }
     }
 
     fn ask(&self, number: u32, chore: Job) -> Result<(), LogError> {
@@ -165,6 +209,7 @@ impl BackgroundHousekeeping {
 impl Housekeeping for BackgroundHousekeeping {
     fn prepare(&mut self, number: u32) -> Result<(), LogError> {
         if self.spare.is_none() && !self.is_asked {
+            self.is_urgent.store(false, Ordering::Relaxed);
             self.ask(number, Job::Prepare(number))?;
             self.is_asked = true;
         }
@@ -177,6 +222,7 @@ impl Housekeeping for BackgroundHousekeeping {
             return Ok(spare);
         }
         self.is_asked = false;
+        self.hurry();
         self.made
             .recv()
             .unwrap_or_else(|_| Err(LogError::Died { file: segment_name(number), offset: 0 }))
@@ -199,6 +245,7 @@ impl Housekeeping for BackgroundHousekeeping {
 impl Drop for BackgroundHousekeeping {
     fn drop(&mut self) {
         self.chores = None;
+        self.hurry();
         if let Some(thread) = self.thread.take() {
             // A panic there was its own report; what it left undone, the next start finds.
             let _ = thread.join();
