@@ -74,6 +74,7 @@ def parse_summary(summary):
         "latency_us": {name: latency[name] for name in ("p50", "p99", "p999")},
         "cpu_s": summary["cpu_s"],
         "rss_bytes_max": summary["rss_bytes_max"],
+        "stalls": summary.get("stalls"),
         "settings": {name: summary[name] for name in
                      ("nodes", "shards", "batch", "connections", "inflight", "door", "keys", "accounts", "sync", "seed")}
                     | {name: summary.get(name) for name in ("groups", "node_threads", "gateway_threads")},

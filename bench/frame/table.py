@@ -120,6 +120,10 @@ def markdown(result):
     unwritten = [row["name"] for row in result["rows"] if any(run.get("history_files") == 0 for run in row["runs"].get("ours", []))]
     if unwritten:
         lines += ["", f"**Too short: paycore wrote no history in {', '.join(unwritten)}.** Raise `--seconds`."]
+    fewer = {result["names"].get(who, who): len(runs) for row in result["rows"] for who, runs in row["runs"].items()
+             if len(runs) < result["rounds"]}
+    if fewer:
+        lines += ["", f"Ran in fewer rounds: {', '.join(f'{name} ({count})' for name, count in fewer.items())}."]
     if notes:
         lines += ["", "Not measured:", "", *notes]
     lines += ["", "How each row is made: `bench/run --list`. All runs and their settings: `results.json`.", ""]
