@@ -76,7 +76,7 @@ async fn payments_inside_a_group_are_final_in_their_entry() {
     let names = [0, 2]
         .map(|at| outcome(at).unwrap().transfer)
         .map(|name| (name.shard, name.index, name.position));
-    assert_eq!(names, [(3, 2, 0), (0, 2, 0)]);
+    assert_eq!(names, [(3, 2, 0), (0, 2, 2)]);
     assert_eq!(ledgers(&cluster).map(|(step, _)| step), [3, 2, 1, 3]);
     assert!(
         applied.effects.iter().all(|effects| effects.sent_to.is_empty()),
