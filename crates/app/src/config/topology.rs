@@ -191,7 +191,7 @@ impl Default for Store {
     fn default() -> Self {
         Self {
             kind: StoreKind::Sled,
-            memory_bytes: 768 << 20,
+            memory_bytes: 640 << 20,
             checkpoint_log_bytes: 256 << 20,
             checkpoint_behind_bytes: 1 << 30,
             log_segment_bytes: 64 << 20,

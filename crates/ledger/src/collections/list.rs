@@ -4,8 +4,8 @@
 
 use crate::collections::prefetch::prefetch;
 
-/// Rows in a segment.
-const SEGMENT_ROWS: usize = 4_096;
+/// The same for all kinds of row, so that any list can reuse the memory that another has freed.
+const SEGMENT_BYTES: usize = 16 << 10;
 
 /// An append-only list.
 #[derive(Clone, Debug)]
@@ -22,20 +22,22 @@ impl<T> Default for List<T> {
 }
 
 impl<T> List<T> {
+    const SEGMENT_ROWS: usize = SEGMENT_BYTES / size_of::<T>();
+
     pub(crate) const fn new() -> Self {
         Self { full: Vec::new(), open: Vec::new() }
     }
 
     pub(crate) const fn len(&self) -> usize {
-        self.full.len().wrapping_mul(SEGMENT_ROWS).wrapping_add(self.open.len())
+        self.full.len().wrapping_mul(Self::SEGMENT_ROWS).wrapping_add(self.open.len())
     }
 
     /// Appends a row and says its number.
     #[inline]
     pub(crate) fn push(&mut self, row: T) -> usize {
         let number = self.len();
-        if self.open.len() == SEGMENT_ROWS {
-            self.full.push(std::mem::replace(&mut self.open, Vec::with_capacity(SEGMENT_ROWS)));
+        if self.open.len() == self.open.capacity().min(Self::SEGMENT_ROWS) {
+            self.grow();
         }
         self.open.push(row);
         // A group writes to more lists in turn than the processor can follow by itself.
@@ -43,10 +45,24 @@ impl<T> List<T> {
         number
     }
 
+    /// The first segment doubles up to its full size, because many lists stay short.
+    #[cold]
+    fn grow(&mut self) {
+        let room = Self::SEGMENT_ROWS.saturating_sub(self.open.len());
+        if room > 0 {
+            self.open.reserve_exact(self.open.len().max(4).min(room));
+        } else {
+            self.full
+                .push(std::mem::replace(&mut self.open, Vec::with_capacity(Self::SEGMENT_ROWS)));
+        }
+    }
+
     pub(crate) fn get(&self, number: usize) -> Option<&T> {
-        match self.full.get(number / SEGMENT_ROWS) {
-            Some(rows) => rows.get(number % SEGMENT_ROWS),
-            None => self.open.get(number.wrapping_sub(self.full.len().wrapping_mul(SEGMENT_ROWS))),
+        match self.full.get(number.checked_div(Self::SEGMENT_ROWS)?) {
+            Some(rows) => rows.get(number.checked_rem(Self::SEGMENT_ROWS)?),
+            None => {
+                self.open.get(number.wrapping_sub(self.full.len().wrapping_mul(Self::SEGMENT_ROWS)))
+            }
         }
     }
 
@@ -58,7 +74,7 @@ impl<T> List<T> {
     pub(crate) fn partition_point(&self, is_before: impl Fn(&T) -> bool) -> usize {
         let segment = self.full.partition_point(|rows| rows.last().is_some_and(&is_before));
         let rows = self.full.get(segment).unwrap_or(&self.open);
-        segment.saturating_mul(SEGMENT_ROWS).saturating_add(rows.partition_point(is_before))
+        segment.saturating_mul(Self::SEGMENT_ROWS).saturating_add(rows.partition_point(is_before))
     }
 }
 
@@ -81,5 +97,14 @@ mod tests {
             assert_eq!(list.partition_point(|row| *row < target), target.div_ceil(2));
         }
         assert_eq!(list.partition_point(|row| *row < 50_000), 10_000);
+    }
+
+    #[test]
+    fn no_segment_is_larger_than_the_others() {
+        let mut list = List::new();
+        for _ in 0..500 {
+            list.push([0_u8; 100]);
+        }
+        assert_eq!(list.full.iter().map(Vec::capacity).collect::<Vec<_>>(), [163; 3]);
     }
 }
