@@ -22,6 +22,19 @@ impl Offload {
         }
     }
 
+    /// As [`Self::run`], on a thread that ends with the work. Use it for work with large buffers: the allocator keeps pages for each
+    /// living thread, and every thread of the pool would come to hold some 15 MB.
+    pub(crate) async fn run_on_own_thread<T: Send + 'static>(
+        self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        if self == Self::Inline {
+            return work();
+        }
+        let ended = self.run(|| thread::spawn(work).join()).await;
+        ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    }
+
     /// Runs blocking work, and waits for it without blocking. The work goes on when the waiting is given up.
     ///
     /// # Panics
@@ -41,5 +54,19 @@ impl Offload {
                 },
             },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn nothing_of_an_own_thread_outlives_its_work() {
+        thread_local!(static KEPT: Arc<()> = Arc::new(()));
+        let kept = Offload::Threads.run_on_own_thread(|| KEPT.with(Arc::downgrade)).await;
+        assert_eq!(kept.strong_count(), 0);
     }
 }

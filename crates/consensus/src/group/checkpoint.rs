@@ -139,7 +139,8 @@ impl RaftSnapshotBuilder<Types> for Builder {
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let (state, meta, begun) = (Arc::clone(&self.state), self.meta.clone(), Instant::now());
         let frozen = std::mem::take(&mut self.frozen);
-        self.state.first().offload.run(move || write(&state.shards, frozen, &meta)).await?;
+        let writing = move || write(&state.shards, frozen, &meta);
+        self.state.first().offload.run_on_own_thread(writing).await?;
 
         let state = &self.state;
         let previous = state.mark().filter(|mark| mark.is_written).map(|mark| mark.index);

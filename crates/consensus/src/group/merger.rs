@@ -88,7 +88,7 @@ impl Merger {
                     !*ends.borrow() && *has_room.borrow()
                 })
             };
-            match shard.offload.run(merging).await {
+            match shard.offload.run_on_own_thread(merging).await {
                 Ok(Some(volume)) => {
                     let (shard, bytes, took) = (shard.number, volume.len, begun.elapsed());
                     tracing::info!(shard, bytes, ?took, "volumes merged");

@@ -1,9 +1,10 @@
 //! Scans of child records, over memory and the volumes.
 
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use ledger::{Child, ChildScan, ColdName, Corrupt, Direction, Parent};
-use storage::store::{Cold, Interval, StoreError};
+use storage::store::{Cold, Interval, StoreError, Volume};
 
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
@@ -28,7 +29,7 @@ impl Replica {
             .with_ledger(|ledger| scans.iter().map(|scan| ledger.recent_children(scan)).collect());
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
-        if !scans.iter().any(|scan| cold.maybe(filter_of_name(&ColdName::Newest(scan.parent)))) {
+        if scans.iter().all(|scan| volumes_for(&cold, scan).is_empty()) {
             return Ok(results);
         }
         let scans = scans.to_vec();
@@ -45,24 +46,31 @@ impl Replica {
     }
 }
 
-/// A child can be backdated, so a volume's times bound its children only from above.
-fn scan_volumes(cold: &Cold, scan: &ChildScan, found: &mut Vec<Child>) -> Result<(), ScanError> {
+/// The volumes that may have children for a scan, oldest first. Reads no disk.
+fn volumes_for(cold: &Cold, scan: &ChildScan) -> Vec<Arc<Volume>> {
     let sought = filter_of_name(&ColdName::Newest(scan.parent));
-    let volumes = cold.volumes();
-    let mut volumes: Vec<_> = volumes.iter().filter(|volume| volume.may_contain(sought)).collect();
+    let may_have = |volume: &&Arc<Volume>| overlaps(volume, scan) && volume.may_contain(sought);
+    cold.volumes().iter().filter(may_have).cloned().collect()
+}
+
+/// A child can be backdated, so a volume's times bound its children only from above.
+fn overlaps(volume: &Volume, scan: &ChildScan) -> bool {
+    let Interval { first, last, last_ms, .. } = volume.facts().interval;
+    // Journal blocks have no time, but each lies in the volume of its log index.
+    let has_steps = scan.after.index <= last.0 && first.0 <= scan.before.index;
+    scan.after < scan.before
+        && scan.after.at.0 <= last_ms.0
+        && (has_steps || scan.parent != Parent::JOURNAL)
+}
+
+fn scan_volumes(cold: &Cold, scan: &ChildScan, found: &mut Vec<Child>) -> Result<(), ScanError> {
+    let mut volumes = volumes_for(cold, scan);
     if scan.direction == Direction::NewestFirst {
         volumes.reverse();
     }
     for volume in volumes {
         let rest = scan.narrowed(found);
-        if volume.facts().interval.last_ms.0 < rest.after.at.0 || rest.after >= rest.before {
-            continue;
-        }
-        // Journal blocks have no time, but each lies in the volume of its log index.
-        let Interval { first, last, .. } = volume.facts().interval;
-        if scan.parent == Parent::JOURNAL
-            && (last.0 < rest.after.index || rest.before.index < first.0)
-        {
+        if !overlaps(&volume, &rest) {
             continue;
         }
         let ((lower, upper), limit) = (rest.key_range(), usize::from(scan.limit));

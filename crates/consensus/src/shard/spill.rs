@@ -176,7 +176,7 @@ impl Spiller {
             write(&checkpoints, history, LogIndex(index), left.as_deref())
                 .map(|()| state.is_written(writing))
         };
-        match offload.run(work).await {
+        match offload.run_on_own_thread(work).await {
             Ok(()) => tracing::debug!(shard, index, took = ?begun.elapsed(), "history spilled"),
             // A snapshot came in between, and has all of it.
             Err(StoreError::Superseded) => {}
