@@ -258,9 +258,7 @@ impl<A: AccountActor> GroupRuntime<A> {
     /// Time has passed. To be told some fifty times a second: a late look delays a notice, never a decision.
     pub fn tick(&mut self) -> Vec<Work> {
         let (now_ms, now) = (self.now_ms(), self.log_now());
-        for shard in self.group.id().shards() {
-            self.continue_sealing(shard);
-        }
+        self.continue_sealing();
         let Some(leader_state) = self.leader_state.as_mut() else {
             return self.finish_step();
         };

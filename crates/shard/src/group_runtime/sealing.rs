@@ -19,6 +19,9 @@ const REST_TICKS: u16 = 4;
 /// Ticks to skip after a failed read: a minute.
 const RETRY_TICKS: u16 = 3_000;
 
+/// Shards that may catch up in one tick. A full step takes about 10 ms, and after a restart all shards are behind.
+const CATCHING_UP_MAX: usize = 4;
+
 /// Days for which the replica remembers its own hash.
 const DAYS_KEPT: usize = 31;
 
@@ -26,12 +29,26 @@ pub(super) struct Sealing {
     /// `None` while a step or its proposal is under way.
     sealer: Option<Box<Sealer>>,
     rest_ticks: u16,
+    /// Its next step may be a full one.
+    is_behind: bool,
     days: VecDeque<DayHash>,
 }
 
 impl Default for Sealing {
     fn default() -> Self {
-        Self { sealer: Some(Box::default()), rest_ticks: 0, days: VecDeque::new() }
+        Self { sealer: Some(Box::default()), rest_ticks: 0, is_behind: true, days: VecDeque::new() }
+    }
+}
+
+impl Sealing {
+    /// Hands out the sealer if its step is due. One that is behind uses up one of the tick's `turns`.
+    fn tick(&mut self, turns: &mut usize) -> Option<Box<Sealer>> {
+        if let Some(left) = self.rest_ticks.checked_sub(1) {
+            self.rest_ticks = left;
+            return None;
+        }
+        *turns = turns.checked_sub(self.is_behind.into())?;
+        self.sealer.take()
     }
 }
 
@@ -57,10 +74,10 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.shards[shard].sealing.days.iter().cloned().collect()
     }
 
-    pub(super) fn continue_sealing(&mut self, shard: u16) {
-        if let Some(left) = self.shards[shard].sealing.rest_ticks.checked_sub(1) {
-            self.shards[shard].sealing.rest_ticks = left;
-        } else if let Some(mut sealer) = self.shards[shard].sealing.sealer.take() {
+    pub(super) fn continue_sealing(&mut self) {
+        let mut turns = CATCHING_UP_MAX;
+        for shard in self.group.id().shards() {
+            let Some(mut sealer) = self.shards[shard].sealing.tick(&mut turns) else { continue };
             self.shards.with_ledger(shard, |ledger| sealer.observe(ledger));
             let source = Local(Arc::clone(&self.shards[shard].replica));
             self.work(async move {
@@ -75,6 +92,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         if self.group.is_ending() {
             return;
         }
+        self.shards[shard].sealing.is_behind = matches!(step, Ok(Step::More) | Err(_));
         match step {
             Ok(Step::Propose(request)) if self.leader_state.is_some() && !self.draining => {
                 let batch = cross_shard_batch::audit(&self.shards[shard].replica, *request);
@@ -114,5 +132,19 @@ impl<A: AccountActor> GroupRuntime<A> {
             own_hash: own.to_string(),
             sealed_hash: sealed.to_string(),
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shards_that_are_behind_take_turns_and_delay_no_other() {
+        let mut turns = 2;
+        let stepped = [true, false, true, true, false].map(|is_behind| {
+            Sealing { is_behind, ..Sealing::default() }.tick(&mut turns).is_some()
+        });
+        assert_eq!(stepped, [true, true, true, false, true]);
     }
 }
