@@ -66,9 +66,17 @@ pub(crate) async fn watch_thread(meter: Meter, going_down: watch::Receiver<bool>
         let (late, before) = (woke.elapsed().saturating_sub(PROBE_EVERY), used);
         (woke, used) = (Instant::now(), cpu_time());
         let ran = used.zip(before).map(|(used, before)| used.saturating_sub(before));
-        let was_busy =
-            ran.is_some_and(|ran| ran.saturating_mul(2) > late.saturating_add(PROBE_EVERY));
-        meter.waited(if was_busy { Cause::Busy } else { Cause::Scheduler }, None, late);
+        meter.waited(late_cause(late, ran.unwrap_or_default()), None, late);
+    }
+}
+
+/// A thread was busy if it ran most of the time, or so long that it would have stalled on an idle machine too.
+fn late_cause(late: Duration, ran: Duration) -> Cause {
+    let ran_mostly = ran.saturating_mul(2) > late.saturating_add(PROBE_EVERY);
+    if ran_mostly || ran.saturating_sub(PROBE_EVERY) > STALL_MIN {
+        Cause::Busy
+    } else {
+        Cause::Scheduler
     }
 }
 
@@ -76,4 +84,16 @@ pub(crate) async fn watch_thread(meter: Meter, going_down: watch::Receiver<bool>
 fn cpu_time() -> Option<Duration> {
     let times = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
     times.split(' ').next()?.parse().ok().map(Duration::from_nanos)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_work_on_a_crowded_machine_is_not_blamed_on_the_scheduler() {
+        let causes = [(300, 250), (2_000, 500), (2_000, 100)]
+            .map(|(late, ran)| late_cause(Duration::from_millis(late), Duration::from_millis(ran)));
+        assert_eq!(causes, [Cause::Busy, Cause::Busy, Cause::Scheduler]);
+    }
 }
