@@ -77,6 +77,7 @@ extern crate self as consensus;
 pub mod backup;
 mod clock;
 mod config;
+mod cores;
 pub mod failpoint;
 mod group;
 pub mod meter;

@@ -22,6 +22,13 @@ impl Offload {
         }
     }
 
+    /// Rests on while other threads wait for a core, for at most this long.
+    pub(crate) fn give_way(self, patience: Duration) {
+        if self == Self::Threads {
+            crate::cores::wait_for_spare(patience);
+        }
+    }
+
     /// As [`Self::run`], on a thread that ends with the work. Use it for work with large buffers: the allocator keeps pages for each
     /// living thread, and every thread of the pool would come to hold some 15 MB.
     pub(crate) async fn run_on_own_thread<T: Send + 'static>(

@@ -21,6 +21,9 @@ const BACKLOG_MAX: u32 = 64;
 /// The longest rest: whoever ends the shard waits for it.
 const REST_MAX: Duration = Duration::from_millis(250);
 
+/// When all cores are busy, payments come first, and a merge waits up to so many further rests for a free one.
+const CROWDED_RESTS: u32 = 8;
+
 /// How long a merge rests after a step, so that its share of the time is the backlog's of [`BACKLOG_MAX`].
 fn rest_after(step: Duration, backlog: usize) -> Duration {
     let backlog = u32::try_from(backlog).unwrap_or(u32::MAX);
@@ -83,7 +86,9 @@ impl Merger {
             let merging = move || {
                 let mut step_began = Instant::now();
                 checkpoints.merge_once(&mut |_bytes| {
-                    offload.rest(rest_after(step_began.elapsed(), checkpoints.merge_backlog()));
+                    let rest = rest_after(step_began.elapsed(), checkpoints.merge_backlog());
+                    offload.rest(rest);
+                    offload.give_way(rest.saturating_mul(CROWDED_RESTS).min(REST_MAX));
                     step_began = Instant::now();
                     !*ends.borrow() && *has_room.borrow()
                 })
