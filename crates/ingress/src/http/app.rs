@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceFactory, ServiceRequest, ServiceResponse};
+use actix_web::http::Method;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Data, ServiceConfig};
 use actix_web::{App, Error, HttpResponse, Resource, Route, guard};
@@ -107,7 +108,8 @@ fn resource(path: &str, handlers: BTreeMap<Verb, Route>) -> Resource {
     for (verb, handler) in handlers {
         resource = resource.route(match verb {
             Verb::Get => handler.guard(guard::Any(guard::Get()).or(guard::Head())),
-            Verb::Post => handler.guard(guard::Post()),
+            // `guard::Post` would allocate a list of methods for every request.
+            Verb::Post => handler.guard(guard::fn_guard(|it| it.head().method == Method::POST)),
         });
     }
     let refuse = move || async move { Err::<HttpResponse, _>(Problem::method_not_allowed(allow)) };
