@@ -36,7 +36,7 @@ const OVERDUE: Duration = Duration::from_secs(1);
 
 /// How long a few requests wait for others while a frame is in flight, at the most: a few times what a frame takes on a
 /// quick network. On a slow one they go without its answer.
-const GATHER_MAX: Duration = Duration::from_millis(5);
+const GATHER_MAX: Duration = Duration::from_millis(10);
 
 /// For each shard of the group: frames with deferred replies that take no place in flight. Past this, other groups are in trouble,
 /// and more frames would not help.

@@ -13,7 +13,7 @@ use crate::call::Call;
 
 /// Requests that go out beside a frame in flight at once. Each frame becomes an entry, which costs every replica a write, a
 /// sync and a round of messages, as much as applying some hundred requests.
-const WORTHWHILE: usize = 64;
+const WORTHWHILE: usize = 128;
 
 /// What waits for its turn. The gateway's budget bounds it.
 #[derive(Debug, Default)]
