@@ -83,10 +83,19 @@ async fn payments_inside_a_group_are_final_in_their_entry() {
         "nothing is left to relay"
     );
 
-    let twice =
-        cluster.propose(0, &batch(NOON, vec![transfer(key(20, NOON), a, d, 1); 2])).await.decided;
+    let direct = cluster.propose(0, &batch(NOON, vec![transfer(key(20, NOON), a, d, 1); 2])).await;
+    let [first, copy] = support::answers(&direct)[..] else { panic!("{direct:?}") };
+    assert!(!first.replayed && copy.replayed);
+    assert_eq!(first.outcome.unwrap(), copy.outcome.unwrap());
+
+    // A payment that the payee refuses goes through the channel.
+    let refused = vec![transfer(key(21, NOON), a, d + 1, 1); 2];
+    let twice = cluster.propose(0, &batch(NOON, refused)).await.decided;
     assert_eq!(twice.answers, [false, true].map(|replayed| Said::Later { replayed }));
-    assert!(matches!(twice.finals[..], [(_, Ok(_))]), "both callers hear it");
+    assert!(
+        matches!(twice.finals[..], [(_, Err(Rejection::Returned { .. }))]),
+        "both callers hear it"
+    );
 }
 
 #[tokio::test]

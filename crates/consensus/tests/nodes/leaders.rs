@@ -31,6 +31,9 @@ async fn leaders_spread_after_a_failure_unless_they_are_pinned() {
     cluster.start_all().await;
     for shard in 0..=3 {
         cluster.leader(shard).await;
+        // A majority elects the leader, so the third node may not have its replica yet.
+        let is_everywhere = || cluster.nodes.values().all(|it| it.node.replica(shard).is_some());
+        eventually("all nodes have the group", is_everywhere).await;
     }
     cluster.stop(3).await;
     change(&cluster, 0, Change::Lead { node: 1 }).await;
