@@ -89,7 +89,7 @@ ROWS = [
     {"name": "envelope-paid", "group": "envelopes", "title": "claims of red envelopes that all pay",
      "ours": [*CLAIMS, "--claims", "1"], "peers": PAID_CLAIMS},
     {"name": "envelope-late", "group": "envelopes", "title": "claims of red envelopes that are empty",
-     "ours": [*CLAIMS, "--shares", "1", "--claims", "9000"],
+     "ours": [*CLAIMS, "--shares", "1", "--claims", "9000"], "counts_attempts": True,
      "peers": {"redis": _redis(connections=50, pipeline=64, claims="late")}},
     # Nobody else has money that moves between shards: held against the same without.
     {"name": "cross-0", "group": "cross", "title": "2 shards, none across",

@@ -9,7 +9,7 @@ import xml.etree.ElementTree
 from pathlib import Path
 
 import rows
-from frame import environment, ours, plot, proc, steady, table
+from frame import environment, ours, plot, proc, steady, table, unchecked
 from peers import common, etcd, postgres, redis, tigerbeetle
 
 SAMPLES = Path(__file__).resolve().parents[1] / "samples"
@@ -154,6 +154,16 @@ class Tables(unittest.TestCase):
         self.assertEqual(text.count("theirs alone"), 1)
         self.assertIn("- one: etcd: not there", text)
         self.assertIn("The machine was busy", text)
+
+    def test_a_run_without_a_verdict_has_a_rate_and_is_marked(self):
+        run = unchecked.outcome([100, 300, 200], [{"n1": 5.0}, {"n1": 6.0}, {"n1": 7.0}]) | {"written": None, "round": 3}
+        self.assertEqual((run["posted"], run["per_s"], run["cpu_s"]), (600, 200, {"n1": 3.0}))
+        self.rows[0]["runs"]["ours"].append(run)
+        about = dict.fromkeys(("started", "commit", "cpu_model", "cores", "kernel", "file_system", "load_average"), "") | {"memory_bytes": 0}
+        text = table.markdown({"environment": about, "rounds": 3, "seconds": 3, "names": self.names, "rows": table.summarise(self.rows)})
+        self.assertIn("give no latency: paycore (1).", text)
+        with self.assertRaises(RuntimeError):
+            unchecked.outcome([0, 0], [{}, {}])
 
     def test_plots_are_sound_xml(self):
         plots = plot.all_plots(self.rows, self.names)

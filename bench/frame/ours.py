@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from . import proc
+from . import proc, unchecked
 
 ROOT = Path(__file__).resolve().parents[2]
 BINARY = Path(os.environ.get("PAYCORE", ROOT / "target/dist/paycore"))
@@ -83,8 +83,11 @@ def parse_summary(summary):
     }
 
 
-def run(row, folder, seconds, binary=BINARY):
-    """The row's work for `seconds`. It opens its accounts before the clock starts, and has no other warm-up."""
+def run(row, folder, seconds, binary=BINARY, is_checked: bool = True):
+    """The row's work for `seconds`. It opens its accounts before the clock starts, and has no other warm-up.
+
+    A run that is not checked ends with its load, before the verdict.
+    """
     # Each connection is a file, at both ends.
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 65_536) if hard > 0 else 65_536, hard))
@@ -95,20 +98,28 @@ def run(row, folder, seconds, binary=BINARY):
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     try:
         said, ended, history_files = [], None, None
+        progress, outcome = unchecked.Progress(process.pid, seconds), None
         for line in process.stdout:
             said.append(line)
+            if not is_checked:
+                progress.read(line)
             if MEASURED in line:
                 ended = time.monotonic()
                 history_files = min(len(list(node.glob("*/vol-*"))) for node in (folder / "data").iterdir())
+                if not is_checked:
+                    outcome = progress.outcome()
+                    process.kill()
+                    progress.until_stopped()
+                    break
         process.stdout.close()
         code = process.wait()
         watch.stop()
-        if code != 0:
+        if code != 0 and not outcome:
             raise RuntimeError(f"paycore bench ended with {code}:\n{''.join(said[-20:])}")
         profile = json.loads((folder / "env.json").read_text(encoding="utf-8"))["profile"]
         if profile != "release":
             raise RuntimeError(f"{binary} is a {profile} build")
-        outcome = parse_summary(json.loads((folder / "summary.json").read_text(encoding="utf-8")))
+        outcome = outcome or parse_summary(json.loads((folder / "summary.json").read_text(encoding="utf-8")))
         outcome["written"] = None if ended is None else watch.between(ended - outcome["seconds"], ended)
         outcome["history_files"] = history_files
         outcome["command"] = " ".join(["paycore", "bench", *row["ours"], "--duration", f"{seconds:g}s"])

@@ -1,5 +1,6 @@
 """The table: for each row ours and each peer, as min / median / max of the runs, and the ratios."""
 
+from collections import Counter
 from statistics import median
 
 from . import environment
@@ -124,6 +125,11 @@ def markdown(result):
              if len(runs) < result["rounds"]}
     if fewer:
         lines += ["", f"Ran in fewer rounds: {', '.join(f'{name} ({count})' for name, count in fewer.items())}."]
+    unchecked = Counter(result["names"].get(who, who) for row in result["rows"] for who, runs in row["runs"].items()
+                        for run in runs if run["checks"] is None)
+    if unchecked:
+        counts = ", ".join(f"{name} ({count})" for name, count in unchecked.items())
+        lines += ["", f"Runs that ended before their verdict, and give no latency: {counts}."]
     if notes:
         lines += ["", "Not measured:", "", *notes]
     lines += ["", "How each row is made: `bench/run --list`. All runs and their settings: `results.json`.", ""]
