@@ -42,6 +42,7 @@ pub(crate) struct OpenStep {
     funding: Vec<(Currency, Funding)>,
     filed: BTreeSet<(Time, OrderId)>,
     round: Round,
+    orders_digest: u128,
 }
 
 impl Ledger {
@@ -97,6 +98,7 @@ impl Ledger {
             "records left memory between fetch and apply"
         );
         self.index = index;
+        let orders_digest = self.orders.digest();
         let wake_budget = self.wake_budget(batch);
         // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
@@ -116,6 +118,7 @@ impl Ledger {
             funding,
             filed,
             round: self.mailbox.begin_round(),
+            orders_digest,
         })
     }
 
@@ -126,7 +129,7 @@ impl Ledger {
         positions: usize,
         fetched: &Fetched,
     ) -> Decided {
-        let OpenStep { requests, funding, filed, round } = step;
+        let OpenStep { requests, funding, filed, round, orders_digest } = step;
         self.migrate(requests);
         self.expire_due();
         let settled = self.settle_due(requests, positions, round, fetched);
@@ -138,7 +141,10 @@ impl Ledger {
         self.post_funding(&funding);
         self.flush_blocks();
         self.total_changes.flush(&mut self.totals);
-        if let Err(violation) = self.audit_controls() {
+        // Most steps change neither side of this comparison.
+        if (self.total_changes.take_has_others() || self.orders.digest() != orders_digest)
+            && let Err(violation) = self.audit_controls()
+        {
             panic!("entry {}: {violation}", self.index);
         }
         let sent_to = self.channels.take_sent_to();

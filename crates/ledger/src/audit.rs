@@ -199,8 +199,8 @@ impl Ledger {
         self.audit_controls()
     }
 
-    /// Checks that each control account has what its open orders have (I7), by running sums. Takes no time to speak of: it is done after
-    /// every batch.
+    /// Checks that each control account has what its open orders have (I7), by running sums. It is done after every step that changes
+    /// either.
     pub(crate) fn audit_controls(&self) -> Result<(), Violation> {
         self.compare_controls(self.orders.balances())
     }
@@ -247,14 +247,31 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Batch, Books, Shards, Time};
+    use crate::{Batch, Books, Order, OrderId, Shards, Slot, TenantId, Time};
 
     #[test]
     #[should_panic(expected = "entry 1: Repayment has 5 minor units of CNY, its orders have 0")]
-    fn money_in_transit_that_no_order_has_stops_the_next_entry() {
+    fn money_in_transit_that_no_order_has_stops_its_entry() {
+        step_with(|ledger| {
+            let control = (Currency::CNY, AccountKind::Repayment);
+            ledger.total_changes.add(control, 5, &mut ledger.totals);
+        });
+    }
+
+    #[test]
+    #[should_panic(expected = "entry 1: Repayment has 0 minor units of CNY, its orders have 5")]
+    fn an_order_with_money_that_was_never_posted_stops_its_entry() {
+        step_with(|ledger| {
+            let id = OrderId::new(AccountKind::Repayment, 1, Slot::of(0));
+            ledger.orders.put(Order { balance: 5, ..Order::new(id, TenantId(1), Currency::CNY) });
+        });
+    }
+
+    fn step_with(fault: impl FnOnce(&mut Ledger)) {
         let mut ledger = Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() });
-        ledger.totals.insert((Currency::CNY, AccountKind::Repayment), 5);
-        let fetched = ledger.begin_fetch();
-        ledger.apply(1, &Batch::new(Time(1), Vec::new()).unwrap(), &fetched);
+        let (batch, fetched) = (Batch::new(Time(1), Vec::new()).unwrap(), ledger.begin_fetch());
+        let step = ledger.begin_step(1, &batch, &fetched).unwrap();
+        fault(&mut ledger);
+        ledger.end_step(step, 0, &fetched);
     }
 }

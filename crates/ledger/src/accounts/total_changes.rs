@@ -12,6 +12,7 @@ pub(crate) struct TotalChanges {
     /// One for the wallets, one for each due account, and one that the other kinds share.
     slots: Vec<Option<(Total, i128)>>,
     used: Vec<usize>,
+    has_others: bool,
 }
 
 impl TotalChanges {
@@ -20,6 +21,7 @@ impl TotalChanges {
         let number = if let AccountKind::DueTo(peer) | AccountKind::DueFrom(peer) = kind {
             usize::from(peer).wrapping_add(1) << 1 | usize::from(kind == AccountKind::DueTo(peer))
         } else {
+            self.has_others |= kind.is_system();
             kind.is_system().into()
         };
         if self.slots.len() <= number {
@@ -38,6 +40,11 @@ impl TotalChanges {
     pub(crate) fn flush(&mut self, totals: &mut Totals) {
         let changes = self.used.drain(..).filter_map(|number| self.slots.get_mut(number)?.take());
         changes.for_each(|change| book(change, totals));
+    }
+
+    /// Whether a system account other than a due account has changed since the last call.
+    pub(crate) fn take_has_others(&mut self) -> bool {
+        std::mem::take(&mut self.has_others)
     }
 }
 
