@@ -237,7 +237,9 @@ impl Driver {
             (count, _) if count >= self.in_flight_max => false,
             (_, last) => {
                 let is_late = last.and_then(|last| last.checked_add(GATHER_MAX)) <= Some(now);
-                is_late || self.queue(|queue| queue.is_worthwhile())
+                let frames = self.in_flight.iter().filter(|(_, frame)| !frame.is_deferred);
+                let requests = frames.map(|(_, frame)| frame.len()).sum();
+                is_late || self.queue(|queue| queue.is_worthwhile(requests))
             }
         }
     }

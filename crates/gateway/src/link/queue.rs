@@ -15,6 +15,10 @@ use crate::call::Call;
 /// sync and a round of messages, as much as applying some hundred requests.
 const WORTHWHILE: usize = 128;
 
+/// A few dozen callers never make up a frame of that size, and the cluster would idle during each sync. So from this number on, it is
+/// enough that as many requests wait as are in flight.
+const WORTHWHILE_MIN: usize = 24;
+
 /// What waits for its turn. The gateway's budget bounds it.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
@@ -72,9 +76,10 @@ impl Queue {
         frames.extend(alone);
     }
 
-    /// Whether what waits fills a frame that is worth the while of every replica.
-    pub(super) fn is_worthwhile(&self) -> bool {
-        !self.again.is_empty() || !self.sealed.is_empty() || self.draft.len() >= WORTHWHILE
+    /// Whether enough waits for another frame, beside so many requests in flight.
+    pub(super) fn is_worthwhile(&self, in_flight: usize) -> bool {
+        let enough = in_flight.clamp(WORTHWHILE_MIN, WORTHWHILE);
+        !self.again.is_empty() || !self.sealed.is_empty() || self.draft.len() >= enough
     }
 
     /// Whether anything new waits.

@@ -44,6 +44,8 @@ struct State {
     known: BTreeSet<u64>,
     replicas: Vec<(u64, GroupId, Role)>,
     questions: Vec<u64>,
+    /// How many requests each frame had that was left unanswered.
+    unanswered: Vec<u32>,
     /// The shard and key of each applied record, frame by frame.
     applied: Vec<Vec<(u16, u128)>>,
 }
@@ -77,6 +79,7 @@ impl State {
     fn answer(&mut self, node: u64, frame: &Frame) -> Result<Option<FrameAnswer>, Status> {
         let (group, role) = self.replica(node, frame.shard)?;
         if matches!(role, Role::Hangs | Role::Stale) {
+            self.unanswered.push(frame.count);
             return Ok(None);
         }
         let (mut applied, mut replies) = (Vec::new(), Vec::new());
@@ -225,6 +228,27 @@ async fn each_group_gets_one_frame_through_merges_splits_and_restores() {
         assert_eq!(std::mem::take(&mut nodes.state().applied).concat().len(), 8);
         assert_eq!(codes(send(&links, 2, 1)).await, ALL_POSTED);
         assert_eq!(std::mem::take(&mut nodes.state().applied).len(), layout.len(), "{layout:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_frame_goes_beside_others_once_as_many_requests_wait_as_are_in_flight() {
+    for (calls, frames) in [
+        // Each call has eight requests.
+        ([1, 2], vec![8]),
+        ([1, 3], vec![8, 24]),
+        ([5, 4], vec![40]),
+        ([5, 5], vec![40, 40]),
+        ([20, 15], vec![160]),
+        ([20, 16], vec![160, 128]),
+    ] {
+        let (nodes, links) = start(3, &[(1, group(0..=7, 1), Role::Hangs)]).await;
+        let mut waiting = Vec::new();
+        for count in calls {
+            waiting.extend((0..count).map(|key| send(&links, key, 500)));
+            sleep(ms(1)).await;
+        }
+        assert_eq!(nodes.state().unanswered, frames, "{calls:?}");
     }
 }
 

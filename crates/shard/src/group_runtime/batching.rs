@@ -15,7 +15,7 @@ const LARGE_BATCH: usize = 1_024;
 
 /// An entry of several shards costs two steps of each, however few records it has. So such a group needs this many records for
 /// each entry in flight before it seals another. An idle group waits for nothing.
-const RECORDS_PER_ENTRY_IN_FLIGHT: usize = 64;
+const RECORDS_PER_ENTRY_IN_FLIGHT: usize = 24;
 
 /// An entry with fewer records shows no load, so nothing is gathered after it.
 const BUSY_ENTRY: u32 = 8;
