@@ -19,6 +19,8 @@ from frame import proc
 from . import common
 
 NAME = "Redis 7, 1 server"
+# A run is up to a third faster than its warm-up, and must not be shorter than was asked for.
+MARGIN = 1.35
 RANGE = 2**31 - 1  # As far as redis-benchmark draws. A key is made of two draws.
 OPENED = 10**9
 SETTINGS = {
@@ -105,7 +107,7 @@ def run(row, folder, seconds, warm_up_s):
 
         # A first guess of two thousand, then as many as the warm-up's time holds.
         guess = 2_000
-        for turn, length in (("first", warm_up_s), ("warm", seconds)):
+        for turn, length in (("first", warm_up_s), ("warm", seconds * MARGIN)):
             count, took, _ = parse_benchmark(drive(guess, turn)[0])
             guess = max(connections * pipeline, round(count / max(took, 0.001) * length))
         before, cpu_before = int(server.ask("DBSIZE")), proc.cpu_s(server.process)

@@ -112,9 +112,12 @@ def measure(row, folder, count):
 
 
 def run(row, folder, seconds, warm_up_s):
-    """A first cluster warms the machine up and tells how many transfers fill the time; a second is measured."""
+    """A first cluster warms the machine up and tells how many transfers fill the time; a second is measured.
+
+    The first must be long enough for compaction to begin. Otherwise its rate is far too high, and the second runs for minutes.
+    """
     binary()
-    first = measure(row, f"{folder}-first", 500 if row.get("batch") == 1 else 400_000)
+    first = measure(row, f"{folder}-first", 500 if row.get("batch") == 1 else 400_000 if "batch" in row else 2_000_000)
     return measure(row, folder, max(100, round(first["per_s"] * seconds)))
 
 
