@@ -55,6 +55,12 @@ def memory(pid):
     return {name: int(fields[field].split()[0]) * 1024 for name, field in (("now", "VmRSS"), ("most", "VmHWM"))}
 
 
+def parse_stolen(text: str) -> tuple[int, int]:
+    """From /proc/stat: the ticks that a virtual machine's host has taken for others, and all ticks."""
+    ticks = [int(field) for field in text.split()[1:9]]
+    return ticks[7], sum(ticks)
+
+
 def bytes_under(folder):
     """What the files under a folder take of the disk, while they come and go."""
     total = 0

@@ -23,12 +23,14 @@ def parse_second(line):
 
 
 def minutes(seconds):
-    """Whole minutes in numbers. Each second has `rss_bytes` and `disk_bytes` too, of the node that had most."""
+    """Whole minutes in numbers. Each second has `rss_bytes` and `disk_bytes` too, of the node that had most, and the machine's `ticks`."""
     posted, result = 0, []
     for first in range(0, len(seconds) - 59, 60):
         some = seconds[first:first + 60]
         posted += sum(second["per_s"] for second in some)
+        stolen, ticks = (last - first for first, last in zip(some[0]["ticks"], some[-1]["ticks"], strict=True))
         result.append({
+            "stolen": stolen / ticks,
             "per_s": mean(second["per_s"] for second in some),
             "p99_ms": median(second["p99_ms"] for second in some),
             "p99_ms_max": max(second["p99_ms"] for second in some),
@@ -59,10 +61,11 @@ def checks(each, summary):
 
 def markdown(each, judged):
     """Both as tables."""
-    lines = ["| minute | transfers/s | p99 of a second in ms, median | worst | memory in MB | disk in bytes a transfer |",
-             "| ---: | ---: | ---: | ---: | ---: | ---: |"]
+    lines = ["| minute | transfers/s | p99 of a second in ms, median | worst | memory in MB | disk in bytes a transfer | CPU taken by the host |",
+             "| ---: | ---: | ---: | ---: | ---: | ---: | ---: |"]
     lines += [f"| {number} | {minute['per_s']:,.0f} | {minute['p99_ms']:,.0f} | {minute['p99_ms_max']:,.0f} "
-              f"| {minute['rss_bytes'] / 1e6:,.0f} | {minute['disk_per_transfer']:,.0f} |" for number, minute in enumerate(each, 1)]
+              f"| {minute['rss_bytes'] / 1e6:,.0f} | {minute['disk_per_transfer']:,.0f} | {minute['stolen']:.1%} |"
+              for number, minute in enumerate(each, 1)]
     lines += ["", "| what must hold | seen | |", "| --- | ---: | --- |"]
     lines += [f"| {claim} | {seen} | {'holds' if holds else '**missed**'} |" for claim, seen, holds in judged]
     return "\n".join(lines) + "\n"
