@@ -1,32 +1,35 @@
-//! Lets work that can wait do so until the machine has a core to spare.
-//!
-//! A low thread priority would do the same without a bound, and could suspend the thread while it holds a lock.
+//! The calling thread's use of the processor's cores. Only Linux tells it, and only there does a thread have a priority of its own.
 
-use std::sync::LazyLock;
-use std::time::{Duration, Instant};
-use std::{fs, thread};
+use std::fs;
+use std::time::Duration;
 
-const CHECK_EVERY: Duration = Duration::from_millis(2);
+/// The lowest priority. Beside one busy thread it still gets 1.5 % of a core, so no lock is held for ever.
+const NICEST: i32 = 19;
 
-/// All of the machine's cores, also in a container, because runnable threads are counted for the whole machine too.
-static CORES: LazyLock<Option<usize>> = LazyLock::new(|| {
-    let stat = fs::read_to_string("/proc/stat").ok()?;
-    stat.lines().filter(|line| line.starts_with("cpu")).count().checked_sub(1)
-});
-
-/// Blocks while threads wait for a core, for at most `patience`. Returns at once on a system without `/proc`.
-pub(crate) fn wait_for_spare(patience: Duration) {
-    let begun = Instant::now();
-    let look = || is_crowded(&fs::read_to_string("/proc/loadavg").ok()?, (*CORES)?);
-    while begun.elapsed() < patience && look() == Some(true) {
-        thread::sleep(CHECK_EVERY);
-    }
+/// What the scheduler has counted for a thread.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct CoreTimes {
+    pub(crate) ran: Duration,
+    /// It could have run, but all cores were taken.
+    pub(crate) waited: Duration,
 }
 
-/// The fourth field begins with the number of runnable threads, which includes the caller.
-fn is_crowded(loadavg: &str, cores: usize) -> Option<bool> {
-    let runnable: usize = loadavg.split([' ', '/']).nth(3)?.parse().ok()?;
-    Some(runnable > cores)
+/// The calling thread's times.
+pub(crate) fn times() -> Option<CoreTimes> {
+    parse(&fs::read_to_string("/proc/thread-self/schedstat").ok()?)
+}
+
+fn parse(schedstat: &str) -> Option<CoreTimes> {
+    let mut fields = schedstat.split(' ').map(|nanos| nanos.parse().ok().map(Duration::from_nanos));
+    Some(CoreTimes { ran: fields.next()??, waited: fields.next()?? })
+}
+
+/// Lets the calling thread run only where others leave a core free. It cannot be undone.
+pub(crate) fn lower_priority() {
+    if cfg!(target_os = "linux") {
+        // If it is refused, the thread merely competes with the others.
+        let _refused = rustix::process::setpriority_process(None, NICEST);
+    }
 }
 
 #[cfg(test)]
@@ -34,8 +37,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_machine_is_crowded_when_a_thread_waits_for_a_core() {
-        let seen = ["9.00 9.00 9.00 2/132 24811", "0.10 0.10 0.10 3/132 24811", ""];
-        assert_eq!(seen.map(|text| is_crowded(text, 2)), [Some(false), Some(true), None]);
+    fn running_and_waiting_are_told_apart() {
+        let [ran, waited] = [1_500, 20].map(Duration::from_micros);
+        assert_eq!(parse("1500000 20000 7\n"), Some(CoreTimes { ran, waited }));
+        assert_eq!(parse(""), None);
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn only_the_calling_thread_gets_the_low_priority() {
+        let priority = || rustix::process::getpriority_process(None).unwrap();
+        let before = priority();
+        let lowered = std::thread::spawn(move || {
+            lower_priority();
+            priority()
+        });
+        assert_eq!((lowered.join().unwrap(), priority()), (NICEST, before));
     }
 }

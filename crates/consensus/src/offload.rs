@@ -22,10 +22,10 @@ impl Offload {
         }
     }
 
-    /// Rests on while other threads wait for a core, for at most this long.
-    pub(crate) fn give_way(self, patience: Duration) {
+    /// Gives the calling thread the lowest priority, for good. Call it only within [`Self::run_on_own_thread`].
+    pub(crate) fn give_way(self) {
         if self == Self::Threads {
-            crate::cores::wait_for_spare(patience);
+            crate::cores::lower_priority();
         }
     }
 

@@ -82,8 +82,7 @@ fn late_cause(late: Duration, ran: Duration) -> Cause {
 
 /// The calling thread's time on a processor, where Linux tells it.
 fn cpu_time() -> Option<Duration> {
-    let times = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
-    times.split(' ').next()?.parse().ok().map(Duration::from_nanos)
+    Some(crate::cores::times()?.ran)
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
-//! How a node has its memory: in huge pages, and what it frees it keeps for a while.
+//! A node keeps the memory that it frees, so that its huge pages stay whole.
 //!
-//! A busy node frees some hundred megabytes with each spill, and needs them again within seconds. mimalloc would give it back to the
-//! system after a second, which then has every page faulted in and cleared anew; in a virtual machine its host may do the same. Huge pages
-//! it asks for by itself, and they pay only where they stay.
+//! A busy node frees some hundred megabytes with each spill, and needs them again within seconds. mimalloc would give them back to the
+//! system, which must then fault in and clear every page anew. Giving back a part of a huge page also breaks it up, whatever the delay,
+//! and that slows every look-up in a large table.
 
 use std::env;
 use std::os::unix::process::CommandExt;
@@ -11,8 +11,8 @@ use std::process::Command;
 /// mimalloc's setting of how long freed memory is kept, in milliseconds.
 const PURGE_DELAY: &str = "MIMALLOC_PURGE_DELAY";
 
-/// Five minutes: some checkpoints of a busy shard.
-const PURGE_DELAY_MS: &str = "300000";
+/// For ever.
+const PURGE_DELAY_MS: &str = "-1";
 
 /// Sets the delay, unless the operator has. mimalloc reads it before `main` begins and has no safe call for it, so the process becomes the
 /// same program once more, with the same id and arguments: call this before anything else is done.

@@ -4,6 +4,9 @@
 //! the log waits behind it; a low priority for the processor does not change that. So one shard of a node merges at a time, and rests after
 //! each small step, the longer the longer the step took. Until it is done there are more volumes for a look-up to ask. The more they are,
 //! the less it rests: a machine that never rests must not collect them for ever.
+//!
+//! A merge also takes only the processor time that payments leave. If that is too little, and the backlog reaches its bound, it begins
+//! again at their priority.
 
 use std::io;
 use std::sync::Arc;
@@ -12,23 +15,30 @@ use std::time::{Duration, Instant};
 use storage::store::StoreError;
 use tokio::sync::{Semaphore, watch};
 
+use crate::cores;
 use crate::group::keeper::Keeper;
 use crate::shard::Shard;
 
-/// With so many volumes waiting a merge does not rest. With the eight of which a run begins it works an eighth of the time.
+/// With so many volumes waiting a merge neither rests nor gives way. With the eight of which a run begins it works an eighth of the time.
 const BACKLOG_MAX: u32 = 64;
 
 /// The longest rest: whoever ends the shard waits for it.
 const REST_MAX: Duration = Duration::from_millis(250);
-
-/// When all cores are busy, payments come first, and a merge waits up to so many further rests for a free one.
-const CROWDED_RESTS: u32 = 8;
 
 /// How long a merge rests after a step, so that its share of the time is the backlog's of [`BACKLOG_MAX`].
 fn rest_after(step: Duration, backlog: usize) -> Duration {
     let backlog = u32::try_from(backlog).unwrap_or(u32::MAX);
     let rest = step.saturating_mul(BACKLOG_MAX.saturating_sub(backlog)).checked_div(backlog);
     rest.unwrap_or_default().min(REST_MAX)
+}
+
+fn is_urgent(backlog: usize) -> bool {
+    backlog >= BACKLOG_MAX as usize
+}
+
+/// The time so far that the calling thread has not waited for a core. Waiting spares the disk as a rest does.
+fn time_at_work(since: Instant) -> Duration {
+    since.elapsed().saturating_sub(cores::times().unwrap_or_default().waited)
 }
 
 /// Merges the volumes of one group's shards.
@@ -82,15 +92,18 @@ impl Merger {
             }
             let (ends, has_room, offload) =
                 (self.ends.clone(), room.has_room.clone(), shard.offload);
-            let begun = Instant::now();
+            let (begun, gives_way) = (Instant::now(), !is_urgent(checkpoints.merge_backlog()));
             let merging = move || {
-                let mut step_began = Instant::now();
+                if gives_way {
+                    offload.give_way();
+                }
+                let mut step_began = time_at_work(begun);
                 checkpoints.merge_once(&mut |_bytes| {
-                    let rest = rest_after(step_began.elapsed(), checkpoints.merge_backlog());
-                    offload.rest(rest);
-                    offload.give_way(rest.saturating_mul(CROWDED_RESTS).min(REST_MAX));
-                    step_began = Instant::now();
-                    !*ends.borrow() && *has_room.borrow()
+                    let backlog = checkpoints.merge_backlog();
+                    offload
+                        .rest(rest_after(time_at_work(begun).saturating_sub(step_began), backlog));
+                    step_began = time_at_work(begun);
+                    !(*ends.borrow() || gives_way && is_urgent(backlog)) && *has_room.borrow()
                 })
             };
             match shard.offload.run_on_own_thread(merging).await {
@@ -98,6 +111,7 @@ impl Merger {
                     let (shard, bytes, took) = (shard.number, volume.len, begun.elapsed());
                     tracing::info!(shard, bytes, ?took, "volumes merged");
                 }
+                Ok(None) if gives_way && is_urgent(shard.checkpoints.merge_backlog()) => {}
                 Ok(None) | Err(StoreError::Busy { .. } | StoreError::Stopped) => break,
                 Err(error) => return Err(shard.store_failed(error)),
             }

@@ -61,9 +61,17 @@ impl Ledger {
     /// Asks for the annotation that a command needs, unless memory has it.
     #[inline]
     pub(crate) fn missing_annotation(&self, command: &Command, ask: &mut impl FnMut(ColdName)) {
-        if let Some(source) = command.bare().annotation_source() {
+        if let Some(source) = self.possible_source(command.bare()) {
             self.missing_newest(source.parent(), ask);
         }
+    }
+
+    /// The command's annotation source, unless that is known to have none. Each claim of an envelope would otherwise ask all volumes.
+    #[inline]
+    fn possible_source(&self, command: &Command) -> Option<Annotated> {
+        command.annotation_source().filter(|source| {
+            !matches!(source, Annotated::Order(order) if self.orders.is_known_unannotated(order))
+        })
     }
 
     fn stored_annotation(&self, of: Annotated, fetched: &Fetched) -> Option<StoredAnnotation> {
@@ -89,7 +97,7 @@ impl Ledger {
 
     #[inline(never)]
     fn annotation_of(
-        &self,
+        &mut self,
         position: u16,
         request: &Request,
         fetched: &Fetched,
@@ -98,12 +106,13 @@ impl Ledger {
         let stored = if let Some(annotation) = request.command.annotation() {
             StoredAnnotation { tenant: request.tenant, annotation }
         } else {
-            let object = command.annotation_source()?;
-            let stored = self.stored_annotation(object, fetched)?;
-            if matches!(object, Annotated::Order(_)) {
-                return Some(Annotating { object, stored, index: None });
+            let object = self.possible_source(command)?;
+            let stored = self.stored_annotation(object, fetched);
+            if let Annotated::Order(order) = object {
+                self.orders.note_annotated(order, stored.is_some());
+                return Some(Annotating { object, stored: stored?, index: None });
             }
-            stored
+            stored?
         };
         let (object, index) = self.created_by(position, command, fetched)?;
         (self.directory.level() >= LEVEL_2).then_some(Annotating {
@@ -212,6 +221,9 @@ impl Ledger {
         let mut value = Vec::with_capacity(64);
         codec::put_cold(stored, &mut value);
         self.add_child(object.parent(), &value);
+        if let Annotated::Order(order) = object {
+            self.orders.note_annotated(order, true);
+        }
         let Some(span) = object.span() else { return };
         // One mark for each entry is enough. Every replica has this entry's children in memory.
         let marks = self.recent_children(&ChildScan::newest(span));

@@ -52,6 +52,8 @@ pub(crate) struct Orders {
     idle: BTreeSet<(Time, OrderId)>,
     /// Those that stay awake for pending requests, and how many each has: derived from the channels.
     pinned: HashMap<OrderId, u32, Fixed>,
+    /// Those that were found to have no annotation. It only saves asking the volumes again, and replicas may differ in it.
+    unannotated: HashSet<OrderId, Fixed>,
     products: &'static dyn Products,
     digest: u128,
     /// What they have together, in minor units: added up from the orders, and not from what was posted.
@@ -116,6 +118,7 @@ impl Orders {
             endpoints: BTreeSet::new(),
             idle: BTreeSet::new(),
             pinned: HashMap::default(),
+            unannotated: HashSet::default(),
             products: &NoProducts,
             digest: 0,
             balances: Balances::new(),
@@ -160,6 +163,19 @@ impl Orders {
             self.pinned.insert(id, pins.saturating_sub(1));
         }
         self.idle.extend(self.get(&id).filter(|order| self.is_idle(order)).map(idle_key));
+    }
+
+    pub(crate) fn is_known_unannotated(&self, id: &OrderId) -> bool {
+        self.unannotated.contains(id)
+    }
+
+    /// Remembers whether an order has an annotation, for as long as it is here.
+    pub(crate) fn note_annotated(&mut self, id: OrderId, is_annotated: bool) {
+        if is_annotated {
+            self.unannotated.remove(&id);
+        } else if self.open.contains(&id) {
+            self.unannotated.insert(id);
+        }
     }
 
     /// An order has entered or left memory, which decides whether its watchers may sleep.
@@ -287,6 +303,7 @@ impl Orders {
         if let Some(StoredOrder { order, part }) = self.open.remove(id) {
             count_balance(&mut self.balances, &order, i128::saturating_sub);
             self.unclaimed.remove(id);
+            self.unannotated.remove(id);
             self.digest = self.digest.wrapping_sub(part.into());
             self.linked.update(self.products, Some(&order), None);
             self.idle.remove(&idle_key(&order));

@@ -4,6 +4,9 @@
 //! in it. At twelve bits an item about 0.41 % of absent items are let through, against 0.31 % of a
 //! plain Bloom filter that touches as many lines as it has probes.
 //!
+//! A look-up asks every volume, and apply waits for the disk whenever one of them errs. Most volumes are small, and most items lie in
+//! the few large ones. So a small filter gets more bits an item, which costs little (Dayan, Athanassoulis and Idreos, "Monkey", 2017).
+//!
 //! The size is chosen before the first item, from a bound on their number. Where the bound was too low,
 //! more absent items are let through, but none that is there is ever denied. Where it was too high,
 //! neighbouring blocks are folded into one: the choice of a block is the product of hash and number of
@@ -14,6 +17,12 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::FilterItem;
 
 const BITS_PER_ITEM: u64 = 12;
+
+/// The first items get so many bits more each, which lets about a twentieth as many absent ones through.
+const EXTRA_BITS_PER_ITEM: u64 = 12;
+
+/// The extra bits of one filter: half a mebibyte, which covers a spill.
+const EXTRA_BITS_MAX: u64 = 4 << 20;
 
 /// The best number of probes at this size, by the Poisson mix of how many items a block gets.
 const PROBES: usize = 7;
@@ -71,8 +80,7 @@ impl FilterBuilder {
     /// Makes room for up to `items_max` items.
     pub(super) fn new(items_max: u64) -> Self {
         // An empty filter would deny what a wrong bound did not announce.
-        let bits = items_max.clamp(1, ITEMS_MAX).saturating_mul(BITS_PER_ITEM);
-        let blocks = bits.div_ceil(BLOCK_BITS).next_multiple_of(BLOCKS_MULTIPLE);
+        let blocks = blocks_for(items_max.clamp(1, ITEMS_MAX)).next_multiple_of(BLOCKS_MULTIPLE);
         let blocks = usize::try_from(blocks).expect("768 MiB fit an address");
         let bits = vec![0; blocks.saturating_mul(BLOCK_LEN)];
         let gathered = Vec::with_capacity(GATHERED_MAX);
@@ -118,12 +126,17 @@ impl FilterBuilder {
         if self.items == 0 {
             return Vec::new();
         }
-        let needed = self.items.saturating_mul(BITS_PER_ITEM).div_ceil(BLOCK_BITS);
+        let needed = blocks_for(self.items);
         while self.filter.blocks().is_multiple_of(2) && needed <= self.filter.blocks() / 2 {
             self.filter.bits = fold(&self.filter.bits);
         }
         self.filter.bits
     }
+}
+
+fn blocks_for(items: u64) -> u64 {
+    let extra = items.saturating_mul(EXTRA_BITS_PER_ITEM).min(EXTRA_BITS_MAX);
+    items.saturating_mul(BITS_PER_ITEM).saturating_add(extra).div_ceil(BLOCK_BITS)
 }
 
 fn fold(bits: &[u8]) -> Vec<u8> {

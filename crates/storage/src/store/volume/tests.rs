@@ -282,19 +282,25 @@ fn a_long_record_has_a_block_of_its_own_and_a_longer_one_is_refused() {
 }
 
 #[test]
-fn an_absent_key_costs_no_disk_199_times_of_200() {
+fn an_absent_key_seldom_costs_a_read_and_more_seldom_in_a_small_volume() {
     // A bound that is four times too high is folded away.
-    for (count, items_max) in [(20_000, 20_000), (20_000, 80_000), (333, 333), (1, 1)] {
+    let small = [(20_000, 20_000), (20_000, 80_000), (333, 333), (1, 1)].map(|it| (it, 24, 2_000));
+    for ((count, items_max), bits, once_in) in
+        small.into_iter().chain([((2 << 20, 2 << 20), 14, 300)])
+    {
         let mut filter = super::filter::FilterBuilder::new(items_max);
         (0..count).for_each(|n| filter.add(FilterItem(n)));
         let bytes = filter.finish();
-        assert!(bytes.len() as u64 <= (count * 12 / 8).next_multiple_of(2048), "12 bits an item");
+        assert!(
+            bytes.len() as u64 <= (count * bits / 8).next_multiple_of(2048),
+            "{bits} bits an item"
+        );
         let filter = super::filter::Filter::from_bytes(bytes).expect("well formed");
         assert!((0..count).all(|n| filter.may_contain(FilterItem(n))), "none is missed");
         let asked = 100_000;
         let passed =
             (0..asked).filter(|n| filter.may_contain(FilterItem(n << 32 | 1 << 63))).count();
-        assert!(passed as u64 * 200 <= asked, "{passed} of {asked} at {count} items");
+        assert!(passed as u64 * once_in <= asked, "{passed} of {asked} at {count} items");
     }
     let mut crowded = super::filter::FilterBuilder::new(0);
     (0..5000).for_each(|n| crowded.add(FilterItem(n)));
