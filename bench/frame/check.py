@@ -199,7 +199,7 @@ class LongRuns(unittest.TestCase):
         """Which checks hold of three minutes."""
         first = {"per_s": 100, "p99_ms": 1.0, "rss_bytes": 10, "disk_bytes": 1}
         seconds = [first] * 120 + [first | {"per_s": last_per_s, "p99_ms": last_p99, "rss_bytes": last_rss}] * 61
-        seconds = [second | {"ticks": (0, number)} for number, second in enumerate(seconds)]
+        seconds = [second | {"ticks": (0, number), "slowness": 1} for number, second in enumerate(seconds)]
         summary = {"posted": 10, "disk_bytes": {"n1": 1, "n2": disk * 10}, "latency_us": {"p99": p99},
                    "stalls": [{"name": stall, "count": 1, "p99_within_us": None}]}
         return [holds for _, _, holds in steady.checks(steady.minutes(seconds), summary)]
@@ -211,10 +211,10 @@ class LongRuns(unittest.TestCase):
             self.assertEqual(self.holding(**broken), [other != place for other in range(6)])
 
     def test_each_minute_shows_what_the_host_took(self):
-        second = {"per_s": 100, "p99_ms": 1.0, "rss_bytes": 10, "disk_bytes": 1}
+        second = {"per_s": 100, "p99_ms": 1.0, "rss_bytes": 10, "disk_bytes": 1, "slowness": 1.25}
         stats = [f"cpu  {n * 180} 0 {n * 10} 0 0 0 0 {n * 10} {n} 0\ncpu0 1 2 3" for n in range(60)]
         each = steady.minutes([second | {"ticks": proc.parse_stolen(stat)} for stat in stats])
-        self.assertIn("| 0 | 5.0% |", steady.markdown(each, []))
+        self.assertIn("| 0 | 5.0% | 80% |", steady.markdown(each, []))
 
     def test_a_second_is_read(self):
         line = "  61 s  posted    99012/s  attempts    99012/s  rejected      0/s  failed      0/s  p50     12.5 ms  p99     40.1 ms  open 7"

@@ -23,7 +23,10 @@ def parse_second(line):
 
 
 def minutes(seconds):
-    """Whole minutes in numbers. Each second has `rss_bytes` and `disk_bytes` too, of the node that had most, and the machine's `ticks`."""
+    """Whole minutes in numbers.
+
+    Each second has `rss_bytes` and `disk_bytes` too, of the node that had most, and the machine's `ticks` and `slowness`.
+    """
     posted, result = 0, []
     for first in range(0, len(seconds) - 59, 60):
         some = seconds[first:first + 60]
@@ -31,6 +34,7 @@ def minutes(seconds):
         stolen, ticks = (last - first for first, last in zip(some[0]["ticks"], some[-1]["ticks"], strict=True))
         result.append({
             "stolen": stolen / ticks,
+            "speed": 1 / mean(second["slowness"] for second in some),
             "per_s": mean(second["per_s"] for second in some),
             "p99_ms": median(second["p99_ms"] for second in some),
             "p99_ms_max": max(second["p99_ms"] for second in some),
@@ -61,10 +65,11 @@ def checks(each, summary):
 
 def markdown(each, judged):
     """Both as tables."""
-    lines = ["| minute | transfers/s | p99 of a second in ms, median | worst | memory in MB | disk in bytes a transfer | CPU taken by the host |",
-             "| ---: | ---: | ---: | ---: | ---: | ---: | ---: |"]
+    lines = ["| minute | transfers/s | p99 of a second in ms, median | worst | memory in MB | disk in bytes a transfer | CPU taken by the host "
+             "| speed of the cores |",
+             "| ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |"]
     lines += [f"| {number} | {minute['per_s']:,.0f} | {minute['p99_ms']:,.0f} | {minute['p99_ms_max']:,.0f} "
-              f"| {minute['rss_bytes'] / 1e6:,.0f} | {minute['disk_per_transfer']:,.0f} | {minute['stolen']:.1%} |"
+              f"| {minute['rss_bytes'] / 1e6:,.0f} | {minute['disk_per_transfer']:,.0f} | {minute['stolen']:.1%} | {minute['speed']:.0%} |"
               for number, minute in enumerate(each, 1)]
     lines += ["", "| what must hold | seen | |", "| --- | ---: | --- |"]
     lines += [f"| {claim} | {seen} | {'holds' if holds else '**missed**'} |" for claim, seen, holds in judged]
