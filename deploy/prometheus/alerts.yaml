@@ -43,6 +43,12 @@ groups:
         annotations:
           summary: "gateway {{ $labels.instance }} does not reach the leader of shard {{ $labels.shard }}"
           action: "If PaycoreNoLeader is silent, the network between this gateway and the nodes is to blame."
+      - alert: PaycoreMoneyInTransit
+        expr: max by (job, shard) (paycore_in_transit_age_seconds) > 60
+        labels: {severity: critical}
+        annotations:
+          summary: "a payment from shard {{ $labels.shard }} has been on its way to another shard for {{ $value | humanizeDuration }}"
+          action: "Its payer is debited, and its payee may have nothing. Check that every group has a leader, and that the nodes reach one another."
       - alert: PaycoreDiskFull
         expr: paycore_disk_has_room == 0
         labels: {severity: critical}
@@ -124,6 +130,22 @@ groups:
         annotations:
           summary: "shard {{ $labels.shard }} has {{ $value }} messages that other shards have not applied"
           action: "Payments between shards wait, and past a bound new ones are refused with PEER_BEHIND. Look whether the other shards have leaders, and whether nodes reach one another."
+      - alert: PaycoreBackupBehind
+        # A node forgets the lag when it restarts, so a backup that was there within a week is missed too.
+        expr: >-
+          min by (job) (paycore_backup_lag_seconds) > 60
+          or (min by (job) (last_over_time(paycore_backup_lag_seconds[7d])) unless min by (job) (paycore_backup_lag_seconds))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "the continuous backup is more than a minute behind"
+          action: "A loss of the cluster's disks would lose these payments. Check that `paycore cluster backup --follow` runs, and read its output."
+      - alert: PaycoreCertificateExpires
+        expr: paycore_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "the `{{ $labels.certificate }}` certificate of {{ $labels.instance }} expires within 30 days, or has expired"
+          action: "New connections fail from then on. Renew it, for example with `paycore config cert`."
       - alert: PaycoreDirectorySilent
         expr: time() - max by (job, shard) (paycore_directory_told_timestamp_seconds) > 1800
         for: 5m

@@ -87,10 +87,15 @@ tests:
       - {series: 'paycore_raft_log_bytes{job="paycore",instance="n1",shard="0"}', values: '9000000000x45'}
       - {series: 'paycore_outbox_lag_records{job="paycore",instance="n1",shard="0"}', values: '30000x45'}
       - {series: 'paycore_directory_told_timestamp_seconds{job="paycore",instance="n1",shard="0"}', values: '1x45'}
+      - {series: 'paycore_in_transit_age_seconds{job="paycore",instance="n1",shard="0"}', values: '0+60x45'}
+      - {series: 'paycore_backup_lag_seconds{job="paycore",instance="n1"}', values: '1+60x45'}
+      - {series: 'paycore_certificate_expiry_timestamp_seconds{job="paycore",instance="n1",certificate="cert"}', values: '2000000x45'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples:
+          - {labels: '{alertname="PaycoreBackupBehind"}', value: 1}
+          - {labels: '{alertname="PaycoreCertificateExpires"}', value: 1}
           - {labels: '{alertname="PaycoreCheckpointLate"}', value: 1}
           - {labels: '{alertname="PaycoreClocks"}', value: 1}
           - {labels: '{alertname="PaycoreDirectorySilent"}', value: 1}
@@ -100,6 +105,7 @@ tests:
           - {labels: '{alertname="PaycoreGatewayWithoutLeader"}', value: 1}
           - {labels: '{alertname="PaycoreKeysReused"}', value: 1}
           - {labels: '{alertname="PaycoreLeaderChanges"}', value: 1}
+          - {labels: '{alertname="PaycoreMoneyInTransit"}', value: 1}
           - {labels: '{alertname="PaycoreNotReady"}', value: 1}
           - {labels: '{alertname="PaycoreOutboxLag"}', value: 1}
           - {labels: '{alertname="PaycoreOutcomesUnknown"}', value: 1}
@@ -192,3 +198,14 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreThreadSaturated",alertstate="firing",instance="g1",job="paycore",severity="warning",thread="worker-0"}', value: 1}
+
+  - name: a backup is behind by its newest report, and is missed when no node has one
+    interval: 1m
+    input_series:
+      - {series: 'paycore_backup_lag_seconds{job="paycore",instance="n1"}', values: '1+60x10'}
+      - {series: 'paycore_backup_lag_seconds{job="paycore",instance="n2"}', values: '1x10'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="PaycoreBackupBehind"}', eval_time: 10m, exp_samples: []}
+      - expr: count(ALERTS{alertname="PaycoreBackupBehind",alertstate="firing"})
+        eval_time: 25m
+        exp_samples: [{labels: '{}', value: 1}]

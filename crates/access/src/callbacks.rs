@@ -13,11 +13,12 @@ use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use url::{Host, Url};
 
 use crate::api_key::MacKey;
+use crate::secrets::Secrets;
 
 /// The cluster's own secret for callbacks, and whether they may go anywhere.
 #[derive(Clone, Debug)]
 pub struct Callbacks {
-    secret: MacKey,
+    secrets: Secrets,
     /// Whether receivers may be in private networks, and do without TLS: for tests.
     pub is_private: bool,
 }
@@ -40,16 +41,23 @@ impl fmt::Debug for EndpointKeys {
 impl Callbacks {
     /// Callbacks under a secret of the cluster's.
     #[must_use]
-    pub const fn new(secret: MacKey, is_private: bool) -> Self {
-        Self { secret, is_private }
+    pub fn new(secrets: impl Into<Secrets>, is_private: bool) -> Self {
+        Self { secrets: secrets.into(), is_private }
     }
 
-    /// An endpoint's keys by their number.
+    /// An endpoint's keys by their number, under the current secret.
     #[must_use]
     pub fn keys(&self, endpoint: OrderId, number: u32) -> EndpointKeys {
-        let name = [&endpoint.to_u128().to_be_bytes()[..], &number.to_be_bytes()].concat();
-        let derive = |purpose| self.secret.derive(purpose, &name);
-        EndpointKeys { signing: derive(b"callbacks/sign"), sealing: derive(b"callbacks/seal") }
+        EndpointKeys::derive(self.secrets.current(), endpoint, number)
+    }
+
+    /// The same under each accepted secret, the current one first.
+    pub fn all_keys(
+        &self,
+        endpoint: OrderId,
+        number: u32,
+    ) -> impl DoubleEndedIterator<Item = EndpointKeys> {
+        self.secrets.all().map(move |secret| EndpointKeys::derive(secret, endpoint, number))
     }
 
     /// Encrypts the value of an endpoint's custom header: nonce, ciphertext, tag.
@@ -58,27 +66,24 @@ impl Callbacks {
     /// idempotency key requires, and different values get different nonces.
     pub fn encrypt_header(&self, endpoint: OrderId, value: &str) -> Vec<u8> {
         let input = [&endpoint.to_u128().to_be_bytes(), value.as_bytes()].concat();
-        let mac = self.secret.derive(b"callbacks/header-nonce", &input);
+        let mac = self.secrets.current().derive(b"callbacks/header-nonce", &input);
         let nonce: [u8; NONCE_LEN] = *mac.first_chunk().expect("a MAC is longer than a nonce");
         let mut data = value.as_bytes().to_vec();
-        self.header_key(endpoint)
+        header_key(self.secrets.current(), endpoint)
             .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut data)
             .expect("a header is far below the cipher's length limit");
         [nonce.as_slice(), &data].concat()
     }
 
-    /// Decrypts the value of a custom header. `None` if the cluster's secret has changed since.
+    /// Decrypts the value of a custom header. `None` if its secret is no longer accepted.
     #[must_use]
     pub fn decrypt_header(&self, endpoint: OrderId, encrypted: &[u8]) -> Option<Vec<u8>> {
         let (nonce, data) = encrypted.split_first_chunk()?;
-        let (nonce, mut data) = (Nonce::assume_unique_for_key(*nonce), data.to_vec());
-        let value = self.header_key(endpoint).open_in_place(nonce, Aad::empty(), &mut data).ok()?;
-        Some(value.to_vec())
-    }
-
-    fn header_key(&self, endpoint: OrderId) -> LessSafeKey {
-        let key = self.secret.derive(b"callbacks/header", &endpoint.to_u128().to_be_bytes());
-        LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).expect("the key has 32 bytes"))
+        self.secrets.all().find_map(|secret| {
+            let (nonce, mut data) = (Nonce::assume_unique_for_key(*nonce), data.to_vec());
+            let value = header_key(secret, endpoint).open_in_place(nonce, Aad::empty(), &mut data);
+            Some(value.ok()?.to_vec())
+        })
     }
 
     /// Checks that webhooks may be sent to a URL.
@@ -109,6 +114,11 @@ impl Callbacks {
     }
 }
 
+fn header_key(secret: &MacKey, endpoint: OrderId) -> LessSafeKey {
+    let key = secret.derive(b"callbacks/header", &endpoint.to_u128().to_be_bytes());
+    LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).expect("the key has 32 bytes"))
+}
+
 /// Whether an address names a machine of a private network by number. Names are looked at when they are looked up.
 fn names_private(url: &Url) -> bool {
     match url.host() {
@@ -120,6 +130,12 @@ fn names_private(url: &Url) -> bool {
 }
 
 impl EndpointKeys {
+    fn derive(secret: &MacKey, endpoint: OrderId, number: u32) -> Self {
+        let name = [&endpoint.to_u128().to_be_bytes()[..], &number.to_be_bytes()].concat();
+        let derive = |purpose| secret.derive(purpose, &name);
+        Self { signing: derive(b"callbacks/sign"), sealing: derive(b"callbacks/seal") }
+    }
+
     /// The signing key as Standard Webhooks writes it.
     #[must_use]
     pub fn signing_secret(&self) -> String {

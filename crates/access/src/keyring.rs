@@ -14,8 +14,9 @@ use ledger::directory::{ApiKeyRecord, Name, Record};
 use ledger::{Directory, TenantId};
 use wire::proto::v1;
 
-use crate::api_key::{ApiKey, KeyMac, MacKey};
+use crate::api_key::{ApiKey, KeyMac};
 use crate::rate::Bucket;
+use crate::secrets::Secrets;
 
 pub use crate::rate::Rate;
 
@@ -127,7 +128,7 @@ impl KeyEntry {
 /// The keys of a gateway, and the rates of their tenants.
 #[derive(Debug)]
 pub struct Keyring {
-    mac_key: MacKey,
+    secrets: Secrets,
     keys: HashMap<KeyMac, KeyEntry>,
     buckets: BTreeMap<TenantId, Arc<Bucket>>,
 }
@@ -138,7 +139,7 @@ impl Keyring {
     /// # Errors
     /// What is wrong with one of the keys.
     pub fn new(
-        mac_key: MacKey,
+        secrets: impl Into<Secrets>,
         entries: Vec<KeyEntry>,
         rates: BTreeMap<TenantId, Rate>,
     ) -> Result<Self, KeyringError> {
@@ -157,7 +158,7 @@ impl Keyring {
             }
         }
         let bucket = |(tenant, rate)| (tenant, Arc::new(Bucket::new(rate)));
-        Ok(Self { mac_key, keys, buckets: rates.into_iter().map(bucket).collect() })
+        Ok(Self { secrets: secrets.into(), keys, buckets: rates.into_iter().map(bucket).collect() })
     }
 
     /// The same keyring as the successor of another one: tenants whose rate is the same go on where they are.
@@ -197,7 +198,7 @@ impl Keyring {
             }
         }
         buckets.extend(self.buckets.iter().map(|(tenant, own)| (*tenant, Arc::clone(own))));
-        Self { mac_key: self.mac_key.clone(), keys, buckets }
+        Self { secrets: self.secrets.clone(), keys, buckets }
     }
 
     /// The keys, in no particular order.
@@ -217,9 +218,12 @@ impl Keyring {
         self.keys.is_empty()
     }
 
-    /// What is kept of a key here.
+    /// What is stored of a key: under the secret that it is known by, or under the current one if it is new.
     pub fn mac(&self, key: &ApiKey) -> KeyMac {
-        key.mac(&self.mac_key)
+        let mut macs = self.secrets.all().map(|secret| key.mac(secret));
+        let known =
+            self.secrets.is_rotating().then(|| macs.find(|mac| self.keys.contains_key(mac)));
+        known.flatten().unwrap_or_else(|| key.mac(self.secrets.current()))
     }
 
     /// A key, if it is one of these.
@@ -293,6 +297,7 @@ pub fn rate(tenant: TenantId, per_second: u32, burst: u32) -> Result<Rate, Keyri
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::MacKey;
 
     fn entry(name: &str, tenant: u32, scope: Scope) -> KeyEntry {
         KeyEntry {

@@ -7,6 +7,7 @@ mod callbacks;
 mod incoming;
 pub mod keyring;
 mod rate;
+mod secrets;
 pub mod tls;
 
 pub use api_key::{ApiKey, KeyMac, MacKey};
@@ -14,3 +15,4 @@ pub use callbacks::{Callbacks, EndpointKeys, is_private};
 pub use incoming::{Connection, Incoming, Port, Remote, Shown, connections, deal};
 pub use keyring::Keyring;
 pub use rate::Bucket;
+pub use secrets::{ALSO_ACCEPTED_MAX, Secrets};

@@ -97,7 +97,44 @@ impl std::fmt::Debug for Identity {
     }
 }
 
+/// When one of a process's certificates expires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Expiry {
+    /// Its key in the topology: `ca`, `cert` or `public_cert`.
+    pub certificate: &'static str,
+    /// In Unix seconds.
+    pub at_s: i64,
+}
+
+impl Expiry {
+    /// How long before that operators are warned: 30 days.
+    pub const WARNING_S: i64 = 30 * 24 * 60 * 60;
+}
+
+/// When each certificate of a PEM text expires, in Unix seconds.
+pub fn expiry_times(text: &[u8]) -> impl Iterator<Item = i64> {
+    CertificateDer::pem_slice_iter(text).filter_map(|der| {
+        let der = der.ok()?;
+        let (_, certificate) = x509_parser::parse_x509_certificate(&der).ok()?;
+        Some(certificate.validity().not_after.timestamp())
+    })
+}
+
 impl Identity {
+    /// When its certificates expire. A chain ends with its first link, and a set of authorities with its last.
+    #[must_use]
+    pub fn expiries(&self) -> Vec<Expiry> {
+        let public = self.public.as_ref().and_then(|(chain, _)| expiry_times(chain).min());
+        let all = [
+            ("ca", expiry_times(&self.authority).max()),
+            ("cert", expiry_times(&self.certificate).min()),
+            ("public_cert", public),
+        ];
+        let known =
+            |(certificate, at_s): (_, Option<i64>)| Some(Expiry { certificate, at_s: at_s? });
+        all.into_iter().filter_map(known).collect()
+    }
+
     /// A process of a cluster, by PEM texts: its authority's certificates, its own with what leads from there to the
     /// authority, and its key.
     #[must_use]

@@ -1,7 +1,8 @@
 //! The key file: a gateway's keyring as TOML.
 //!
 //! ```toml
-//! mac_key = "64 hexadecimal digits"      # the secret under which keys are kept; another one makes all keys void
+//! mac_key = "64 hexadecimal digits"      # the secret under which new keys are stored
+//! also_accept = []                       # secrets under which other keys were stored
 //!
 //! [[tenants]]
 //! id = 7
@@ -25,7 +26,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use access::keyring::{self, KeyEntry, Keyring, KeyringError, Rate, Scope};
-use access::{ApiKey, KeyMac, MacKey};
+use access::{ApiKey, KeyMac, MacKey, Secrets};
 use jiff::Timestamp;
 use ledger::TenantId;
 use serde::{Deserialize, Serialize};
@@ -42,6 +43,8 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 #[serde(deny_unknown_fields)]
 struct Kept {
     mac_key: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    also_accept: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     tenants: Vec<KeptTenant>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -104,11 +107,11 @@ pub fn add(path: &Path, new: NewKey) -> Result<ApiKey, Failure> {
         Some(text) => parse(path, &text).map_err(|wrong| Failure::of_problems(&[wrong]))?,
         None => {
             let mac_key = MacKey::random().map_err(no_randomness)?.reveal();
-            Kept { mac_key, tenants: Vec::new(), keys: Vec::new() }
+            Kept { mac_key, also_accept: Vec::new(), tenants: Vec::new(), keys: Vec::new() }
         }
     };
     let key = ApiKey::random().map_err(no_randomness)?;
-    let mac_key = read_mac_key(&kept).map_err(Failure::config)?;
+    let secrets = read_secrets(&kept).map_err(Failure::config)?;
     if let Some((requests_per_second, burst)) = new.rate {
         kept.tenants.retain(|tenant| tenant.id != new.tenant);
         kept.tenants.push(KeptTenant { id: new.tenant, requests_per_second, burst });
@@ -117,7 +120,7 @@ pub fn add(path: &Path, new: NewKey) -> Result<ApiKey, Failure> {
         name: new.name,
         tenant: new.tenant,
         scopes: vec![new.scope.name().to_owned()],
-        mac: key.mac(&mac_key).text(),
+        mac: key.mac(secrets.current()).text(),
         expires: new.expires.map(|at| at.to_string()),
     });
     keyring(&kept).map_err(Failure::usage)?;
@@ -153,7 +156,7 @@ fn keyring(kept: &Kept) -> Result<Keyring, String> {
         }
     }
     let entries = kept.keys.iter().map(entry).collect::<Result<_, _>>()?;
-    Keyring::new(read_mac_key(kept)?, entries, rates).map_err(told)
+    Keyring::new(read_secrets(kept)?, entries, rates).map_err(told)
 }
 
 fn entry(kept: &KeptKey) -> Result<KeyEntry, String> {
@@ -171,9 +174,10 @@ fn entry(kept: &KeptKey) -> Result<KeyEntry, String> {
     Ok(KeyEntry { name: name.clone(), tenant: TenantId(*tenant), scopes, mac, expires })
 }
 
-fn read_mac_key(kept: &Kept) -> Result<MacKey, String> {
-    let wrong = || "`mac_key` has not 64 hexadecimal digits".to_owned();
-    MacKey::read(&kept.mac_key).ok_or_else(wrong)
+fn read_secrets(kept: &Kept) -> Result<Secrets, String> {
+    let current = MacKey::read(&kept.mac_key).ok_or("`mac_key` has not 64 hexadecimal digits")?;
+    let others: Option<_> = kept.also_accept.iter().map(|text| MacKey::read(text)).collect();
+    Secrets::new(current, others.ok_or("each of `also_accept` must be 64 hexadecimal digits")?)
 }
 
 fn write(path: &Path, kept: &Kept) -> Result<(), Failure> {

@@ -35,8 +35,11 @@ pub(crate) fn lock(path: &Path) -> Result<File, Failure> {
     locked.map_err(|why| Failure::io(path.display(), &why))
 }
 
-/// Replaces the content of `path` durably. The caller holds the [`lock`].
-pub(crate) fn write(path: &Path, content: &str) -> Result<(), Failure> {
+/// Replaces the content of `path` durably. Writers that may meet hold a lock.
+///
+/// # Errors
+/// When it cannot be written, or its owner cannot be kept.
+pub fn write(path: &Path, content: &str) -> Result<(), Failure> {
     let target = resolve(path);
     let new = target.with_added_extension("new");
     let failed = |why: io::Error| Failure::io(path.display(), &why);

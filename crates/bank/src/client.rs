@@ -55,7 +55,8 @@ impl BankClient {
     pub(super) fn new(spec: &BankSpec, directory: &Path) -> Result<Self, Failure> {
         let (name, url) = (spec.name.clone(), spec.url());
         Ok(Self {
-            secret: Secret::read(&spec.secret(directory))?,
+            secret: Secret::read(&spec.secret(directory))?
+                .accepting(&spec.also_accepted(directory))?,
             http: spec.tls_files().client(&format!("bank `{name}`"), &url, directory)?,
             name,
             url,

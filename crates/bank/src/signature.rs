@@ -9,7 +9,7 @@
 //!
 //! An answer names its request by the nonce, so none can be used for another.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use hmac::{Hmac, KeyInit, Mac as _};
@@ -24,12 +24,19 @@ const SCHEME: &str = "PAYCORE-HMAC-SHA256 ";
 /// How far the clocks of the two sides may be apart, in seconds.
 const APART_S_MAX: u64 = 300;
 
+/// Secrets that may be accepted beside the one that signs.
+const ALSO_ACCEPTED_MAX: usize = 7;
+
 /// Bytes of a secret at the least.
 const SECRET_BYTES_MIN: usize = 16;
 
 /// What both sides know. Nothing shows it.
 #[derive(Clone)]
-pub struct Secret(Vec<u8>);
+pub struct Secret {
+    own: Vec<u8>,
+    /// Others that the other side may sign with, during a rotation.
+    also_accepted: Vec<Vec<u8>>,
+}
 
 impl std::fmt::Debug for Secret {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -54,13 +61,32 @@ impl Secret {
             );
             return Err(Failure::config(what).with_hint("create one with `openssl rand -hex 32`"));
         }
-        Ok(Self(secret))
+        Ok(Self::of(secret))
+    }
+
+    const fn of(own: Vec<u8>) -> Self {
+        Self { own, also_accepted: Vec::new() }
+    }
+
+    /// The same, which also accepts signatures under the secrets in these files.
+    pub(crate) fn accepting(self, files: &[PathBuf]) -> Result<Self, Failure> {
+        if files.len() > ALSO_ACCEPTED_MAX {
+            let what = format!("a bank has more than {ALSO_ACCEPTED_MAX} secrets to also accept");
+            return Err(Failure::config(what).with_hint("remove those that are no longer in use"));
+        }
+        let others = files.iter().map(|file| Self::read(file).map(|secret| secret.own));
+        Ok(Self { also_accepted: others.collect::<Result<_, _>>()?, ..self })
     }
 
     fn mac(&self, lines: &[&[u8]]) -> Hmac<Sha256> {
-        let mac = <Hmac<Sha256> as KeyInit>::new_from_slice(&self.0);
-        let mac = mac.expect("HMAC takes a key of any length");
-        lines.iter().fold(mac, |mac, line| mac.chain_update(line).chain_update(b"\n"))
+        mac_under(&self.own, lines)
+    }
+
+    fn accepts(&self, lines: &[&[u8]], shown: &str) -> bool {
+        let mut secrets = std::iter::once(&self.own).chain(&self.also_accepted);
+        unhex(shown).is_some_and(|shown| {
+            secrets.any(|secret| mac_under(secret, lines).verify_slice(&shown).is_ok())
+        })
     }
 
     /// A name for something that says nothing about it to whoever lacks the secret.
@@ -86,9 +112,8 @@ impl Secret {
         let mut parts = shown.strip_prefix(SCHEME)?.splitn(3, '.');
         let (time, nonce, mac) = (parts.next()?, parts.next()?, parts.next()?);
         let lines = [method.as_bytes(), path.as_bytes(), time.as_bytes(), nonce.as_bytes(), body];
-        self.mac(&lines).verify_slice(&unhex(mac)?).ok()?;
         let apart = time.parse::<u64>().ok()?.abs_diff(now_s());
-        (apart <= APART_S_MAX).then(|| nonce.to_owned())
+        (self.accepts(&lines, mac) && apart <= APART_S_MAX).then(|| nonce.to_owned())
     }
 
     /// What an answer shows.
@@ -100,9 +125,14 @@ impl Secret {
     /// Whether an answer that shows this comes from whoever has the secret, and is this request's.
     pub(super) fn has_signed(&self, shown: &str, nonce: &str, status: u16, body: &[u8]) -> bool {
         let status = status.to_string();
-        let mac = self.mac(&[nonce.as_bytes(), status.as_bytes(), body]);
-        unhex(shown).is_some_and(|shown| mac.verify_slice(&shown).is_ok())
+        self.accepts(&[nonce.as_bytes(), status.as_bytes(), body], shown)
     }
+}
+
+fn mac_under(secret: &[u8], lines: &[&[u8]]) -> Hmac<Sha256> {
+    let mac = <Hmac<Sha256> as KeyInit>::new_from_slice(secret);
+    let mac = mac.expect("HMAC takes a key of any length");
+    lines.iter().fold(mac, |mac, line| mac.chain_update(line).chain_update(b"\n"))
 }
 
 /// The path and query of a URL as they are sent, and therefore signed.
@@ -130,7 +160,7 @@ mod tests {
 
     #[test]
     fn only_what_was_signed_counts() {
-        let (ours, others) = (Secret(vec![7; 32]), Secret(vec![8; 32]));
+        let (ours, others) = (Secret::of(vec![7; 32]), Secret::of(vec![8; 32]));
         let at = ("POST", "/payments");
         let (shown, nonce) = ours.authorize(at, b"{}");
         assert_eq!(ours.check(&shown, at, b"{}"), Some(nonce.clone()));

@@ -1,4 +1,4 @@
-//! Backups: the whole state of one group on its way into a folder, checked there, and made the beginning of another cluster.
+//! Backups: a cluster's state on its way into a folder, checked there, and made the beginning of another cluster.
 //!
 //! ```text
 //! state cut ─▶ StateImage (on each replica) ─▶ pieces ─▶ FolderWriter ─▶ a folder of the group
@@ -11,25 +11,34 @@
 //! digests. So it is installed as one, and there is one mechanism to trust. What a checkpoint would put into its next
 //! volume, the records that are still in memory, is written into a last volume on the way.
 //!
+//! A folder can also be made from checkpoints and the log behind them, by [`Replay`]. They come from a continuous backup, which running
+//! nodes feed (`source`), or from stopped nodes' disks (`disks`).
+//!
 //! - **Invariant:** the image is that of a state cut: with the other groups' of the same cut it is a state of the whole
 //!   cluster ([`ledger::disagreements`]).
 //! - **Invariant:** a group begins anew in term 0, which no leader ever has, with all its voters at the same entry; their
 //!   data directories are known to one another before any of them has started.
 
+mod disks;
 mod folder;
 mod image;
+mod replay;
 mod restore;
 mod restore_id;
+mod source;
 
 use serde::{Deserialize, Serialize};
 
 use storage::store::{PagesFacts, VolumeFacts};
 
+pub use disks::{LeftOut, Recovery, recover};
 pub use folder::{Folder, FolderFile, FolderWriter};
 pub use image::StateImage;
-pub(crate) use restore::is_unfinished;
-pub use restore::{RestoreError, Restored, restore_node};
+pub use replay::{Replay, ReplayError, install};
+pub use restore::{RestoreError, Restored, WORK_PREFIX, restore_node};
+pub(crate) use restore::{UNFINISHED_NAME, await_mark, is_unfinished};
 pub use restore_id::RestoreId;
+pub use source::{CheckpointHead, LogPage, OpenCheckpoint, ShardFiles, encode_stored};
 
 /// Part of a group's state on its way into a folder. They come in this order.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -42,6 +42,7 @@ use crate::group::leadership::Leadership;
 use crate::group::reads::{ReadError, Reads};
 use crate::group::snapshot::Receiver;
 use crate::group::state::GroupState;
+use crate::peers::fitness::Silence;
 use crate::peers::messages::Foreign;
 use crate::raft::Raft;
 use crate::raft::log_store::LogStore;
@@ -66,6 +67,12 @@ pub struct Group {
     pub(crate) pinned_term: AtomicU64,
     /// Set by the one task that ends the group here, because the node leaves it or its shards go to successors.
     pub(crate) is_ending: AtomicBool,
+    /// Since a leader was last heard.
+    pub(crate) leaderless: Silence,
+    /// This node is out of touch with a majority of the voters.
+    pub(crate) is_cut_off: AtomicBool,
+    /// The leader of which a gateway has just complained, or 0.
+    pub(crate) unreachable_leader: AtomicU64,
     /// Turns true when the group's tasks are to end.
     pub(crate) ends: watch::Sender<bool>,
 }

@@ -24,7 +24,9 @@ mod tenancy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use ledger::GroupId;
@@ -112,6 +114,8 @@ pub(crate) struct Site {
     found: Mutex<Found>,
     /// To whom a checkpoint of which group is on its way, because its own is lost.
     sending: Mutex<BTreeSet<(GroupId, u64)>>,
+    /// See [`Vitals::backup_lag`].
+    backed_up_ms: Arc<AtomicU64>,
     /// What leaders want of this node, until somebody listens.
     calls: Mutex<Option<mpsc::Receiver<Call>>>,
 }
@@ -148,6 +152,7 @@ pub struct Vitals {
     has_room: watch::Receiver<bool>,
     clock: Arc<ClusterClock>,
     responder: Arc<Responder>,
+    backed_up_ms: Arc<AtomicU64>,
 }
 
 impl Vitals {
@@ -174,6 +179,13 @@ impl Vitals {
     #[must_use]
     pub fn log_written(&self) -> (u64, u64) {
         (self.log.synced_frames(), self.log.bytes_total())
+    }
+
+    /// How far the continuous backup is behind, if one has reported to this node since it started.
+    #[must_use]
+    pub fn backup_lag(&self) -> Option<Duration> {
+        let until_ms = self.backed_up_ms.load(Ordering::Relaxed);
+        (until_ms > 0).then(|| Duration::from_millis(self.clock.now().0.saturating_sub(until_ms)))
     }
 
     /// What an operator should look at about the clocks.
@@ -262,7 +274,13 @@ impl Node {
             has_room: self.0.has_room.subscribe(),
             clock: Arc::clone(&self.0.clock),
             responder: Arc::clone(&self.0.responder),
+            backed_up_ms: Arc::clone(&self.0.backed_up_ms),
         }
+    }
+
+    /// Notes up to when a continuous backup is complete.
+    pub fn note_backed_up(&self, until_ms: u64) {
+        self.0.backed_up_ms.fetch_max(until_ms, Ordering::Relaxed);
     }
 
     /// The reason for which the process must end, once there is one.

@@ -1,6 +1,8 @@
 //! What a node knows of the other nodes, and what it tells and answers them. [`crate::transport`] carries the messages.
 
+pub(crate) mod detour;
 pub(crate) mod failover;
+pub(crate) mod fitness;
 pub(crate) mod heartbeat;
 pub(crate) mod lead_offer;
 pub(crate) mod messages;

@@ -1,4 +1,6 @@
-//! Free disk: below a bound nothing more is proposed, while what is in flight, and reads, go on.
+//! Free disk. A node keeps a reserve, below which it takes no new payments. Reads and payments in flight go on.
+//!
+//! The upper half of the reserve is for what an operator needs then: backups, audits and freezes.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -62,6 +64,14 @@ impl Room {
             after.is_some_and(|free_bytes| Space { free_bytes, ..space }.is_enough(options))
         })
         .await
+    }
+
+    /// Whether half of the reserve is left. It asks the disk at once, so that proposals keep their order.
+    pub(crate) fn has_reserve(&self) -> bool {
+        let doubled =
+            |space: Space| Space { free_bytes: space.free_bytes.saturating_mul(2), ..space };
+        self.offload == Offload::Threads
+            && ask(&self.dir).is_ok_and(|space| doubled(space).is_enough(self.options))
     }
 
     async fn is(&self, enough: impl FnOnce(Space) -> bool) -> bool {

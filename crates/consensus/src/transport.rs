@@ -151,10 +151,14 @@ pub(crate) enum Kind {
     PinLead,
     /// How far the receiver has applied a group's log.
     AppliedIndex,
+    /// A cross-shard batch for a node that the sender cannot reach.
+    Detour,
+    /// A gateway reaches the sender, and not the leader: the sender asks for the lead.
+    AskForLead,
 }
 
 impl Kind {
-    const ALL: [Self; 17] = [
+    const ALL: [Self; 19] = [
         Self::Answer,
         Self::Refusal,
         Self::Append,
@@ -172,6 +176,8 @@ impl Kind {
         Self::OfferLead,
         Self::PinLead,
         Self::AppliedIndex,
+        Self::Detour,
+        Self::AskForLead,
     ];
 
     const fn number(self) -> u32 {
@@ -193,6 +199,8 @@ impl Kind {
             Self::OfferLead => 15,
             Self::PinLead => 16,
             Self::AppliedIndex => 17,
+            Self::Detour => 18,
+            Self::AskForLead => 19,
         }
     }
 

@@ -1,6 +1,7 @@
 //! The state behind the public services, and the steps by which they submit requests.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use access::Callbacks;
 use ledger::Command;
@@ -39,6 +40,8 @@ pub struct Api {
     pub banks: Banks,
     /// Who asks those banks about cards, if anybody here does.
     pub card_banks: Option<Arc<dyn CardBanks>>,
+    /// While this is set, no bank is asked.
+    pub(crate) is_drill: Arc<AtomicBool>,
     /// What merchants agree to.
     pub(crate) tariff: ChargeTariff,
     /// What events are signed with that are sent to endpoints; they are sent nowhere, when absent.

@@ -6,6 +6,10 @@
 //!
 //! Most of the nodes that answer must agree, so that one misconfigured new node does not keep every gateway down.
 
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -38,19 +42,27 @@ pub struct ClusterCheck {
     pub settings: FixedSettings,
     /// The changes of them that the operator has accepted.
     pub accepted: FixedSettings,
+    /// Is set before the first request if the cluster is a drill: [`crate::Options::is_drill`].
+    pub is_drill: Arc<AtomicBool>,
 }
 
 impl ClusterCheck {
     /// Opens `nodes` for traffic once they agree. Returns only if they do not.
     pub async fn run(mut self, nodes: &Nodes) -> ChangedSetting {
-        let mut answers = ask(nodes).await;
+        let mut silent = Silent::default();
+        let mut answers = ask(nodes, &mut silent).await;
         while answers.is_empty() {
             sleep(RETRY_AFTER).await;
-            answers = ask(nodes).await;
+            answers = ask(nodes, &mut silent).await;
         }
         let mut objections = answers.iter().filter_map(|(_, status)| self.compare(status).err());
         if let Some(changed) = objections.nth(answers.len().saturating_sub(1) / 2) {
             return changed;
+        }
+        let record = |status: &NodeStatus| FixedSettings::from_iter(status.fixed_settings.clone());
+        if answers.iter().any(|(_, status)| record(status).is_drill()) {
+            tracing::warn!("the cluster is a drill: no bank is called");
+            self.is_drill.store(true, Ordering::SeqCst);
         }
         self.record(answers).await;
         nodes.set_open(true);
@@ -58,7 +70,7 @@ impl ClusterCheck {
         self.accepted = FixedSettings::default();
         loop {
             sleep(REPEAT_EVERY).await;
-            self.record(ask(nodes).await).await;
+            self.record(ask(nodes, &mut silent).await).await;
         }
     }
 
@@ -99,11 +111,42 @@ impl ClusterCheck {
     }
 }
 
-async fn ask(nodes: &Nodes) -> Vec<(ClusterClient<Channel>, NodeStatus)> {
-    let calls = nodes.ids().into_iter().map(|node| async move {
+/// Why each node did not answer when it was last asked. A cause is logged once.
+type Silent = BTreeMap<u64, String>;
+
+async fn ask(nodes: &Nodes, silent: &mut Silent) -> Vec<(ClusterClient<Channel>, NodeStatus)> {
+    let calls = nodes.ids().into_iter().filter_map(|node| {
         let mut client = ClusterClient::new(nodes.unchecked_channel(node)?);
-        let status = timeout(ANSWER_MAX, client.get_node(GetNodeRequest {})).await.ok()?.ok()?;
-        Some((client, status.into_inner()))
+        Some(async move {
+            let answer = timeout(ANSWER_MAX, client.get_node(GetNodeRequest {})).await;
+            (node, client, answer)
+        })
     });
-    join_all(calls).await.into_iter().flatten().collect()
+    let mut answers = Vec::new();
+    for (node, client, answer) in join_all(calls).await {
+        let cause = match answer {
+            Ok(Ok(status)) => {
+                silent.remove(&node);
+                answers.push((client, status.into_inner()));
+                continue;
+            }
+            Ok(Err(status)) => root_cause(&status),
+            Err(_) => "no answer within a second".to_owned(),
+        };
+        if silent.insert(node, cause.clone()).is_none_or(|before| kind(&before) != kind(&cause)) {
+            tracing::warn!(node, cause, "cannot reach a node");
+        }
+    }
+    answers
+}
+
+/// A failed TLS handshake is the innermost of several transport errors.
+fn root_cause(status: &tonic::Status) -> String {
+    let causes = std::iter::successors(status.source(), |cause| (*cause).source());
+    causes.last().map_or_else(|| status.message().to_owned(), ToString::to_string)
+}
+
+/// A cause without its numbers: an expired certificate is reported with the current time.
+fn kind(cause: &str) -> String {
+    cause.replace(|character: char| character.is_ascii_digit(), "")
 }

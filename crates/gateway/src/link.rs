@@ -58,7 +58,14 @@ pub(crate) fn begin(
     let (links, meta) = handles(shards);
     for shard in shards.groups() {
         let (routes, dial) = (Arc::clone(&meta.routes), Arc::clone(dial));
-        let search = Search { shard, routes, dial, directory: directory.clone(), frames_in_flight };
+        let search = Search {
+            shard,
+            routes,
+            dial,
+            directory: directory.clone(),
+            frames_in_flight,
+            unreachable: Default::default(),
+        };
         spawn(Driver::new(search, Arc::clone(meter)).run().boxed());
     }
     (links, meta)

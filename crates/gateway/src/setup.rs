@@ -5,6 +5,7 @@
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use access::{Callbacks, Keyring};
 use futures::FutureExt;
@@ -45,6 +46,8 @@ pub struct Options {
     pub banks: Banks,
     /// Asks those banks about cards.
     pub card_banks: Option<Arc<dyn CardBanks>>,
+    /// While this is set, no bank is asked.
+    pub is_drill: Arc<AtomicBool>,
     /// The fee and the sharing cap of new charges.
     pub tariff: ChargeTariff,
     /// Enables webhook endpoints.
@@ -186,6 +189,7 @@ impl Setup {
             draining,
             banks: options.banks,
             card_banks: options.card_banks,
+            is_drill: options.is_drill,
             tariff: options.tariff,
             callbacks: options.callbacks,
             passwords: options.passwords,

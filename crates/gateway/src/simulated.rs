@@ -100,7 +100,7 @@ impl Edge {
 /// A payment code of the default tenant. The API's own codes last a minute, which is longer than most runs.
 #[must_use]
 pub fn payment_code(secret: &MacKey, payer: AccountId, until: Time) -> String {
-    PaymentCodes(secret).write(TenantId::default(), payer, until, "")
+    PaymentCodes(&secret.clone().into()).write(TenantId::default(), payer, until, "")
 }
 
 /// A message as the other side reads it.

@@ -404,7 +404,7 @@ async fn connect(address: &str) -> Result<Channel, tonic::transport::Error> {
 /// How a node's replica does, if the node answers.
 async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
     let mut node = ShardClient::new(connect(address).await.ok()?);
-    let question = Some(Question::Status(StatusQuestion {}));
+    let question = Some(Question::Status(StatusQuestion::default()));
     let ask = ReadRequest { shard: group.into(), stale_ok: true, timeout_ms: 1_000, question };
     match node.read(ask).await.ok()?.into_inner().answer? {
         Answer::Status(status) => Some(status),

@@ -3,6 +3,7 @@
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use gateway::{
     ClusterCheck, FaultInjector, GatewayConfig, Meter, Options, Passwords, Sampling, Standing,
@@ -12,6 +13,7 @@ use ingress::{AllowedHosts, Gateway, ServeError};
 use tokio::net::TcpListener;
 
 use super::admin::{Admin, LivenessProbe, Metrics, Reading, Sample, flag, float, series};
+use super::certificates::Certificates;
 use super::{Ports, Sockets, Supervisor};
 
 use app::Invocation;
@@ -172,7 +174,7 @@ async fn serve_until(
         return asked;
     }
     let identity = files.map(Files::follow).transpose()?;
-    let tls = identity.is_some();
+    let (tls, certificates) = (identity.is_some(), Certificates::new(identity.clone()));
     let listener = listen(&sockets, &listeners.grpc).await?;
     let web = match &listeners.http {
         Some(address) => Some(listen(&sockets, address).await?),
@@ -195,6 +197,7 @@ async fn serve_until(
     let sampling =
         trace.otlp.as_ref().map(|_| Sampling::of(trace.sample_ratio)).unwrap_or_default();
     let options = Options { keys, meter, sampling, ..options(&topology)? };
+    let is_drill = Arc::clone(&options.is_drill);
     let gateway = Gateway::new(GatewayConfig::new(places), options)
         .map_err(|why| Failure::config(why.to_string()))?;
     let gateway = match identity {
@@ -204,10 +207,10 @@ async fn serve_until(
             .map_err(|why| Failure::config(why.to_string()))?,
     };
     let gateway = web.into_iter().fold(gateway.with_allowed_hosts(hosts), Gateway::with_http);
-    let gateway = with_cluster(gateway, &topology).with_threads(threads);
+    let gateway = with_cluster(gateway, &topology, is_drill).with_threads(threads);
     let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
     let ports = Ports { admin: listeners.admin, trace, sockets };
-    let _admin = Admin::open(&ports, metrics, probe(&gateway), supervisor.share())?;
+    let _admin = Admin::open(&ports, metrics, probe(&gateway, certificates), supervisor.share())?;
     tracing::info!(grpc = listeners.grpc, http = listeners.http, tls, threads, "opened");
     supervisor.ready();
     let shutdown = async {
@@ -227,7 +230,7 @@ async fn serve_until(
 }
 
 /// The same gateway, which checks its topology against the cluster and follows the nodes' addresses in it.
-fn with_cluster(gateway: Gateway, topology: &Topology) -> Gateway {
+fn with_cluster(gateway: Gateway, topology: &Topology, is_drill: Arc<AtomicBool>) -> Gateway {
     let (edits, addresses) = tokio::sync::watch::channel(topology.peers());
     tokio::spawn(crate::addresses::follow(topology.clone(), move |edited| {
         drop(edits.send(edited));
@@ -237,6 +240,7 @@ fn with_cluster(gateway: Gateway, topology: &Topology) -> Gateway {
         has_test_clock: topology.has_test_clock(),
         settings: topology.fixed_settings(),
         accepted: topology.accepted_changes(),
+        is_drill,
     })
 }
 
@@ -277,20 +281,20 @@ async fn listen(sockets: &Sockets, address: &str) -> Result<TcpListener, Failure
 }
 
 /// A probe that is answered only while this thread and every worker thread run.
-fn probe(gateway: &Gateway) -> LivenessProbe {
+fn probe(gateway: &Gateway, certificates: Certificates) -> LivenessProbe {
     let (probe, mut asked) = LivenessProbe::new();
     let (vitals, workers) = (gateway.vitals(), gateway.probe());
     tokio::spawn(async move {
         while let Some(reply) = asked.recv().await {
             workers.ping().await;
-            drop(reply.send(sample(&vitals)));
+            drop(reply.send(sample(&vitals, &certificates)));
         }
     });
     probe
 }
 
 /// The gateway's readiness and load.
-fn sample(vitals: &Vitals) -> Sample {
+fn sample(vitals: &Vitals, certificates: &Certificates) -> Sample {
     let standing = vitals.standing();
     let ready = standing.readiness().map_err(str::to_owned);
     let Standing { leaders, draining, .. } = standing;
@@ -304,5 +308,6 @@ fn sample(vitals: &Vitals) -> Sample {
         let known = flag(leader.is_some());
         readings.push(Reading::new(series::GATEWAY_LEADER, known).with("shard", &shard));
     }
+    readings.extend(certificates.readings());
     Sample { ready, readings }
 }

@@ -5,10 +5,12 @@
 
 mod addresses;
 mod admin;
+mod certificates;
 mod damage;
 mod external_calls;
 mod fixed_settings;
 pub mod gateway;
+mod in_transit;
 mod keys;
 mod lifecycle;
 mod memory;

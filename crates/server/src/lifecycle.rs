@@ -1,7 +1,8 @@
 //! A node as it is seen from outside: how far it has come, and what can be read off it.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Instant;
 
 use consensus::{ClockAlarm, Group, Replica, ReplicaStatus, Vitals};
 use ledger::Time;
@@ -11,6 +12,8 @@ use super::Supervisor;
 use super::admin::{
     self, Admin, LivenessProbe, Metrics, Ports, Reading, Sample, flag, float, series,
 };
+use crate::certificates::Certificates;
+use crate::in_transit::InTransit;
 use app::exit::Failure;
 
 /// Committed entries that a replica may still have to apply and yet count as caught up: what a busy shard commits in
@@ -27,9 +30,15 @@ pub(crate) struct Lifecycle {
     draining: AtomicBool,
     /// When damage was last found on its disk, in seconds since 1970; 0 if never.
     damage_found_s: AtomicU64,
+    in_transit: Mutex<InTransit>,
+    certificates: Certificates,
 }
 
 impl Lifecycle {
+    pub(crate) fn new(certificates: Certificates) -> Self {
+        Self { certificates, ..Self::default() }
+    }
+
     /// Opens the admin port of a node that does nothing else yet.
     ///
     /// # Errors
@@ -69,11 +78,21 @@ impl Lifecycle {
         self.damage_found_s.store(at_s, Ordering::Relaxed);
     }
 
+    /// Every replica keeps notes, so that a new leader knows the age. Only the leader shows it, since a follower may be behind.
+    fn read_in_transit(&self, replica: &Replica) -> Reading {
+        let mut in_transit = self.in_transit.lock().unwrap_or_else(PoisonError::into_inner);
+        let age = replica.with_ledger(|ledger| in_transit.age(ledger, Instant::now()));
+        let seconds =
+            if replica.group().leadership().borrow().leads { age.as_secs_f64() } else { 0.0 };
+        Reading::new(series::IN_TRANSIT, seconds).with("shard", &replica.shard())
+    }
+
     fn sample(&self) -> Sample {
         let draining = self.draining.load(Ordering::Relaxed);
         let mut readings = vec![Reading::new(series::DRAINING, flag(draining))];
         readings
             .push(Reading::new(series::DAMAGE, float(self.damage_found_s.load(Ordering::Relaxed))));
+        readings.extend(self.certificates.readings());
         let mut waits =
             self.vitals.get().and_then(Vitals::rebuilding).map(|(shard, is_lost)| match is_lost {
                 true => format!("every replica of shard {shard} has lost its state"),
@@ -98,6 +117,7 @@ impl Lifecycle {
                     read_replica(replica, (&status, in_touch), &mut readings);
                     read_ledger(replica, &mut readings);
                     read_queues(replica, depth, &mut readings);
+                    readings.push(self.read_in_transit(replica));
                 }
             }
             None => {
@@ -156,6 +176,8 @@ fn read_node(vitals: &Vitals, readings: &mut Vec<Reading>) {
         Reading::new(series::ROOM, flag(vitals.has_room())),
         Reading::new(series::CLOCK_OFF, std::time::Duration::from_millis(by_ms).as_secs_f64()),
     ]);
+    readings
+        .extend(vitals.backup_lag().map(|lag| Reading::new(series::BACKUP_LAG, lag.as_secs_f64())));
     for possible in ["off", "disagree", "jump", "log_ahead"] {
         let raised = flag(state == possible);
         readings.push(Reading::new(series::CLOCK, raised).with("alarm", &possible));

@@ -69,17 +69,18 @@ async fn serve_until(
     let listener = plan.ports.sockets.listen(address).await.map_err(|why| {
         Failure::io(format!("node {}: cannot listen on {address}", plan.id), &why)
     })?;
-    let (acceptor, tls) = plan.tls()?;
+    let (acceptor, tls, certificates) = plan.tls()?;
     let external_calls = crate::external_calls::external_calls(&plan.topology)?;
     let alone = NodesOnly { with_tls: acceptor.is_tls() };
     let metrics = Metrics::new(&plan.about())?;
-    let life = Arc::new(Lifecycle::default());
+    let life = Arc::new(Lifecycle::new(certificates.clone()));
     crate::damage::recall(&plan.data, &life);
     // The admin port is there before the disk is read, which takes what it takes.
     let _admin = life.open_admin(&plan.ports, &metrics, &supervisor, workers.runtimes())?;
     let config = NodeConfig { workers: workers.runtimes(), ..plan.config(&metrics, tls) };
     let node = Arc::new(Node::open(config).await.map_err(|why| not_opened(&why))?);
     let settings = crate::fixed_settings::open(&plan.data, &plan.topology)?;
+    let external_calls = external_calls.filter(|_| may_call_out(&*settings));
     tracing::info!(node = plan.id, address = %spec.grpc, data = %plan.data.display(), "opened");
     life.opened(node.vitals());
 
@@ -88,7 +89,8 @@ async fn serve_until(
     let registrar = Registrar::new(Arc::clone(&node), shards, handles.clone());
     let replication = u32::try_from(plan.topology.replicas).unwrap_or(u32::MAX);
     let (ends, to_end) = watch::channel(false);
-    let process = Process::begun(plan.hands_over.then_some(ends));
+    let process =
+        Process::begun(plan.hands_over.then_some(ends), move || certificates.first_expiry_s());
     let own = (Arc::clone(&node), process);
     let operations = cluster_server(own, shards, replication, registrar.clone(), settings);
     let routes = Routes::new(InterceptedService::new(node.peer_service(), alone))
@@ -124,6 +126,14 @@ async fn serve_until(
     drop(port);
     crate::damage::report(&node, &plan.data, &life, &metrics).await;
     if is_to_restart { ended.and(Err(to_be_restarted())) } else { ended }
+}
+
+fn may_call_out(settings: &dyn shard::SettingsRecord) -> bool {
+    let is_drill = settings.stored().is_drill();
+    if is_drill {
+        tracing::warn!("the cluster is a drill: no bank and no webhook is called");
+    }
+    !is_drill
 }
 
 /// Is done when the process is asked to stop from outside, or to end for a restart at its operators' door.

@@ -403,6 +403,10 @@ impl<A: AccountActor> LeaderState<A> {
         let away = self.check(request, shard, now, books).map_err(Reply::Failure)?;
         match books.refusal_for_ever(request) {
             Some(refusal) => Err(Reply::Answer(Answer { outcome: Err(refusal), replayed: false })),
+            // Refused here, so that it does not take a freeze or an audit in the same entry with it.
+            None if !books.has_room() && !request.command.may_use_reserve() => {
+                Err(Reply::Failure(Failure::DiskFull))
+            }
             None => Ok(away),
         }
     }

@@ -1,5 +1,6 @@
 //! The operators' API as a gRPC service: how a node does, and changes of who keeps and leads its shards.
 
+mod backup;
 mod regroup;
 
 use std::sync::Arc;
@@ -19,10 +20,10 @@ use wire::convert::{Refusal, invalid};
 use wire::proto::cluster::cluster_server::{Cluster as ClusterRpc, ClusterServer};
 use wire::proto::cluster::{
     AcceptClockRequest, AddLearnerRequest, ChangeReply, ChangeVotersRequest, DayHashes,
-    GetNodeRequest, Leader, ListDayHashesRequest, MemberState, NodeStatus, PeerState,
-    ReadStateRequest, RecordRaiseReply, RecordRaiseRequest, RecordSettingsRequest, RegroupRequest,
-    RemoveLearnerRequest, ReplicaState, RestartNodeRequest, RetireNodeRequest, Role,
-    SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
+    GetNodeRequest, Leader, ListDayHashesRequest, LogPage, MemberState, NodeStatus, PeerState,
+    ReadCheckpointRequest, ReadLogRequest, ReadStateRequest, RecordRaiseReply, RecordRaiseRequest,
+    RecordSettingsRequest, RegroupRequest, RemoveLearnerRequest, ReplicaState, RestartNodeRequest,
+    RetireNodeRequest, Role, SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
 };
 use wire::{Failure, FixedSettings, Obstacle};
 
@@ -40,31 +41,50 @@ const CUT_LOOK: Duration = Duration::from_millis(20);
 /// Readers of states at once: one for each group that a node can have. Each holds a thread that mostly waits.
 const STATE_READERS_MAX: usize = 65;
 
-/// Pieces that wait for a reader: half a mebibyte each.
+/// The longest request: a backup's list of 100,000 history files.
+const REQUEST_BYTES_MAX: usize = 16 << 20;
+
+/// Pieces that wait for a reader: a mebibyte each at the most.
 const PIECES_WAITING_MAX: usize = 2;
 
 /// How long a process that is to end goes on, so that its asker hears so.
 const ANSWER_FIRST: Duration = Duration::from_millis(100);
 
 /// A node's process, as its operators' API knows it.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Process {
     /// Another number after each start.
     run: u64,
     began: Instant,
     /// Turns true when the process is to end, for whoever watches over it to start it again.
     ends: Option<watch::Sender<bool>>,
+    /// When the first of its certificates expires, in Unix seconds.
+    certificate_expiry_s: Arc<dyn Fn() -> Option<i64> + Send + Sync>,
+}
+
+impl std::fmt::Debug for Process {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Process").field("run", &self.run).finish_non_exhaustive()
+    }
 }
 
 impl Process {
     /// A process that began now. Without `ends` nobody would start it again, and it is not ended at this API.
     #[must_use]
-    pub fn begun(ends: Option<watch::Sender<bool>>) -> Self {
+    pub fn begun(
+        ends: Option<watch::Sender<bool>>,
+        certificate_expiry_s: impl Fn() -> Option<i64> + Send + Sync + 'static,
+    ) -> Self {
         // Two runs of one node never begin in the same nanosecond.
         let since =
             SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
         let run = u64::try_from(since & u128::from(u64::MAX)).unwrap_or(0);
-        Self { run, began: Instant::now(), ends }
+        Self {
+            run,
+            began: Instant::now(),
+            ends,
+            certificate_expiry_s: Arc::new(certificate_expiry_s),
+        }
     }
 }
 
@@ -117,12 +137,27 @@ pub fn cluster_server(
         readers,
         settings,
     };
-    ClusterServer::new(operations)
+    ClusterServer::new(operations).max_decoding_message_size(REQUEST_BYTES_MAX)
 }
 
 #[tonic::async_trait]
 impl ClusterRpc for Operations {
     type ReadStateStream = ReceiverStream<Result<StatePiece, Status>>;
+    type ReadCheckpointStream = backup::Pieces;
+
+    async fn read_log(
+        &self,
+        request: Request<ReadLogRequest>,
+    ) -> Result<Response<LogPage>, Status> {
+        self.log_page(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn read_checkpoint(
+        &self,
+        request: Request<ReadCheckpointRequest>,
+    ) -> Result<Response<backup::Pieces>, Status> {
+        self.checkpoint_pieces(request.into_inner()).await.map(Response::new)
+    }
 
     async fn get_node(&self, _: Request<GetNodeRequest>) -> Result<Response<NodeStatus>, Status> {
         let overview = self.node.overview().await;
@@ -138,6 +173,7 @@ impl ClusterRpc for Operations {
         status.level = self.registrar.level();
         status.level_max = LEVEL_MAX;
         status.replication = self.replication;
+        status.certificate_expiry_s = (self.process.certificate_expiry_s)().unwrap_or(0);
         status.run = self.process.run;
         status.up_ms = u64::try_from(self.process.began.elapsed().as_millis()).unwrap_or(u64::MAX);
         env!("CARGO_PKG_VERSION").clone_into(&mut status.release);

@@ -48,6 +48,10 @@ pub trait Books {
     fn is_closed(&self, _account: AccountId) -> bool {
         false
     }
+    /// Whether the disk has room for new payments.
+    fn has_room(&self) -> bool {
+        true
+    }
 }
 
 impl Books for Ledger {
@@ -115,6 +119,10 @@ impl Books for WholeBooks<'_> {
 
     fn is_closed(&self, account: AccountId) -> bool {
         Books::is_closed(self.ledger, account)
+    }
+
+    fn has_room(&self) -> bool {
+        self.replica.group().has_room()
     }
 }
 

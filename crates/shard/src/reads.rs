@@ -47,7 +47,8 @@ pub async fn answer(
         Question::Hold(question) => hold(replica, &question).await?,
         Question::Outcome(question) => outcome(replica, &question).await?,
         Question::Statement(question) => statement(replica, &question, &mut mentioned).await?,
-        Question::Status(_) => {
+        Question::Status(asked) => {
+            replica.group().report_unreachable(asked.unreachable_leader);
             Some(replica.group().between_entries(|| status(node_id, leader, replica)).await)
         }
         Question::Cut(CutQuestion { cut }) => replica.with_ledger(|ledger| {

@@ -33,6 +33,7 @@ use wire::proto::cluster::{AccountQuestion, OutcomeQuestion};
 
 use crate::accounts::{self, OPENING};
 use crate::draw::Draw;
+use crate::lasting::PAYMENT_MAX;
 use crate::oracle::{Floor, Oracle, Sight};
 use crate::session::Session;
 use crate::work::Work;
@@ -56,12 +57,14 @@ pub(crate) struct Client {
     accounts: Arc<Vec<AccountId>>,
     /// Requests so far.
     asked: u64,
+    /// Measured only under a lasting fault.
+    pub(crate) longest_payment: Duration,
 }
 
 impl Client {
     /// A client that works on these accounts.
     pub(crate) fn new(session: Session, draw: Draw, accounts: Arc<Vec<AccountId>>) -> Self {
-        Self { session, draw, accounts, asked: 0 }
+        Self { session, draw, accounts, asked: 0, longest_payment: Duration::ZERO }
     }
 
     /// Opens all accounts.
@@ -76,8 +79,32 @@ impl Client {
         }
     }
 
+    /// Pays between shards until a time has passed, and expects each payment to be final in time.
+    async fn pay_promptly(&mut self, until: Duration) {
+        let shards = self.session.cluster.plan.shards;
+        while simulated::elapsed() < until {
+            let (leg, began) = (self.leg(), simulated::elapsed());
+            let (from, to) = (shards.shard(leg.debit.slot()), shards.shard(leg.credit.slot()));
+            if from != to {
+                let request = self.request(accounts::transfer(leg));
+                let _remembered = self.session.ask(request).await;
+                let took = simulated::elapsed().saturating_sub(began);
+                self.longest_payment = self.longest_payment.max(took);
+                self.expect(took <= PAYMENT_MAX, || {
+                    format!(
+                        "progress: a payment from shard {from} to {to} at {began:?} took {took:?}"
+                    )
+                });
+                simulated::sleep(self.session.rng.time(0, 250)).await;
+            }
+        }
+    }
+
     /// Works until a time has passed.
     pub(crate) async fn work(&mut self, until: Duration) {
+        if self.draw.lasting.is_some() {
+            return self.pay_promptly(until).await;
+        }
         while simulated::elapsed() < until {
             match Work::pick(&self.draw.work, &mut self.session.rng) {
                 Work::Transfer => self.transfer().await,

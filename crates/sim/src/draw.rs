@@ -9,6 +9,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::faults::{Fault, Part};
+use crate::lasting::Lasting;
 use crate::machine::Calendar;
 use crate::nights;
 use crate::rng::Rng;
@@ -51,6 +52,8 @@ pub struct Draw {
     pub work: BTreeMap<Work, u64>,
     /// What goes wrong.
     pub faults: BTreeSet<Fault>,
+    /// A fault that stays in force. It replaces the others, and the work is payments between shards.
+    pub lasting: Option<Lasting>,
 }
 
 /// Why a line is none.
@@ -126,6 +129,7 @@ impl Draw {
             has_quota,
             work,
             faults,
+            lasting: None,
         }
     }
 
@@ -184,6 +188,7 @@ impl fmt::Display for Draw {
             has_quota,
             work,
             faults,
+            lasting,
         } = self;
         let work: Vec<_> = work.iter().map(|(kind, weight)| format!("{kind}:{weight}")).collect();
         let faults: Vec<_> = faults.iter().map(|fault| fault.name()).collect();
@@ -196,6 +201,9 @@ impl fmt::Display for Draw {
         }
         if *sessions > 0 {
             write!(f, "sessions={sessions} ")?;
+        }
+        if let Some(lasting) = lasting {
+            write!(f, "lasting={lasting} ")?;
         }
         if *has_quota {
             write!(f, "year=2018 ")?;
@@ -262,6 +270,7 @@ impl FromStr for Draw {
             has_quota,
             work,
             faults,
+            lasting: fields.get("lasting").map(|it| it.parse()).transpose().map_err(|_| bad())?,
         })
     }
 }

@@ -302,7 +302,7 @@ impl Dial for SimDial {
         let (cluster, id) = (self.cluster.clone(), self.id);
         async move {
             let lost = || Status::unavailable("the way is cut");
-            cluster.wires.carry(&cluster, (id, node)).await.ok_or_else(lost)?;
+            cluster.wires.connect(&cluster, (id, node)).await.ok_or_else(lost)?;
             let said = answer(&cluster, node, question).await;
             cluster.wires.carry(&cluster, (node, id)).await.ok_or_else(lost)?;
             said

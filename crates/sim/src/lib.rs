@@ -39,6 +39,7 @@ mod faults;
 mod gateways;
 mod host;
 mod invariants;
+mod lasting;
 mod leader_terms;
 mod lines;
 mod machine;
@@ -61,6 +62,7 @@ mod work;
 
 pub use draw::{BadLine, Draw};
 pub use faults::Fault;
+pub use lasting::Lasting;
 pub use report::{Report, Summary};
 pub use run::run;
 pub use work::Work;

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use consensus::simulated::SimNetwork;
 use consensus::{Ground, NodeConfig, Offload, OpenError, Reading, TimeSource};
@@ -121,6 +122,8 @@ pub(crate) struct Machine {
     pub(crate) has_room: watch::Sender<bool>,
     /// How much longer than usual the log's disk takes, in milliseconds at the most.
     slow_ms: Arc<AtomicU64>,
+    /// The log's disk does nothing at all.
+    is_stalled: Arc<AtomicBool>,
     /// When the log was last opened, something at its end was cut off; or it was as good as new, and was born again.
     pub(crate) was_cut: bool,
     /// How many frames it had then.
@@ -150,7 +153,17 @@ impl Machine {
         let clocks = Clocks::new(&mut rng, calendar);
         let (log, files) = (SimDisk::new(rng.draw()), SimFiles::default());
         let (has_room, slow_ms) = (watch::Sender::new(true), Arc::default());
-        Self { log, files, clocks, has_room, slow_ms, was_cut: false, frames: 0, rng }
+        Self {
+            log,
+            files,
+            clocks,
+            has_room,
+            slow_ms,
+            is_stalled: Arc::default(),
+            was_cut: false,
+            frames: 0,
+            rng,
+        }
     }
 
     /// What a node stands on here. Writing and syncing the log takes a time of the machine's own, within the life that is
@@ -172,7 +185,7 @@ impl Machine {
         let (log, mut writer) =
             LogWriter::inline(wal, WriterOptions { on_work, ..WriterOptions::default() });
         let mut rng = Rng::of(self.rng.draw(), "disk");
-        let slow_ms = Arc::clone(&self.slow_ms);
+        let (slow_ms, is_stalled) = (Arc::clone(&self.slow_ms), Arc::clone(&self.is_stalled));
         simulated::spawn(async move {
             loop {
                 work.notified().await;
@@ -180,6 +193,9 @@ impl Machine {
                     let usual = if rng.happens(10) { 60 } else { 3 };
                     let slow = slow_ms.load(Ordering::Relaxed).max(usual);
                     simulated::sleep(rng.time(0, slow)).await;
+                    while is_stalled.load(Ordering::Relaxed) {
+                        simulated::sleep(Duration::from_millis(100)).await;
+                    }
                     writer.drain();
                 }
             }
@@ -229,6 +245,11 @@ impl Machine {
     /// From now on the log's disk takes so long at the most.
     pub(crate) fn slow_down(&self, most_ms: u64) {
         self.slow_ms.store(most_ms, Ordering::Relaxed);
+    }
+
+    /// Stops the log's disk, or lets it go on.
+    pub(crate) fn set_stalled(&self, is_stalled: bool) {
+        self.is_stalled.store(is_stalled, Ordering::Relaxed);
     }
 
     /// Ends the process, and the power with it or not. Says how many bytes of the log are gone.

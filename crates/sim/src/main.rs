@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use sim::{Draw, Report, Summary};
+use sim::{Draw, Lasting, Report, Summary};
 
 // A seventh of a simulation is memory taken and given back.
 #[global_allocator]
@@ -27,6 +27,9 @@ struct Flags {
     /// Use this scenario, as printed by a run, instead of the one that the seed generates
     #[arg(long, requires = "seed")]
     draw: Option<Draw>,
+    /// Keep a fault in force and require progress: `minority`, `drained`, or six bits for cuts among three nodes
+    #[arg(long, conflicts_with = "draw")]
+    lasting: Option<Lasting>,
     /// Number of seeds to run
     #[arg(long, default_value_t = 50, conflicts_with = "within")]
     seeds: u64,
@@ -45,6 +48,12 @@ struct Flags {
     /// Number of parallel runs [default: one per processor]
     #[arg(long)]
     threads: Option<usize>,
+}
+
+impl Flags {
+    fn draw_of(&self, seed: u64) -> Draw {
+        self.lasting.map_or_else(|| Draw::of(seed), Lasting::draw)
+    }
 }
 
 fn duration(text: &str) -> Result<Duration, String> {
@@ -68,7 +77,7 @@ fn main() -> ExitCode {
     consensus::failpoint::arm();
     let flags = Flags::parse();
     if let Some(seed) = flags.seed {
-        let draw = flags.draw.clone().unwrap_or_else(|| Draw::of(seed));
+        let draw = flags.draw.clone().unwrap_or_else(|| flags.draw_of(seed));
         let report = sim::run(seed, &draw, flags.print);
         print(format_args!("{draw}\n{report}"));
         return if report.broken.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE };
@@ -126,7 +135,8 @@ impl Shared<'_> {
     fn work(&self) -> std::io::Result<()> {
         while let Some(seed) = self.next() {
             // Where a run itself panics, its seed has to be known.
-            let ran = std::panic::catch_unwind(|| sim::run(seed, &Draw::of(seed), false));
+            let draw = self.flags.draw_of(seed);
+            let ran = std::panic::catch_unwind(|| sim::run(seed, &draw, false));
             match ran {
                 Ok(report) => self.tell(&report)?,
                 Err(panic) => {

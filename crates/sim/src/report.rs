@@ -46,12 +46,17 @@ pub struct Report {
     pub events: u64,
     /// How long it took, by the simulated clock.
     pub elapsed: Duration,
+    /// Under a lasting fault: the longest that a payment took.
+    pub longest_payment: Duration,
 }
 
 impl Report {
     /// Whether enough was done, and enough went wrong, for the run to prove anything.
     #[must_use]
     pub fn counts(&self) -> bool {
+        if self.draw.lasting.is_some() {
+            return self.longest_payment > Duration::ZERO;
+        }
         self.acknowledged >= ACKNOWLEDGED_MIN
             && self.bites.len() >= KINDS_MIN
             && self.leader_changes > 0
@@ -98,6 +103,9 @@ impl fmt::Display for Report {
         for (end, count) in &self.ends {
             write!(f, ", {count} {end}")?;
         }
+        if draw.lasting.is_some() {
+            write!(f, ", longest payment {} ms", self.longest_payment.as_millis())?;
+        }
         if !self.counts() {
             write!(f, "; does not count")?;
         }
@@ -105,10 +113,7 @@ impl fmt::Display for Report {
             write!(f, "\n  {what}")?;
         }
         if !self.broken.is_empty() {
-            write!(
-                f,
-                "\n  again: make sim SEED={seed}, or: sim --seed {seed} --print --draw '{draw}'"
-            )?;
+            write!(f, "\n  again: sim --seed {seed} --print --draw '{draw}'")?;
         }
         Ok(())
     }

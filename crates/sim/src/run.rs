@@ -83,7 +83,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     let mut clients: Vec<Client> =
         (0..draw.clients).map(|number| client(number, &gateways.ids())).collect();
     let working = join_all(clients.iter_mut().map(|client| client.work(until)));
-    if finish(nemesis.rage(&draw, until), working).await {
+    if finish(harm(nemesis, &draw, until), working).await {
         come_to_rest((&cluster, &oracle, &operator), &mut first).await;
         look_at_nodes(&cluster, &oracle);
     } else {
@@ -124,6 +124,15 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         trace,
         events,
         elapsed: simulated::elapsed(),
+        longest_payment: clients.iter().map(|it| it.longest_payment).max().unwrap_or_default(),
+    }
+}
+
+/// Brings about the run's faults.
+async fn harm(nemesis: Nemesis, draw: &Draw, until: Duration) {
+    match draw.lasting {
+        Some(lasting) => nemesis.persist(lasting, until).await,
+        None => nemesis.rage(draw, until).await,
     }
 }
 

@@ -40,6 +40,8 @@ struct State {
     cut: BTreeSet<(u64, u64)>,
     /// Extra delays, by sender and receiver.
     slow: BTreeMap<(u64, u64), Duration>,
+    /// Nodes whose ports drop new connections.
+    closed: BTreeSet<u64>,
     bites: Bites,
 }
 
@@ -47,7 +49,17 @@ impl Sky {
     /// Good weather.
     pub(crate) fn new(rng: Rng, trace: Trace) -> Self {
         let (season, cut, bites) = (Season::default(), BTreeSet::new(), Bites::default());
-        Self(Arc::new(Mutex::new(State { rng, season, cut, slow: BTreeMap::new(), bites })), trace)
+        Self(
+            Arc::new(Mutex::new(State {
+                rng,
+                season,
+                cut,
+                slow: BTreeMap::new(),
+                closed: BTreeSet::new(),
+                bites,
+            })),
+            trace,
+        )
     }
 
     /// From now on.
@@ -60,6 +72,11 @@ impl Sky {
         self.lock().cut.insert((from, to));
     }
 
+    /// A node's port drops new connections.
+    pub(crate) fn close_port(&self, node: u64) {
+        self.lock().closed.insert(node);
+    }
+
     /// Delays every message from one node to another, without changing their order.
     pub(crate) fn slow_down(&self, from: u64, to: u64, by: Duration) {
         self.lock().slow.insert((from, to), by);
@@ -70,6 +87,7 @@ impl Sky {
         let mut state = self.lock();
         (state.season, state.cut) = (Season::default(), BTreeSet::new());
         state.slow.clear();
+        state.closed.clear();
     }
 
     /// What it has done.
@@ -117,6 +135,10 @@ impl State {
 impl Weather for Sky {
     fn is_open(&self, from: u64, to: u64) -> bool {
         !self.lock().cut.contains(&(from, to))
+    }
+
+    fn accepts(&self, node: u64) -> bool {
+        !self.lock().closed.contains(&node)
     }
 
     fn passage(&self, from: u64, to: u64) -> Passage {

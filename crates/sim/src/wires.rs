@@ -87,7 +87,7 @@ impl Wires {
         (gateway, node): (u64, u64),
         frames: usize,
     ) -> Option<Ends> {
-        self.carry(&cluster, (gateway, node)).await?;
+        self.connect(&cluster, (gateway, node)).await?;
         let host = cluster.host(node)?;
         // A process that stands still takes no stream.
         host.life.live(std::future::ready(())).await;
@@ -107,6 +107,15 @@ impl Wires {
         let wire = Wire { wires, cluster, host, way, number, begun: BTreeMap::new() };
         self.0.life.spawn(wire.keep(broken, outgoing, told));
         Some(Ends { frames, answers })
+    }
+
+    /// Carries the start of a call. One to a port that drops connections waits until its caller gives up.
+    pub(crate) async fn connect(&self, cluster: &Cluster, (from, to): (u64, u64)) -> Option<()> {
+        if !cluster.sky.accepts(to) {
+            simulated::sleep(SILENCE_MAX).await;
+            return None;
+        }
+        self.carry(cluster, (from, to)).await
     }
 
     /// Carries one thing one way, however often it must be sent. `None`: it never arrives.

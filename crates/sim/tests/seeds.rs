@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use sim::{Draw, Fault, Report, Summary, run};
+use sim::{Draw, Fault, Lasting, Report, Summary, run};
 
 /// Seeds of each run of the tests; `make sim` runs more.
 const SEEDS: u64 = 24;
@@ -132,6 +132,17 @@ fn groups_split_and_merge_under_every_aimed_fault() {
         }
     }
     panic!("too few splits or merges, or no seed has {missing:?}: {summary}");
+}
+
+#[test]
+fn payments_go_on_while_a_fault_lasts() {
+    let cuts: Vec<_> = Lasting::all_cuts().collect();
+    assert_eq!(cuts.len(), 36);
+    let all = cuts.into_iter().chain([Lasting::Drained; 2]).chain([Lasting::Minority; 10]);
+    let runs: Vec<_> = (1..).zip(all.map(Lasting::draw)).collect();
+    for report in run_all(&runs) {
+        assert!(report.broken.is_empty() && report.counts(), "{report}");
+    }
 }
 
 #[test]

@@ -4,7 +4,13 @@
 //! send money to another bank, or lock customers out. Nodes therefore record each such setting when they first see it, and
 //! every process compares its own with the record before it serves.
 
-use std::collections::{BTreeMap, btree_map};
+use std::collections::{BTreeMap, BTreeSet, btree_map};
+
+/// Present in the record of a cluster that was restored for a drill.
+const DRILL: &str = "drill";
+
+/// Between the fingerprints of secrets that are accepted side by side.
+const BESIDE: &str = "|";
 
 /// Values by key, such as `banks.sim.number`. A secret appears only as its fingerprint.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,7 +30,7 @@ pub struct ChangedSetting {
 
 impl FixedSettings {
     /// This record with the `accepted` changes made and the new settings of `configured` added. Nothing leaves a record: a
-    /// removed bank keeps its number.
+    /// removed bank keeps its number. A secret may be added beside the recorded ones, but dropping one is a change.
     ///
     /// # Errors
     /// The first setting that was changed without being accepted.
@@ -33,11 +39,43 @@ impl FixedSettings {
         merged.extend(accepted.clone());
         for (key, configured) in configured.clone() {
             let stored = merged.entry(key.clone()).or_insert_with(|| configured.clone());
-            if *stored != configured {
+            if !stored.split(BESIDE).all(|old| configured.split(BESIDE).any(|new| new == old)) {
                 return Err(ChangedSetting { key, stored: stored.clone(), configured });
             }
+            *stored = configured;
         }
         Ok(Self(merged))
+    }
+
+    /// The value that stands for the secrets with these fingerprints, whichever of them is the current one.
+    pub fn secrets(fingerprints: impl Iterator<Item = String>) -> String {
+        let sorted: BTreeSet<_> = fingerprints.map(|one| format!("fingerprint:{one}")).collect();
+        Vec::from_iter(sorted).join(BESIDE)
+    }
+
+    /// Whether the cluster is a drill, which calls no bank and no webhook.
+    #[must_use]
+    pub fn is_drill(&self) -> bool {
+        self.0.contains_key(DRILL)
+    }
+
+    /// This record for a drill, or for a real cluster.
+    #[must_use]
+    pub fn with_drill(mut self, is_drill: bool) -> Self {
+        self.0.remove(DRILL);
+        self.0.extend(is_drill.then(|| (DRILL.to_owned(), true.to_string())));
+        self
+    }
+
+    /// A setting in which a node's record differs from this one, the cluster's.
+    #[must_use]
+    pub fn difference(&self, node: &Self) -> Option<ChangedSetting> {
+        let drill = (self.is_drill() != node.is_drill()).then(|| ChangedSetting {
+            key: DRILL.to_owned(),
+            stored: self.is_drill().to_string(),
+            configured: node.is_drill().to_string(),
+        });
+        drill.or_else(|| self.merged(node, &Self::default()).err())
     }
 }
 
@@ -46,10 +84,19 @@ impl ChangedSetting {
     #[must_use]
     pub fn advice(&self) -> String {
         let Self { key, configured, .. } = self;
-        let effect = match key.split('.').next() {
-            Some("banks") => "stored cards and open repayments would go to another bank",
-            Some("passwords") => "no stored payment password or card fingerprint would match",
-            Some("callbacks") => "every webhook endpoint would get new secrets",
+        let (remedy, effect) = match key.split('.').next() {
+            Some("banks") => {
+                ("set it back", "stored cards and open repayments would go to another bank")
+            }
+            Some("passwords") => (
+                "set it back, or list the missing secret in `passwords.also_accept`",
+                "no payment password that was stored under it would match",
+            ),
+            Some("callbacks") => (
+                "set it back, or list the missing secret in `callbacks.also_accept`",
+                "receivers that have only its keys would refuse every webhook",
+            ),
+            Some(DRILL) => return "a drill takes no new node, since that would call banks".into(),
             _ => {
                 return format!(
                     "set `{key}` back; a cluster keeps the value that it was created with"
@@ -57,7 +104,7 @@ impl ChangedSetting {
             }
         };
         format!(
-            "set it back: {effect}. If you mean the change, add \"{key}={configured}\" to `accept_changes` in the topology"
+            "{remedy}: {effect}. If you mean the change, add \"{key}={configured}\" to `accept_changes` in the topology"
         )
     }
 }
@@ -74,5 +121,31 @@ impl IntoIterator for FixedSettings {
 
     fn into_iter(self) -> Self::IntoIter {
         self.0.into_iter()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn record(fingerprints: &[&str]) -> FixedSettings {
+        let value = FixedSettings::secrets(fingerprints.iter().map(|one| (*one).to_owned()));
+        FixedSettings::from_iter([("passwords.secret".to_owned(), value)])
+    }
+
+    #[test]
+    fn a_secret_is_added_freely_and_dropped_only_when_that_is_accepted() {
+        let (old, both, new) = (record(&["a"]), record(&["b", "a"]), record(&["b"]));
+        assert_eq!(old.merged(&both, &FixedSettings::default()), Ok(record(&["a", "b"])));
+        assert!(old.merged(&new, &FixedSettings::default()).is_err());
+        assert!(both.merged(&new, &FixedSettings::default()).is_err());
+        assert_eq!(both.merged(&new, &new), Ok(new));
+    }
+
+    #[test]
+    fn a_new_node_differs_from_a_drill() {
+        let drill = record(&["a"]).with_drill(true);
+        assert_eq!(drill.difference(&drill), None);
+        assert_eq!(drill.difference(&record(&["a"])).unwrap().key, "drill");
     }
 }

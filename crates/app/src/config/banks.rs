@@ -33,6 +33,10 @@ pub struct BankSpec {
     /// File with the shared secret that signs requests and responses.
     #[schema(value_type = String)]
     secret: PathBuf,
+    /// Files with up to 7 other secrets, with which the bank's responses and callbacks may be signed.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    also_accept: Vec<PathBuf>,
     /// Seconds after a request during which the bank may still pay, 1 to 86,400.
     #[serde(default = "an_hour")]
     #[schema(default = an_hour)]
@@ -58,6 +62,11 @@ impl BankSpec {
     /// Where its secret is.
     pub fn secret(&self, directory: &Path) -> PathBuf {
         directory.join(&self.secret)
+    }
+
+    /// Where the other secrets are that the bank may sign with.
+    pub fn also_accepted(&self, directory: &Path) -> Vec<PathBuf> {
+        self.also_accept.iter().map(|file| directory.join(file)).collect()
     }
 
     /// The bank's URL, without a trailing slash.

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use access::Callbacks;
+use access::{Callbacks, Secrets};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use http::HeaderValue;
@@ -28,7 +28,11 @@ const fn fifteen_seconds() -> u64 {
 pub(crate) struct CallbackSpec {
     /// File with 64 hexadecimal digits, from which every endpoint's keys are derived.
     #[schema(value_type = String)]
-    pub(super) secret: PathBuf,
+    secret: PathBuf,
+    /// Files with up to 7 other secrets, whose keys sign as well.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    also_accept: Vec<PathBuf>,
     /// Allows receivers at private addresses and without TLS. For tests only.
     #[serde(default)]
     private: bool,
@@ -105,12 +109,11 @@ impl CallbackSpec {
         Ok(proxy.custom_http_auth(header))
     }
 
-    /// Reads the secret.
-    ///
-    /// # Errors
-    /// When the secret cannot be read.
+    pub(super) fn secrets(&self, directory: &Path) -> Result<Secrets, Failure> {
+        secret::read_all(directory, &self.secret, &self.also_accept)
+    }
+
     pub(crate) fn read(&self, directory: &Path) -> Result<Callbacks, Failure> {
-        let secret = secret::read(&directory.join(&self.secret))?;
-        Ok(Callbacks::new(secret, self.private))
+        Ok(Callbacks::new(self.secrets(directory)?, self.private))
     }
 }

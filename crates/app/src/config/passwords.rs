@@ -1,13 +1,8 @@
-//! What payment passwords are kept under: the topology's `[passwords]`. Without it nobody has one, and no card has a fingerprint.
-//!
-//! ```toml
-//! [passwords]
-//! secret = "secrets/passwords"   # a file with 64 hexadecimal digits, relative to the topology's own; with another one no password is right
-//! ```
+//! The topology's `[passwords]`, which enables payment passwords, payment codes and card fingerprints.
 
 use std::path::{Path, PathBuf};
 
-use access::MacKey;
+use access::Secrets;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -18,17 +13,21 @@ use crate::exit::Failure;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PasswordSpec {
-    /// File with a secret of 64 hexadecimal digits. Changing it invalidates every stored password.
+    /// File with a secret of 64 hexadecimal digits, under which new passwords are stored.
     #[schema(value_type = String)]
-    pub(super) secret: PathBuf,
+    secret: PathBuf,
+    /// Files with up to 7 other secrets, under which stored passwords and payment codes still count.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    also_accept: Vec<PathBuf>,
 }
 
 impl PasswordSpec {
-    /// Reads the secret.
+    /// Reads the secrets.
     ///
     /// # Errors
-    /// When the secret cannot be read.
-    pub fn read(&self, directory: &Path) -> Result<MacKey, Failure> {
-        secret::read(&directory.join(&self.secret))
+    /// When one cannot be read.
+    pub fn read(&self, directory: &Path) -> Result<Secrets, Failure> {
+        secret::read_all(directory, &self.secret, &self.also_accept)
     }
 }

@@ -1,8 +1,8 @@
 //! Secrets that a topology names by their files.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use access::MacKey;
+use access::{MacKey, Secrets};
 
 use crate::exit::Failure;
 
@@ -16,4 +16,15 @@ pub fn read(path: &Path) -> Result<MacKey, Failure> {
         let what = format!("{}: the secret must be 64 hexadecimal digits", path.display());
         Failure::config(what).with_hint("generate one with `openssl rand -hex 32`")
     })
+}
+
+/// Reads a section's `secret` and `also_accept`.
+pub(super) fn read_all(
+    directory: &Path,
+    current: &Path,
+    also_accept: &[PathBuf],
+) -> Result<Secrets, Failure> {
+    let others = also_accept.iter().map(|file| read(&directory.join(file)));
+    Secrets::new(read(&directory.join(current))?, others.collect::<Result<_, _>>()?)
+        .map_err(Failure::config)
 }

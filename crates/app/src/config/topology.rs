@@ -177,7 +177,7 @@ pub struct Store {
     pub checkpoint_behind_bytes: u64,
     /// Full size of a log segment in bytes, from 1 MiB to 1 GiB.
     pub log_segment_bytes: u64,
-    /// A node refuses writes with `DISK_FULL` when fewer bytes than this are free.
+    /// A node refuses writes with `DISK_FULL` when fewer bytes than this are free. Backups, audits and freezes may use half of them.
     pub free_bytes_min: u64,
     /// A node also refuses writes when less than this percentage of the disk is free; 0 to 90.
     pub free_percent_min: u8,

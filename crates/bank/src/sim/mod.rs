@@ -41,6 +41,9 @@ pub struct Args {
     /// File with the shared secret that signs requests and responses
     #[arg(long, value_name = "FILE")]
     secret: PathBuf,
+    /// File with another secret that requests may be signed with; repeatable
+    #[arg(long, value_name = "FILE")]
+    also_accept: Vec<PathBuf>,
     /// File that stores the bank's payments across restarts [default: memory only]
     #[arg(long, value_name = "FILE")]
     data: Option<PathBuf>,
@@ -78,7 +81,7 @@ impl Args {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     app::logging::begin(&around.settings.log)?;
     app::private_files::restrict_new();
-    let secret = Secret::read(&args.secret)?;
+    let secret = Secret::read(&args.secret)?.accepting(&args.also_accept)?;
     let tls = args.tls.acceptor().map_err(|why| Failure::config(format!("{why:#}")))?;
     let notifier = args.notify_ca.as_deref().map(Notifier::trusting).transpose()?;
     let book = Book::open(args.data.as_deref())?;

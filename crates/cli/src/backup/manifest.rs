@@ -147,7 +147,12 @@ pub(crate) fn begin(dir: &Path) -> Result<(), Failure> {
     let entries = list(dir).map_err(|why| Failure::io(dir.display(), &why))?;
     let has = |name: &str| entries.iter().any(|entry| entry.file_name() == *name);
     let is_begun = has(NAME_NEW) && !has(NAME);
-    let is_ours = |name: &str| name == NAME_NEW || name == "meta" || name.starts_with("shard-");
+    let is_ours = |name: &str| {
+        name == NAME_NEW
+            || name == "meta"
+            || name.starts_with("shard-")
+            || name.starts_with(consensus::backup::WORK_PREFIX)
+    };
     let all_ours = entries.iter().all(|entry| entry.file_name().to_str().is_some_and(is_ours));
     let is_free = entries.is_empty() || (is_begun && all_ours);
     if !is_free {
@@ -229,6 +234,12 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
         let _ = write!(text, "{byte:02x}");
         text
     })
+}
+
+/// A time of the log as people read it.
+pub(crate) fn time_text(ms: u64) -> String {
+    let time = jiff::Timestamp::from_millisecond(i64::try_from(ms).unwrap_or(i64::MAX));
+    format!("{:.3}", time.unwrap_or(jiff::Timestamp::MAX))
 }
 
 fn sync_dir(dir: &Path) -> io::Result<()> {

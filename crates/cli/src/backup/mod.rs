@@ -1,4 +1,5 @@
 //! A backup on a disk: what lies in its folder, and what proves it. No cluster is needed to read one.
+//! A [`store`] holds a continuous backup, from which such a folder is made for each restore.
 //!
 //! ```text
 //! manifest.json       what the backup is, and every file with its length and its SHA-256; written last
@@ -11,6 +12,9 @@
 
 mod manifest;
 mod proof;
+pub(crate) mod store;
+mod work;
 
-pub(crate) use manifest::{Group, Manifest, begin, group_folder, hex, read, write};
-pub(crate) use proof::{Problem, Proof, check, prove};
+pub(crate) use manifest::{Group, Manifest, begin, group_folder, hex, read, time_text};
+pub(crate) use proof::{Problem, Proof, check, complete};
+pub(crate) use work::{is_work, work_in};

@@ -36,18 +36,36 @@ pub(crate) struct Proof {
 
 /// What a folder without a manifest turned out to hold.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Proven {
+struct Proven {
     /// Every group.
-    pub(crate) groups: Vec<Group>,
+    groups: Vec<Group>,
     /// What all of it comes to.
-    pub(crate) sums: Vec<Sum>,
+    sums: Vec<Sum>,
+}
+
+/// Proves the folders that were just written, and writes their manifest: from then on they are a backup. Blocks.
+pub(crate) fn complete(
+    dir: &Path,
+    shards: Shards,
+    cluster: &str,
+    cut_us: u64,
+    settings: BTreeMap<String, String>,
+) -> Result<Manifest, Failure> {
+    let Proven { groups, sums } = prove(dir, shards)?;
+    let taken_at =
+        jiff::Timestamp::from_microsecond(i64::try_from(cut_us).unwrap_or(0)).unwrap_or_default();
+    let named = (cluster.to_owned(), taken_at.to_string());
+    let manifest =
+        Manifest { settings, ..Manifest::new(named, (cut_us, shards.count()), (groups, sums)) };
+    super::manifest::write(dir, &manifest)?;
+    Ok(manifest)
 }
 
 /// Proves what was just written, and says what it is. Blocks; takes the memory of the largest group.
 ///
 /// # Errors
 /// `BACKUP_DAMAGED`, with everything that is wrong.
-pub(crate) fn prove(dir: &Path, shards: Shards) -> Result<Proven, Failure> {
+fn prove(dir: &Path, shards: Shards) -> Result<Proven, Failure> {
     let mut found = Found::new(dir, shards);
     let mut groups = Vec::new();
     for group in shards.groups() {

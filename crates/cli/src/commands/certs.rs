@@ -1,5 +1,7 @@
 //! `paycore config certs`: certificates for trying out a cluster with TLS.
 
+pub(super) mod one;
+
 use std::fs::File;
 use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -11,7 +13,7 @@ use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp};
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType,
-    ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose,
+    ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
 };
 use serde::Serialize;
 
@@ -21,7 +23,7 @@ use app::exit::Failure;
 use app::output::{Paint, Show};
 
 /// How long development certificates are good: long enough to forget them, short enough that nobody builds on them.
-const GOOD_FOR_DAYS: i32 = 397;
+const GOOD_FOR_DAYS: u16 = 397;
 
 /// Generate a development CA and certificates for a topology's nodes and gateways
 #[derive(Debug, clap::Args)]
@@ -76,11 +78,12 @@ fn make(topology: &Topology, out: &Path) -> Result<Vec<String>, Failure> {
     write(&out.join("ca.pem"), &authority.pem(), 0o644)?;
     write(&out.join("ca.key"), &authority.key().serialize_pem(), 0o600)?;
     for holder in holders(topology) {
-        let (certificate, key) =
-            certificate(&holder, &topology.name, &authority).map_err(broken)?;
+        let key = KeyPair::generate().map_err(broken)?;
+        let certificate = certificate(&holder, &topology.name, (&key, GOOD_FOR_DAYS), &authority)
+            .map_err(broken)?;
         let (pem, secret) = (format!("{}.pem", holder.file), format!("{}.key", holder.file));
         write(&out.join(&pem), &certificate, 0o644)?;
-        write(&out.join(&secret), &key, 0o600)?;
+        write(&out.join(&secret), &key.serialize_pem(), 0o600)?;
         files.extend([pem, secret]);
     }
     Ok(files)
@@ -119,23 +122,25 @@ fn host(address: &str) -> String {
 }
 
 fn authority(cluster: &str) -> Result<CertifiedIssuer<'static, KeyPair>, rcgen::Error> {
-    let mut params = begun(&format!("paycore {cluster} development authority"), Vec::new())?;
+    let mut params =
+        begun(&format!("paycore {cluster} development authority"), Vec::new(), GOOD_FOR_DAYS)?;
     // No authority below it: what it signs are ends.
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     CertifiedIssuer::self_signed(params, KeyPair::generate()?)
 }
 
-/// A certificate and its key, as PEM.
+/// A certificate for `key` that is valid for `days`, as PEM.
 fn certificate(
     holder: &Holder,
     cluster: &str,
-    authority: &CertifiedIssuer<'_, KeyPair>,
-) -> Result<(String, String), rcgen::Error> {
+    (key, days): (&KeyPair, u16),
+    authority: &Issuer<'_, KeyPair>,
+) -> Result<String, rcgen::Error> {
     let mut names = holder.hosts.clone();
     names.push(holder.role.name_in(cluster));
     names.extend(holder.node.map(|node| node_name(node, cluster)));
-    let mut params = begun(&format!("paycore {cluster} {}", holder.file), names)?;
+    let mut params = begun(&format!("paycore {cluster} {}", holder.file), names, days)?;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     // Nodes and gateways dial and are dialled.
     params.extended_key_usages = match holder.role {
@@ -145,12 +150,10 @@ fn certificate(
         Role::Client => vec![ExtendedKeyUsagePurpose::ClientAuth],
     };
     params.use_authority_key_identifier_extension = true;
-    let key = KeyPair::generate()?;
-    let certificate = params.signed_by(&key, authority)?;
-    Ok((certificate.pem(), key.serialize_pem()))
+    Ok(params.signed_by(key, authority)?.pem())
 }
 
-fn begun(name: &str, names: Vec<String>) -> Result<CertificateParams, rcgen::Error> {
+fn begun(name: &str, names: Vec<String>, days: u16) -> Result<CertificateParams, rcgen::Error> {
     let mut params = CertificateParams::new(names)?;
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
@@ -161,7 +164,7 @@ fn begun(name: &str, names: Vec<String>) -> Result<CertificateParams, rcgen::Err
         rcgen::date_time_ymd(date.year().into(), number(date.month()), number(date.day()))
     };
     params.not_before = midnight(today.saturating_sub(Span::new().days(1)));
-    params.not_after = midnight(today.saturating_add(Span::new().days(GOOD_FOR_DAYS)));
+    params.not_after = midnight(today.saturating_add(Span::new().days(i32::from(days))));
     Ok(params)
 }
 

@@ -8,26 +8,30 @@ mod backup;
 mod clock;
 mod confirm;
 mod drive;
+mod follow;
 mod hook;
 mod level;
 mod offline;
 mod pins;
 mod plan;
+mod recover;
 mod replace;
 mod roll;
 mod scale;
 mod seals;
 mod show;
+mod stores;
 mod turn;
 mod view;
 mod zones;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Subcommand;
 use jiff::Timestamp;
 
+use crate::backup::store::{Location, recipients};
 use admin_client::AdminClient;
 use app::config::Topology;
 use app::exit::Failure;
@@ -94,6 +98,43 @@ impl Rolling {
     fn roll(&self, nodes: &[u64], due: Due) -> Roll {
         let hook = self.hook.clone().map(Hook::new);
         Roll { nodes: nodes.to_vec(), hook, wait: self.wait, due }
+    }
+}
+
+/// Flags that choose the kind of backup.
+#[derive(Clone, Debug, clap::Args)]
+struct BackupKind {
+    /// Add what DIR lacks to the continuous backup there, or create one
+    #[arg(long)]
+    incremental: bool,
+    /// Keep the continuous backup within seconds of the cluster, until stopped; ignores --timeout
+    #[arg(long)]
+    follow: bool,
+    /// Encrypt a new continuous backup to this age public key; repeatable
+    #[arg(long, value_name = "KEY")]
+    encrypt_to: Vec<String>,
+    /// Time between a continuous backup's bases, from which a restore replays the log
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "24h")]
+    base_every: Duration,
+    /// Read this stopped node's data directory instead of the cluster; repeatable
+    #[arg(long, value_name = "NODE_DIR", conflicts_with_all = ["incremental", "follow", "encrypt_to"])]
+    data: Vec<PathBuf>,
+}
+
+impl BackupKind {
+    /// `None` for one whole backup.
+    fn continuous(&self, dir: &Path, timeout: Duration) -> Result<Option<follow::Plan>, Failure> {
+        let location = Location::of(dir)?;
+        let recipients = recipients(&self.encrypt_to)?;
+        let is_continuous =
+            self.incremental || self.follow || location.is_store() || !recipients.is_empty();
+        let timeout = (!self.follow).then_some(timeout);
+        Ok(is_continuous.then_some(follow::Plan {
+            location,
+            recipients,
+            base_every: self.base_every,
+            timeout,
+        }))
     }
 }
 
@@ -305,26 +346,55 @@ enum Command {
         #[command(flatten)]
         change: Change,
     },
-    /// Take a consistent backup of a running cluster
+    /// Back up a running cluster, or the disks of a stopped one
     ///
-    /// The directory must be missing, be empty, or hold an unfinished backup. The backup is read back and verified
-    /// before it is marked complete. Payments continue meanwhile, and data is read from followers where possible.
+    /// By default this takes one whole backup, and verifies it. DIR must then be missing, be empty, or hold an unfinished
+    /// backup. With --incremental, --follow or an s3:// location, DIR is a continuous backup, to which only what it lacks
+    /// is added. Payments continue meanwhile.
     #[command(
         after_help = "Example:\n  paycore cluster backup /backup/monday --topology cluster-config/dev-3.toml"
     )]
     Backup {
-        /// Backup directory
+        /// Backup directory, or s3://BUCKET/PREFIX with the usual AWS_* variables set
         #[arg(value_name = "DIR")]
         dir: PathBuf,
+        #[command(flatten)]
+        kind: BackupKind,
         #[command(flatten)]
         around: Around,
     },
     /// Verify a backup offline: checksums, records and balances
+    ///
+    /// A continuous backup is replayed in the system's temporary directory, which needs room for all its data.
     #[command(after_help = "Example:\n  paycore cluster check-backup /backup/monday")]
     CheckBackup {
-        /// Backup directory
+        /// Backup directory, or s3://BUCKET/PREFIX
         #[arg(value_name = "DIR")]
         dir: PathBuf,
+        #[command(flatten)]
+        point: offline::Point,
+    },
+    /// List the times to which a continuous backup can be restored
+    #[command(after_help = "Example:\n  paycore cluster list-backups /backup/live")]
+    ListBackups {
+        /// Directory of the continuous backup, or s3://BUCKET/PREFIX
+        #[arg(value_name = "DIR")]
+        dir: PathBuf,
+    },
+    /// Delete the old part of a continuous backup
+    ///
+    /// Safe to run while the backup is being written. The newest base is always kept.
+    #[command(after_help = "Example:\n  paycore cluster prune-backups /backup/live --keep 720h")]
+    PruneBackups {
+        /// Directory of the continuous backup, or s3://BUCKET/PREFIX
+        #[arg(value_name = "DIR")]
+        dir: PathBuf,
+        /// How far back from its end the backup must still restore
+        #[arg(long, value_name = "TIME", value_parser = duration)]
+        keep: Duration,
+        /// Count what would be deleted, and change nothing
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Restore a node's data directory from a backup
     ///
@@ -335,7 +405,7 @@ enum Command {
         after_help = "Example:\n  paycore cluster restore /backup/monday --topology cluster-config/dev-1.toml --node 1 --data data/n1"
     )]
     Restore {
-        /// Backup directory
+        /// Backup directory, or s3://BUCKET/PREFIX
         #[arg(value_name = "DIR")]
         dir: PathBuf,
         /// Topology file of the new cluster; the shard count must match the backup, but nodes and groups may differ
@@ -350,6 +420,11 @@ enum Command {
         /// Restore id printed when the first node was restored
         #[arg(long, visible_alias = "restore-id", value_name = "HEX", value_parser = offline::birth)]
         birth: Option<RestoreId>,
+        #[command(flatten)]
+        point: offline::Point,
+        /// Make a cluster that never calls a bank or a webhook, for practice
+        #[arg(long)]
+        drill: bool,
     },
 }
 
@@ -357,7 +432,11 @@ impl Command {
     /// How it reaches the cluster; nothing, when it does without.
     fn around(&self) -> Option<&Around> {
         let around = match self {
-            Self::CheckBackup { .. } | Self::Restore { .. } => return None,
+            Self::Backup { kind, .. } if !kind.data.is_empty() => return None,
+            Self::CheckBackup { .. }
+            | Self::ListBackups { .. }
+            | Self::PruneBackups { .. }
+            | Self::Restore { .. } => return None,
             Self::Status { around } | Self::Seals { around } | Self::Backup { around, .. } => {
                 around
             }
@@ -389,6 +468,11 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let files = app::config::tls::files(&topology, process, *plaintext)?;
     let identity = files.map(|files| files.read()).transpose()?;
     let admin = AdminClient::new(identity.map(|identity| identity.dialler()), reason)?;
+    if let Command::Backup { dir, kind, .. } = &args.command
+        && let Some(plan) = kind.continuous(dir, *timeout)?
+    {
+        return follow::run(&plan, &topology, admin, invocation.screen);
+    }
     let operator = Operator::new(topology.peers(), admin, invocation.screen, *timeout);
     block_on(dispatch(&args.command, operator, &topology.name))
 }
@@ -401,16 +485,37 @@ fn load(topology: Option<&PathBuf>, invocation: &Invocation) -> Result<Topology,
 /// What needs no cluster.
 fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
     match command {
-        Command::CheckBackup { dir } => offline::check(dir, invocation),
-        Command::Restore { dir, topology, node, data, birth } => {
+        Command::Backup { dir, kind, around } => {
+            if Location::of(dir)?.is_store() {
+                return Err(Failure::usage(format!(
+                    "--data: {} is a continuous backup; name a new directory",
+                    dir.display()
+                )));
+            }
+            let topology =
+                around.topology.as_ref().map(|file| load(Some(file), invocation)).transpose()?;
+            recover::run(dir, &kind.data, topology.as_ref(), invocation)
+        }
+        Command::CheckBackup { dir, point } => offline::check(dir, point, invocation),
+        Command::ListBackups { dir } => stores::list(dir, invocation),
+        Command::PruneBackups { dir, keep, dry_run } => {
+            stores::prune(dir, *keep, *dry_run, invocation)
+        }
+        Command::Restore { dir, topology, node, data, birth, point, drill } => {
             let topology = load(topology.as_ref(), invocation)?;
             app::private_files::restrict_new();
-            let order = offline::RestoreRequest { dir, node: *node, data, birth: *birth };
+            let order = offline::RestoreRequest {
+                dir,
+                node: *node,
+                data,
+                birth: *birth,
+                point,
+                is_drill: *drill,
+            };
             offline::restore(&order, &topology, invocation)
         }
         Command::Status { .. }
         | Command::Seals { .. }
-        | Command::Backup { .. }
         | Command::AddNode { .. }
         | Command::Scale { .. }
         | Command::MoveReplica { .. }
@@ -434,9 +539,10 @@ async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> R
         Command::Status { .. } => operator.status().await,
         Command::Seals { .. } => operator.seals().await,
         Command::Backup { dir, .. } => operator.backup(dir, cluster).await,
-        Command::CheckBackup { .. } | Command::Restore { .. } => {
-            Err(Failure::internal("it needs no cluster"))
-        }
+        Command::CheckBackup { .. }
+        | Command::ListBackups { .. }
+        | Command::PruneBackups { .. }
+        | Command::Restore { .. } => Err(Failure::internal("it needs no cluster")),
         Command::AddNode { node, address, change } => {
             operator.add_node(*node, address, change.yes).await
         }

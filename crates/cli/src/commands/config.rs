@@ -30,6 +30,7 @@ enum Command {
         files: Vec<PathBuf>,
     },
     Certs(certs::Args),
+    Cert(certs::one::Args),
     /// Show the effective settings
     #[command(after_help = "Example:\n  paycore config show --origin")]
     Show {
@@ -43,6 +44,7 @@ enum Command {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Certs(args) => certs::run(args, around),
+        Command::Cert(args) => certs::one::run(args, around),
         Command::Validate { files } => validate(files, around),
         Command::Show { origin } => show(*origin, around),
     }

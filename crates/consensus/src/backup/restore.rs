@@ -33,7 +33,13 @@ use crate::raft::{LogId, Member, Membership, codec, log_id};
 use crate::shard::image;
 
 /// Says that a directory is only half made.
-const UNFINISHED_NAME: &str = "RESTORING";
+pub(crate) const UNFINISHED_NAME: &str = "RESTORING";
+
+/// What the name of a replay's working directory begins with. One may lie in the directory that is being restored.
+pub const WORK_PREFIX: &str = ".paycore-work-";
+
+/// With a node's id behind it: the first start waits for that node, whose restore made the [`RestoreId`].
+const AWAITS_PREFIX: &str = "AWAITS-NODE-";
 
 /// Why a data directory was not made. What was begun of it is of no use: remove it before you try again.
 #[derive(Debug, thiserror::Error)]
@@ -79,7 +85,8 @@ pub struct Restored {
     pub digest: u128,
 }
 
-/// Makes one node's data directory. `folders` are those of all groups, the meta group's last. Blocks.
+/// Makes one node's data directory. `folders` are those of all groups, the meta group's last. `finish` adds the caller's own
+/// files, before a node can start from it. Blocks.
 ///
 /// # Errors
 /// See [`RestoreError`].
@@ -87,6 +94,7 @@ pub fn restore_node(
     config: &NodeConfig,
     id: RestoreId,
     folders: &[Folder],
+    finish: impl FnOnce() -> io::Result<()>,
 ) -> Result<Vec<Restored>, RestoreError> {
     let node = config.node_id;
     if !config.peers.contains_key(&node) || config.store == StoreKind::Memory {
@@ -102,7 +110,7 @@ pub fn restore_node(
         return Err(RestoreError::LevelTooLow(level));
     }
     let dir = &config.data_dir;
-    if !RealFiles.list(dir)?.is_empty() {
+    if RealFiles.list(dir)?.iter().any(|entry| !entry.name.starts_with(WORK_PREFIX)) {
         return Err(RestoreError::NotEmpty(dir.clone()));
     }
     if let Some(other) = enclosing_data_dir(dir) {
@@ -120,8 +128,13 @@ pub fn restore_node(
         }
     }
     shard_count::mark(dir, config.shards.count())?;
+    if let Some(first) = id.first_node(config.peers.keys().copied()).filter(|first| *first != node)
+    {
+        RealFiles.create(&dir.join(format!("{AWAITS_PREFIX}{first}")))?.sync()?;
+    }
     beginning.keep_roster()?;
     beginning.begin_log()?;
+    finish()?;
     RealFiles.sync_dir(dir)?;
     RealFiles.remove(&unfinished)?;
     RealFiles.sync_dir(dir)?;
@@ -133,7 +146,19 @@ pub fn restore_node(
 
 /// Whether somebody has begun to make a data directory from a backup, and has not finished.
 pub(crate) fn is_unfinished(data_dir: &Path) -> bool {
+    let is_work =
+        |entry: std::fs::DirEntry| entry.file_name().to_string_lossy().starts_with(WORK_PREFIX);
+    let has_only_work =
+        |entries: std::fs::ReadDir| entries.flatten().map(is_work).reduce(|all, one| all && one);
     data_dir.join(UNFINISHED_NAME).exists()
+        || data_dir.read_dir().ok().and_then(has_only_work) == Some(true)
+}
+
+/// The node that a restored one must hear before its first start, and the file that says so.
+pub(crate) fn await_mark(data_dir: &Path) -> Option<(u64, PathBuf)> {
+    data_dir.read_dir().ok()?.flatten().find_map(|entry| {
+        Some((entry.file_name().to_str()?.strip_prefix(AWAITS_PREFIX)?.parse().ok()?, entry.path()))
+    })
 }
 
 /// What all groups of the new cluster begin with.

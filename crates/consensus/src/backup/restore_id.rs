@@ -4,12 +4,19 @@
 //! receipts from that time, so a restored log must not continue at the backup's index. It continues at the time of the
 //! restore in microseconds. No log grows by a million entries a second, so that lies beyond every index of the old cluster
 //! and of every earlier restore. It also stays below 2^53, which JSON readers and metrics hold exactly.
+//!
+//! Two clusters with one id would give out the same names. So an id names the node whose restore made it. That node cannot be restored
+//! with it again, and the others wait for that node at their first start.
 
 use storage::log::DiskId;
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 
-/// Marks an id that begins with its time. Operators may pass any sixteen bytes.
+/// Marks an id that begins with its time, as release 0.2.0 made them. Operators may pass any sixteen bytes.
 const TIMED: u32 = 0x7061_7963;
+
+/// Marks one that also names its first node, and one that does so for a drill.
+const FOR_SERVICE: u32 = 0x7061_7964;
+const FOR_DRILL: u32 = 0x7061_7965;
 
 /// Without a usable time a log skips at least this many entries: 35 years at a thousand a second.
 const SKIP_MIN: u64 = 1 << 40;
@@ -17,27 +24,43 @@ const SKIP_MIN: u64 = 1 << 40;
 /// It then skips a further 48-bit hash of the id, so that two restores of one backup land far apart.
 const SKIP_MASK: u64 = (1 << 48) - 1;
 
-/// Identifies one restore of a cluster: 48 bits of milliseconds, a mark, and 48 random bits.
+/// Identifies one restore of a cluster: 48 bits of milliseconds, a mark, 16 bits for the first node, and 32 random bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RestoreId(pub [u8; 16]);
 
 impl RestoreId {
-    /// The id of a restore that begins at `now_ms`.
+    /// The id of a restore that begins at `now_ms`, with the node at this place among the topology's, in the order of their ids.
     #[must_use]
-    pub fn new(now_ms: u64, random: u64) -> Self {
-        Self(
-            (u128::from(now_ms) << 80 | u128::from(TIMED) << 48 | u128::from(random >> 16))
-                .to_be_bytes(),
-        )
+    pub fn new(now_ms: u64, first_node: u16, is_drill: bool, random: u32) -> Self {
+        let mark = if is_drill { FOR_DRILL } else { FOR_SERVICE };
+        let bits = u128::from(now_ms) << 80 | u128::from(mark) << 48 | u128::from(first_node) << 32;
+        Self((bits | u128::from(random)).to_be_bytes())
+    }
+
+    fn mark(self) -> u32 {
+        let [.., a, b, c, d, _, _, _, _, _, _] = self.0;
+        u32::from_be_bytes([a, b, c, d])
     }
 
     /// When it was made, unless an operator chose it.
     #[must_use]
     pub fn made_ms(self) -> Option<u64> {
-        let bits = u128::from_be_bytes(self.0);
-        u64::try_from(bits >> 80)
-            .ok()
-            .filter(|_| bits >> 48 & u128::from(u32::MAX) == u128::from(TIMED))
+        let made = u64::try_from(u128::from_be_bytes(self.0) >> 80).ok();
+        made.filter(|_| (TIMED..=FOR_DRILL).contains(&self.mark()))
+    }
+
+    /// Whether the cluster is a drill, which calls no bank and no webhook.
+    #[must_use]
+    pub fn is_drill(self) -> bool {
+        self.mark() == FOR_DRILL
+    }
+
+    /// Which of these nodes made it, unless an operator or an older release did.
+    #[must_use]
+    pub fn first_node(self, mut nodes: impl Iterator<Item = u64>) -> Option<u64> {
+        let [.., high, low, _, _, _, _] = self.0;
+        let node = nodes.nth(u16::from_be_bytes([high, low]).into());
+        node.filter(|_| matches!(self.mark(), FOR_SERVICE | FOR_DRILL))
     }
 
     /// The index after which a group continues, given its last index in the backup.
@@ -67,8 +90,8 @@ mod tests {
 
     #[test]
     fn a_later_restore_starts_beyond_an_earlier_one() {
-        let first = RestoreId::new(NOW_MS, u64::MAX).start_index(30);
-        let a_second_later = RestoreId::new(NOW_MS + 1_000, 0);
+        let first = RestoreId::new(NOW_MS, u16::MAX, true, u32::MAX).start_index(30);
+        let a_second_later = RestoreId::new(NOW_MS + 1_000, 0, false, 0);
         assert_eq!(first, NOW_MS * 1_000);
         assert_eq!(a_second_later.start_index(30), first + 1_000_000);
         assert_eq!(a_second_later.start_index(first + 500), first + 1_000_000);
@@ -77,11 +100,12 @@ mod tests {
     #[test]
     fn a_chosen_id_or_a_wrong_clock_still_skips_far_ahead() {
         let backup = NOW_MS * 1_000;
-        let ids = [RestoreId([0; 16]), RestoreId([0xff; 16]), RestoreId::new(NOW_MS - 1, 0)];
+        let ids =
+            [RestoreId([0; 16]), RestoreId([0xff; 16]), RestoreId::new(NOW_MS - 1, 0, false, 0)];
         let mut starts = ids.map(|id| id.start_index(backup));
         starts.sort_unstable();
         assert!(starts[0] >= backup + SKIP_MIN && starts[2] < 1 << 53, "{starts:?}");
         assert!(starts.windows(2).all(|pair| pair[1] - pair[0] > 1 << 32), "{starts:?}");
-        assert!(RestoreId::new(1, 0).start_index(30) > SKIP_MIN, "a clock at 1970");
+        assert!(RestoreId::new(1, 0, false, 0).start_index(30) > SKIP_MIN, "a clock at 1970");
     }
 }

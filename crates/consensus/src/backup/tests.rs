@@ -181,12 +181,12 @@ async fn a_node_starts_from_what_was_restored_and_knows_whom_it_belongs_with() {
         NodeConfig::new(1, data.clone(), peers, Shards::new(1).unwrap(), &ledger::NoProducts);
     let id = RestoreId([7; 16]);
     let digests = [shard.digest, meta.digest];
-    let restored = restore_node(&config, id, &folders()).unwrap();
+    let restored = restore_node(&config, id, &folders(), || Ok(())).unwrap();
     let [first, second] = restored[..] else { panic!("both groups: {restored:?}") };
     assert_eq!(first, Restored { group: 0, index: 30, digest: shard.digest });
     assert_ne!(second.digest, meta.digest, "its directory names the new nodes");
     assert!(matches!(
-        restore_node(&config, id, &folders()),
+        restore_node(&config, id, &folders(), || Ok(())),
         Err(RestoreError::NotEmpty(dir)) if dir == data
     ));
 

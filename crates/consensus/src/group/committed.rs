@@ -14,6 +14,7 @@ use crate::transport::Refusal;
 
 impl Group {
     pub(crate) fn check_append(&self, request: &AppendEntriesRequest) -> Result<(), Refusal> {
+        self.leaderless.end();
         let entries = request.entries.iter().map(|entry| entry.log_id);
         self.check_leader_log(&request.vote, request.prev_log_id.into_iter().chain(entries))
     }

@@ -40,19 +40,25 @@ pub(crate) async fn follow(
 ) {
     let mut server = host.raft.server_metrics();
     let mut applied_term = host.state.applied_term.subscribe();
+    let mut given_up = host.state.given_up_term.subscribe();
     let mut sealed = host.state.sealed.subscribe();
     loop {
         let now = {
             let server = server.borrow_watched();
             let applied_term = *applied_term.borrow_and_update();
             sealed.mark_unchanged();
-            let is_leader = server.state == ServerState::Leader && host.state.is_serving();
-            Leadership::of(
-                server.vote.leader_id.term,
-                server.current_leader,
-                is_leader,
-                applied_term,
-            )
+            let (term, is_leader) =
+                (server.vote.leader_id.term, server.state == ServerState::Leader);
+            if *given_up.borrow_and_update() == term && is_leader {
+                Leadership { term, leader: None, leads: false }
+            } else {
+                Leadership::of(
+                    term,
+                    server.current_leader,
+                    is_leader && host.state.is_serving(),
+                    applied_term,
+                )
+            }
         };
         shown.send_if_modified(|shown| {
             let before = std::mem::replace(shown, now);
@@ -67,6 +73,7 @@ pub(crate) async fn follow(
             changed = server.changed() => if changed.is_err() { break },
             _ = applied_term.changed() => {}
             _ = sealed.changed() => {}
+            _ = given_up.changed() => {}
         }
     }
     shown.send_modify(|shown| (shown.leads, shown.leader) = (false, None));

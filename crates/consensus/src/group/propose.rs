@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::time::Instant;
 
 use bytes::Bytes;
-use ledger::Decided;
+use ledger::{Batch, Decided};
 use openraft::error::{ClientWriteError, ForwardReason};
 use openraft::impls::OneshotResponder;
 
@@ -145,11 +145,26 @@ impl Group {
         })
     }
 
+    /// Whether the disk has room for new payments.
+    #[must_use]
+    pub fn has_room(&self) -> bool {
+        *self.has_room.borrow()
+    }
+
+    #[cold]
+    fn fits_into_reserve(&self, batch: &[u8]) -> bool {
+        let is_privileged = |batch: Batch| {
+            let requests = batch.requests();
+            !requests.is_empty() && requests.iter().all(|request| request.command.may_use_reserve())
+        };
+        self.keeper.room.has_reserve() && Batch::decode(batch).is_ok_and(is_privileged)
+    }
+
     fn refusal(&self, batch: &[u8]) -> Option<Refused> {
         if batch.len() > BATCH_BYTES_MAX {
             return Some(Refused::TooLarge);
         }
-        if !*self.has_room.borrow() {
+        if !self.has_room() && !self.fits_into_reserve(batch) {
             return Some(Refused::DiskFull);
         }
         let state = &self.state;

@@ -27,6 +27,8 @@ pub(crate) struct GroupState {
     mark: Mutex<Option<Mark>>,
     /// The term of the last entry applied.
     pub(crate) applied_term: watch::Sender<u64>,
+    /// The last term whose lead this node gave up because it was [unfit](crate::peers::fitness).
+    pub(crate) given_up_term: watch::Sender<u64>,
     applied_index: AtomicU64,
     /// Held while an entry is applied: its steps may wait, and the ledgers are then ahead of the applied index.
     pub(crate) applying: tokio::sync::Mutex<()>,
@@ -61,6 +63,7 @@ impl GroupState {
             meter,
             mark: Mutex::new(mark),
             applied_term: watch::Sender::default(),
+            given_up_term: watch::Sender::default(),
             applied_index: AtomicU64::default(),
             applying: tokio::sync::Mutex::default(),
             checkpoint_ended: watch::Sender::default(),

@@ -8,7 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::OpenError;
-use crate::backup::is_unfinished;
+use crate::backup::{UNFINISHED_NAME, is_unfinished};
 use crate::config::{NodeConfig, StoreKind};
 use crate::peers::register;
 
@@ -24,7 +24,7 @@ pub(super) fn check(config: &NodeConfig) -> Result<(), OpenError> {
     if is_data_dir(dir) {
         return Ok(());
     }
-    if dir.join("meta/offer").exists() {
+    if dir.join("meta/offer").exists() || dir.join("bases").is_dir() {
         return Err(OpenError::IsBackup(dir.clone()));
     }
     // A joining node creates no cluster, and may keep its predecessor's directory below its own.
@@ -44,7 +44,9 @@ pub(crate) fn enclosing_data_dir(dir: &Path) -> Option<PathBuf> {
 }
 
 fn is_data_dir(dir: &Path) -> bool {
-    dir.join(register::NAME).is_file() || dir.join("log/identity").is_file() || is_unfinished(dir)
+    dir.join(register::NAME).is_file()
+        || dir.join("log/identity").is_file()
+        || dir.join(UNFINISHED_NAME).exists()
 }
 
 /// The directories that hold the groups' checkpoints.

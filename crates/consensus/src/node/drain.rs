@@ -1,4 +1,5 @@
-//! A node that is drained leads nothing: it hands over what it leads, does not stand for election, and takes no lead.
+//! A node that is drained leads nothing: it hands over what it leads, takes no lead, and stands for election only as a
+//! [last resort](crate::peers::fitness).
 //!
 //! It goes on voting and keeping its replicas. That it is drained stands in a file of its data directory, so that a
 //! restart changes nothing about it. There are two reasons, each with a file of its own: an operator's wish, and a restart

@@ -104,10 +104,11 @@ impl Node {
         }
         let clock = ClusterClock::new(clocks, Clock::new(roster.members().len()));
         let clock = Arc::new(clock.with_test_clock(config.test_clock));
-        let (witness, going_down) = (Arc::new(Witness::default()), watch::Sender::new(false));
+        let peers =
+            Arc::new(Peers::new(Arc::clone(&roster), Arc::new(Witness::default()), offload));
+        let going_down = watch::Sender::new(false);
         let (responder, calls) = Responder::new(
-            Arc::clone(&roster),
-            Arc::clone(&witness),
+            Arc::clone(&peers),
             Arc::clone(&clock),
             (has_room.subscribe(), going_down.subscribe()),
         );
@@ -121,7 +122,7 @@ impl Node {
             worker_lanes: (0..workers).map(lanes).collect(),
             assignments: Assignments::new(workers, config.replicas, config.shards.count()).into(),
             history_budget: HistoryBudget::new(config.checkpoint.history_bytes_max),
-            peers: Arc::new(Peers::new(roster, witness, offload)),
+            peers,
             responder,
             roads,
             config,
@@ -138,6 +139,7 @@ impl Node {
             replicas: watch::Sender::default(),
             found: Mutex::new(found),
             sending: Mutex::default(),
+            backed_up_ms: Arc::default(),
             calls: Mutex::new(Some(calls)),
         })))
     }

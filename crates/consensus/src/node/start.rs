@@ -12,6 +12,7 @@ use openraft::{Config, SnapshotPolicy};
 use tokio::sync::{Notify, watch};
 
 use super::{Node, Site, hand_over, links, spread, tenancy};
+use crate::backup::await_mark;
 use crate::config::NodeConfig;
 use crate::failpoint::Operation;
 use crate::group::Group;
@@ -24,6 +25,7 @@ use crate::group::reads::Reads;
 use crate::group::rebuild::Rebuild;
 use crate::group::state::GroupState;
 use crate::offload::Offload;
+use crate::peers::fitness::{Fitness, Silence};
 use crate::peers::heartbeat::{self, NO_GROUP};
 use crate::peers::messages::Recalled;
 use crate::peers::witness::Kept;
@@ -100,8 +102,10 @@ impl Node {
             for (raft, log, state) in groups {
                 site.publish(&[site.run_group(raft, log, state)]);
             }
-            let (responder, peers) = (Arc::clone(&site.responder), Arc::clone(&site.peers));
-            runtime::spawn(heartbeat::tend(responder, peers, site.going_down.subscribe()));
+            let responder = Arc::clone(&site.responder);
+            let patience = Duration::from_millis(site.config.timing.election_max_ms);
+            let fitness = Fitness::new(Arc::clone(&responder), site.log.clone(), patience);
+            runtime::spawn(heartbeat::tend(responder, fitness, site.going_down.subscribe()));
             runtime::spawn(hand_over::run(Arc::clone(site)));
             if let Some(delay) = site.config.spread_leaders_after {
                 runtime::spawn(spread::run(Arc::clone(site), delay));
@@ -182,12 +186,23 @@ impl Site {
         let others = self.peers.roster.peers();
         let mut answers: BTreeMap<u64, Recalled> = BTreeMap::new();
         let mut others_until = None;
+        let awaited =
+            (self.offload == Offload::Threads).then(|| await_mark(&self.config.data_dir)).flatten();
+        if let Some((first, _)) = &awaited {
+            tracing::info!(
+                first,
+                "this node was restored, and waits for the node that printed the restore id"
+            );
+        }
         loop {
             answers.extend(self.ask_all().await);
             if others.iter().any(|peer| self.peers.link(*peer).is_turned_away()) {
                 return Err(self.refuse(StopReason::DiskReplaced));
             }
-            if is_new || self.peers.roster.is_majority(|node| answers.contains_key(&node)) {
+            let has_majority = self.peers.roster.is_majority(|node| answers.contains_key(&node));
+            if (is_new || has_majority)
+                && awaited.iter().all(|(first, _)| answers.contains_key(first))
+            {
                 let until = *others_until.get_or_insert_with(|| runtime::instant_in(OTHERS_MAX));
                 let is_complete = others.iter().all(|peer| answers.contains_key(peer));
                 if is_complete || runtime::is_past(until) {
@@ -211,6 +226,11 @@ impl Site {
                     return Err(self.refuse(StopReason::Forgot { shard: group.first(), forgotten }));
                 }
             }
+        }
+        if let Some((_, mark)) = awaited {
+            let files = &self.parts.files;
+            let removed = files.remove(&mark).and_then(|()| files.sync_dir(&self.config.data_dir));
+            removed.map_err(|error| self.refuse(StopReason::Roster { error: Arc::new(error) }))?;
         }
         Ok(())
     }
@@ -309,6 +329,9 @@ impl Site {
             change: Arc::default(),
             pinned_term: AtomicU64::new(0),
             is_ending: AtomicBool::new(false),
+            leaderless: Silence::default(),
+            is_cut_off: AtomicBool::new(false),
+            unreachable_leader: AtomicU64::new(0),
             ends: watch::Sender::new(false),
         });
         self.responder.open(Arc::clone(&group));
@@ -432,6 +455,8 @@ fn raft_config(group: GroupId, config: &NodeConfig) -> Result<Config, openraft::
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         enable_pre_vote: Some(true),
+        // A leader without a majority pauses its heartbeats. They would keep the followers that it still reaches from voting.
+        quorum_loss_probe_interval: Some(lease_ms.saturating_mul(4)),
         // A leader that was away asks for votes again: its ledger may lag what it committed.
         enable_leader_restore: Some(false),
         ..Config::default()

@@ -1,9 +1,7 @@
 //! Beats: what every node tells every other one: several times a second, or less often if that is [far](super::proximity).
 //!
-//! A beat carries what this node has seen others promise, its newest digests, and which nodes there are; its answer carries
-//! a wall clock. The
-//! same rhythm acts on what the clocks say: a node whose own clock is wrong does not stand for election, and hands over
-//! what it leads; so does one whose disk is nearly full, to somebody who has room.
+//! A heartbeat carries what this node has seen others promise, its newest digests, and which nodes there are. Its answer carries a wall
+//! clock. In the same rhythm the node judges its [fitness](super::fitness) to lead.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,15 +12,15 @@ use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
 
-use crate::clock::ClockAlarm;
 use crate::group::Group;
+use crate::peers::fitness::Fitness;
 use crate::peers::messages::{HeartbeatAnswer, NodeHeartbeat};
 use crate::peers::proximity;
 use crate::peers::responder::Responder;
 use crate::peers::witness::Promise;
 use crate::raft::codec;
 use crate::runtime;
-use crate::transport::{Kind, Lane, Link, Message, Peers};
+use crate::transport::{Kind, Lane, Link, Message};
 
 /// Between two beats to the same peer.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_millis(200);
@@ -60,6 +58,7 @@ pub(crate) async fn send(
             Ok(Ok(answer)) => {
                 responder.clock.heard(link.peer, answer.wall_ms, sent);
                 link.set_may_lead(answer.may_lead);
+                link.unanswered.end();
                 responder.heed(&answer.foreign);
             }
             Ok(Err(error)) => {
@@ -88,7 +87,7 @@ fn compose(responder: &Responder, link: &Link, wall_ms: u64, has_new_nodes: bool
 /// Looks after this node's own groups in the same rhythm, until the node stops.
 pub(crate) async fn tend(
     responder: Arc<Responder>,
-    peers: Arc<Peers>,
+    mut fitness: Fitness,
     mut stop: watch::Receiver<bool>,
 ) {
     let mut alarm_before = None;
@@ -100,8 +99,6 @@ pub(crate) async fn tend(
         }
         // Reading the clock is what settles it.
         let _now = responder.clock.now();
-        let is_drained = *responder.is_drained.borrow();
-        let may_lead = responder.may_campaign();
         let alarm = responder.clock.alarm();
         let kind = alarm.as_ref().map(std::mem::discriminant);
         if std::mem::replace(&mut alarm_before, kind) != kind {
@@ -110,21 +107,9 @@ pub(crate) async fn tend(
                 None => tracing::info!("the clock alarm is over"),
             }
         }
-        let is_off = matches!(alarm, Some(ClockAlarm::Off { .. }));
-        for host in responder.hosts() {
-            note_acknowledgements(&responder, &host);
-            // A group in which nothing was ever committed is known to the node that makes it alone: if that one never
-            // stood for election, nobody would. It hands over as soon as it leads.
-            let is_unmade = host.raft.metrics().borrow_watched().last_applied.is_none();
-            host.raft.runtime_config().elect(may_lead || (is_off && is_unmade));
-            // Who has heard no other clock does not stand for election; only a clock that is known to be wrong is a
-            // reason to give up a lead.
-            // Where nobody has room, whoever leads goes on, and refuses: then there are reads at least.
-            if is_drained || is_off || !responder.has_room() {
-                hand_over(&peers, &host).await;
-            }
-        }
-        proximity::update(&responder, &peers);
+        responder.hosts().iter().for_each(|host| note_acknowledgements(&responder, host));
+        fitness.tick().await;
+        proximity::update(&responder, &responder.peers);
         pause(&mut stop, HEARTBEAT_EVERY).await;
     }
 }
@@ -153,36 +138,5 @@ fn note_acknowledgements(responder: &Responder, host: &Group) {
             let promise = Promise { disk, term, acked: Some((term, *matched)) };
             responder.witness.note(host.id(), *node, &promise);
         }
-    }
-}
-
-/// A leader that should not lead asks the best follower to that may.
-async fn hand_over(peers: &Peers, host: &Group) {
-    let best = {
-        let metrics = host.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        if metrics.state != ServerState::Leader {
-            return;
-        }
-        let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();
-        let matched = metrics.replication.iter().flatten();
-        matched
-            .filter(|(node, matched)| {
-                **node != peers.roster.node
-                    && voters.contains(node)
-                    && matched.is_some()
-                    && peers.link(**node).may_lead()
-                    && peers.link(**node).is_up(Lane::Control)
-            })
-            .max_by_key(|(_, matched)| **matched)
-            .map(|(node, _)| *node)
-    };
-    if let Some(best) = best {
-        tracing::warn!(
-            shard = host.id().first(),
-            to = best,
-            "this node should not lead: handing over"
-        );
-        let _stopped = host.raft.trigger().transfer_leader(best).await;
     }
 }

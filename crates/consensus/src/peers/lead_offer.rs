@@ -37,6 +37,14 @@ impl SpreadPause {
         *until = (*until).max(Some(runtime::instant_in(by)));
     }
 
+    /// The same, unless the node does not spread leaders at all.
+    pub(crate) fn prolong(&self, by: Duration) {
+        let spreads = self.lock().is_some();
+        if spreads {
+            self.extend(by);
+        }
+    }
+
     /// False for ever on a node that does not spread leaders.
     pub(crate) fn is_over(&self) -> bool {
         self.lock().is_some_and(runtime::is_past)
@@ -62,12 +70,14 @@ impl Responder {
 
     /// The offered group that this node is willing to lead, if there is one.
     pub(crate) fn accept_lead(&self, offers: &[LeadOffer]) -> Option<GroupId> {
-        if !self.spread_pause.is_over() || !self.may_campaign() || !self.has_room() {
+        if !self.spread_pause.is_over() {
             return None;
         }
         let offer = offers.iter().find(|offer| {
             self.load_without(offer.group) < offer.load_left
-                && self.host(offer.group).is_some_and(|host| is_ready_to_lead(&host))
+                && self
+                    .host(offer.group)
+                    .is_some_and(|host| self.is_fit_for(&host) && is_ready_to_lead(&host))
         })?;
         self.spread_pause.extend(ARRIVAL);
         Some(offer.group)

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::Bytes;
@@ -18,6 +19,7 @@ use crate::group::rebuild::Rebuilds;
 use crate::group::snapshot::InstallRequest;
 use crate::group::state::GroupState;
 use crate::group::{Group, digest};
+use crate::peers::detour;
 use crate::peers::lead_offer::{LeadOffer, SpreadPause};
 use crate::peers::messages::{
     Acked, AppendAnswer, AppendRequest, Foreign, HeartbeatAnswer, NodeHeartbeat, Recalled, Wanting,
@@ -28,7 +30,7 @@ use crate::peers::witness::{Promise, Witness};
 use crate::raft::codec::{self, CodecError};
 use crate::raft::{DiskId, Snapshot, TransferRequest, Types, VoteRequest};
 use crate::stop::StopReason;
-use crate::transport::{Kind, Refusal};
+use crate::transport::{Kind, Peers, Refusal};
 
 /// What a leader's word means for the groups that run here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,6 +64,7 @@ pub(crate) struct Asker {
 pub(crate) struct Responder {
     pub(crate) roster: Arc<Roster>,
     pub(crate) witness: Arc<Witness>,
+    pub(crate) peers: Arc<Peers>,
     pub(crate) clock: Arc<ClusterClock>,
     hosts: RwLock<BTreeMap<GroupId, Arc<Group>>>,
     /// The groups whose state is on its way back from a peer, and that do not run before it is there.
@@ -78,6 +81,8 @@ pub(crate) struct Responder {
     pub(crate) is_drained: watch::Sender<bool>,
     /// It is for a restart.
     pub(crate) is_restarting: watch::Sender<bool>,
+    /// The log's disk has stopped answering.
+    pub(crate) is_stalled: AtomicBool,
     /// Turns false when the disk is nearly full: others had better lead then.
     has_room: watch::Receiver<bool>,
     /// Turns true when the node goes down: the lanes to it end then.
@@ -93,15 +98,15 @@ impl std::fmt::Debug for Responder {
 impl Responder {
     /// A responder without groups, and the calls that it receives.
     pub(crate) fn new(
-        roster: Arc<Roster>,
-        witness: Arc<Witness>,
+        peers: Arc<Peers>,
         clock: Arc<ClusterClock>,
         (has_room, going_down): (watch::Receiver<bool>, watch::Receiver<bool>),
     ) -> (Self, mpsc::Receiver<Call>) {
         let (calls, coming) = mpsc::channel(CALLS_MAX);
         let responder = Self {
-            roster,
-            witness,
+            roster: Arc::clone(&peers.roster),
+            witness: Arc::clone(&peers.witness),
+            peers,
             clock,
             hosts: RwLock::default(),
             rebuilds: Rebuilds::default(),
@@ -112,6 +117,7 @@ impl Responder {
             spread_pause: SpreadPause::default(),
             is_drained: watch::Sender::new(false),
             is_restarting: watch::Sender::new(false),
+            is_stalled: AtomicBool::new(false),
             has_room,
             going_down,
         };
@@ -141,7 +147,9 @@ impl Responder {
 
     /// Whether this node may stand for election.
     pub(crate) fn may_campaign(&self) -> bool {
-        self.clock.may_lead() && !*self.is_drained.borrow()
+        self.clock.may_lead()
+            && !*self.is_drained.borrow()
+            && !self.is_stalled.load(Ordering::Relaxed)
     }
 
     /// Stops answering for a group.
@@ -253,6 +261,16 @@ impl Responder {
                 let batch = bodies.into_iter().next().ok_or(Refusal::Unreadable)?;
                 Ok(handler(group.first(), batch).await)
             }
+            Kind::Detour => {
+                let batch = bodies.into_iter().next().ok_or(Refusal::Unreadable)?;
+                let answer =
+                    detour::send(&self.peers, read(&head)?, asker.node, group, batch).await;
+                answer.map_err(|_no_way| Refusal::NotRunning)
+            }
+            Kind::AskForLead => {
+                self.grant_lead(&*self.running(group)?, asker.node).await;
+                Ok(Bytes::new())
+            }
             Kind::Answer | Kind::Refusal | Kind::Append => Err(Refusal::Unreadable),
         }
     }
@@ -316,6 +334,7 @@ impl Responder {
 
     fn beat(&self, asker: Asker, head: &[u8]) -> Result<Bytes, Refusal> {
         let beat: NodeHeartbeat = read(head)?;
+        self.peers.link(asker.node).unheard.end();
         for (group, node, promise) in &beat.promises {
             if *node != self.roster.node && self.roster.has_group(*group) {
                 self.witness.note(*group, *node, promise);

@@ -10,9 +10,10 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use ledger::GroupId;
 
+use crate::peers::detour::{self, Route};
 use crate::peers::responder::Responder;
 use crate::runtime;
-use crate::transport::{CallError, Kind, Lane, Message, Peers, WorkerLanes};
+use crate::transport::{CallError, Lane, Peers, WorkerLanes};
 
 /// Takes in the batches to a node's shards: which shard, and the batch; gives the answer.
 pub type BatchHandler = Arc<dyn Fn(u16, Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>;
@@ -81,20 +82,17 @@ impl ShardLane {
             return answered.map_err(|_late| ShardLaneError::NoAnswer);
         }
         let own_link = self.lanes.as_ref().and_then(|lanes| lanes.link(to, Lane::CrossShard));
-        let link = own_link.unwrap_or_else(|| {
-            // It may share no group with this node, which has had nothing to say to it so far.
-            self.peers.roster.want(to);
-            self.peers.link(to)
-        });
-        let mut question =
-            Message::question(GroupId::single(shard), Kind::CrossShard, Bytes::new());
-        question.bodies.push(batch);
-        let answer = link.call(Lane::CrossShard, question, within).await;
+        let shard = GroupId::single(shard);
+        let answer = match own_link {
+            Some(link) => link.call(Lane::CrossShard, detour::delivery(shard, batch), within).await,
+            None => detour::send(&self.peers, Route::new(to, within), to, shard, batch).await,
+        };
         answer.map_err(|error| match error {
-            CallError::Unreachable | CallError::Refused(_) => ShardLaneError::NotDelivered,
-            CallError::Broken | CallError::TimedOut | CallError::Unreadable => {
-                ShardLaneError::NoAnswer
-            }
+            CallError::Unreachable => ShardLaneError::NotDelivered,
+            CallError::Refused(_)
+            | CallError::Broken
+            | CallError::TimedOut
+            | CallError::Unreadable => ShardLaneError::NoAnswer,
         })
     }
 }

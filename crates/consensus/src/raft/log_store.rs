@@ -71,14 +71,21 @@ impl LogStore {
 
     /// Entries from the front of a range, at least one if there is any.
     async fn read(&self, range: Range<u64>, bytes_max: u64) -> io::Result<Vec<Entry>> {
-        let bodies = match self.log.cached(range.clone(), bytes_max) {
-            Some(bodies) => bodies,
-            None => {
-                let log = self.log.clone();
-                self.offload.run(move || log.read(range, bytes_max)).await?
-            }
-        };
+        let bodies = self.bodies(range, bytes_max).await?;
         bodies.iter().map(|(index, body)| Ok(codec::decode_entry(*index, body)?)).collect()
+    }
+
+    /// The same as they are stored, each with its index.
+    pub(crate) async fn bodies(
+        &self,
+        range: Range<u64>,
+        bytes_max: u64,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        if let Some(bodies) = self.log.cached(range.clone(), bytes_max) {
+            return Ok(bodies);
+        }
+        let log = self.log.clone();
+        self.offload.run(move || log.read(range, bytes_max)).await
     }
 
     /// The log id of the last entry, or of the purge point when there is none.

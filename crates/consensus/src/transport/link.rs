@@ -5,7 +5,7 @@
 //! lost question may be repeated, only the asker knows.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -13,6 +13,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{Kind, Lane, Message, QUEUE_MESSAGES_MAX, Refusal};
+use crate::peers::fitness::Silence;
 use crate::peers::roster::TurnedAway;
 use crate::raft::DiskId;
 use crate::runtime;
@@ -55,6 +56,12 @@ pub(crate) struct Link {
     is_refused: watch::Sender<bool>,
     /// See [`crate::peers::proximity`].
     is_near: watch::Sender<bool>,
+    /// Since the peer last answered a heartbeat of this node.
+    pub(crate) unanswered: Silence,
+    /// Since a heartbeat of the peer last arrived.
+    pub(crate) unheard: Silence,
+    /// Picks the neighbour for the next [detour](crate::peers::detour) to the peer.
+    failed_detours: AtomicUsize,
 }
 
 /// One lane while it is up.
@@ -143,6 +150,9 @@ impl Link {
             may_lead: AtomicBool::new(true),
             is_refused: watch::Sender::new(false),
             is_near: watch::Sender::new(true),
+            unanswered: Silence::default(),
+            unheard: Silence::default(),
+            failed_detours: AtomicUsize::new(0),
         }
     }
 
@@ -188,6 +198,14 @@ impl Link {
 
     pub(crate) fn set_near(&self, is_near: bool) {
         self.is_near.send_if_modified(|was| std::mem::replace(was, is_near) != is_near);
+    }
+
+    pub(crate) fn failed_detours(&self) -> usize {
+        self.failed_detours.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn fail_detour(&self) {
+        self.failed_detours.fetch_add(1, Ordering::Relaxed);
     }
 
     /// The peer knows this node with another data directory.

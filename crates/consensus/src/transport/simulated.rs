@@ -47,6 +47,9 @@ pub trait Weather: Send + Sync {
     /// Whether a lane from one node to another can be opened now.
     fn is_open(&self, from: u64, to: u64) -> bool;
 
+    /// Whether a node's port takes new connections.
+    fn accepts(&self, node: u64) -> bool;
+
     /// What becomes of a message on its way.
     fn passage(&self, from: u64, to: u64) -> Passage;
 }
@@ -117,7 +120,7 @@ impl SimNetwork {
         let (from, to) = (roster.node, link.peer);
         let weather = &self.0.weather;
         let place = lock(&self.0.nodes).get(&to).cloned();
-        if !weather.is_open(from, to) || !weather.is_open(to, from) {
+        if !weather.is_open(from, to) || !weather.is_open(to, from) || !weather.accepts(to) {
             return;
         }
         let Some(place) = place else {

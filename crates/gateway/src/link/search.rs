@@ -2,16 +2,18 @@
 //!
 //! A round asks the node that was last named, then the voters in the directory, and if need be a few other nodes. It also asks every
 //! node that an answer names. So its cost does not grow with the cluster.
+//!
+//! If a majority of the voters answers, and keeps naming a leader that does not, one of them is asked to take over.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use ledger::directory::{Name, Record};
 use ledger::{Directory, GroupId};
-use runtime::{random_between, sleep, timeout};
+use runtime::{Instant, random_between, sleep, timeout};
 use tokio::sync::watch;
 use tonic::Status;
 use wire::proto::cluster::read_reply::Answer;
@@ -39,6 +41,9 @@ const QUICK_ROUNDS: u32 = 15;
 /// After so many rounds, about three seconds, the group may have split unnoticed and lost the nodes of its first part.
 const PROBE_AFTER_ROUNDS: u32 = 32;
 
+/// A leader that stays out of reach for so long is reported. A new connection takes less.
+const UNREACHABLE_AFTER: Duration = Duration::from_secs(1);
+
 /// Nodes that a round asks without a reason to expect the shard there. Later rounds ask the next ones.
 const GUESSES_MAX: usize = 9;
 
@@ -65,20 +70,23 @@ pub(super) struct Search {
     pub(super) dial: Arc<dyn Dial>,
     pub(super) directory: watch::Receiver<Arc<Directory>>,
     pub(super) frames_in_flight: usize,
+    /// The leader that the last round could not reach, and since when.
+    pub(super) unreachable: Mutex<Option<(u64, Instant)>>,
 }
 
 /// The state of one round of questions about a shard.
 struct Round {
     shard: u16,
     asked: BTreeSet<u64>,
-    has_met_replica: bool,
+    /// The replicas that answered, each with the leader that it named.
+    followers: BTreeMap<u64, Option<u64>>,
 }
 
 /// A node's answer.
 enum Said {
     Leads(u64, GroupId),
     /// It has a replica, and may know the leader.
-    Follows(Option<Leader>),
+    Follows(u64, Option<Leader>),
     /// It has none, and may know a node that has.
     NotHere(Option<Leader>),
 }
@@ -120,21 +128,51 @@ impl Search {
         hint: Option<Leader>,
         failed: u32,
     ) -> Option<(u64, GroupId)> {
-        let mut round = Round { shard, asked: BTreeSet::new(), has_met_replica: false };
+        let mut round = Round { shard, asked: BTreeSet::new(), followers: BTreeMap::new() };
+        let voters = voters(&self.directory.borrow(), shard);
+        let mut found = None;
         if let Some(named) = hint {
             self.dial.learn(&named);
-            if let Some(found) = self.ask_all(&mut round, vec![named.node_id]).await {
-                return Some(found);
-            }
+            found = self.ask_all(&mut round, vec![named.node_id]).await;
         }
-        let voters = voters(&self.directory.borrow(), shard);
-        if let Some(voters) = voters {
-            let found = self.ask_all(&mut round, voters).await;
-            if found.is_some() || (round.has_met_replica && failed <= QUICK_ROUNDS) {
-                return found;
-            }
+        if let (None, Some(voters)) = (found, &voters) {
+            found = self.ask_all(&mut round, voters.clone()).await;
         }
-        self.ask_all(&mut round, self.guesses(failed)).await
+        let is_in_place = voters.is_some() && !round.followers.is_empty() && failed <= QUICK_ROUNDS;
+        if found.is_none() && !is_in_place {
+            found = self.ask_all(&mut round, self.guesses(failed)).await;
+        }
+        // Without the directory, the usual three voters are assumed.
+        let has_majority = round.followers.len() > voters.map_or(3, |voters| voters.len()) / 2;
+        self.report_unreachable(&round, found.is_none() && has_majority, failed).await;
+        found
+    }
+
+    /// Tells one of the followers, each in its turn, of a leader that has been out of reach for a while.
+    async fn report_unreachable(&self, round: &Round, has_missed: bool, failed: u32) {
+        let mut named: Vec<(u64, u64)> =
+            round.followers.iter().filter_map(|(node, leader)| Some((*node, (*leader)?))).collect();
+        named.retain(|(_, leader)| has_missed && !round.followers.contains_key(leader));
+        let turn = usize::try_from(failed).unwrap_or(0).checked_rem(named.len());
+        let chosen = turn.and_then(|turn| named.get(turn));
+        let since = {
+            let mut known = self.unreachable.lock().unwrap_or_else(PoisonError::into_inner);
+            let still = known.filter(|(leader, _)| named.iter().any(|(_, named)| named == leader));
+            *known = still.or_else(|| chosen.map(|(_, leader)| (*leader, Instant::now())));
+            known.map(|(_, since)| since)
+        };
+        if let Some((&(follower, leader), since)) = chosen.zip(since)
+            && Instant::now().saturating_duration_since(since) >= UNREACHABLE_AFTER
+        {
+            tracing::warn!(
+                shard = round.shard,
+                leader,
+                follower,
+                "the leader is out of reach: asking a follower to take over"
+            );
+            let question = Question::Status(StatusQuestion { unreachable_leader: leader });
+            drop(self.read(follower, round.shard, question).await);
+        }
     }
 
     fn guesses(&self, failed: u32) -> Vec<u64> {
@@ -153,10 +191,13 @@ impl Search {
             }
         }
         while let Some(said) = asking.next().await {
-            round.has_met_replica |= matches!(said, Some(Said::Follows(_)));
             let named = match said {
                 Some(Said::Leads(node, group)) => return Some((node, group)),
-                Some(Said::Follows(named) | Said::NotHere(named)) => named,
+                Some(Said::Follows(node, named)) => {
+                    round.followers.insert(node, named.as_ref().map(|named| named.node_id));
+                    named
+                }
+                Some(Said::NotHere(named)) => named,
                 None => None,
             };
             if let Some(named) = named
@@ -170,14 +211,15 @@ impl Search {
     }
 
     async fn ask(&self, node: u64, shard: u16) -> Option<Said> {
-        let reply = match self.read(node, shard, Question::Status(StatusQuestion {})).await? {
-            Ok(reply) => reply,
-            Err(status) => return Some(Said::NotHere(status::Said::read(&status).leader())),
-        };
+        let reply =
+            match self.read(node, shard, Question::Status(StatusQuestion::default())).await? {
+                Ok(reply) => reply,
+                Err(status) => return Some(Said::NotHere(status::Said::read(&status).leader())),
+            };
         let Some(Answer::Status(status)) = reply.answer else { return None };
         let group = self.routes.learn(shard, status.group_id)?;
         if !status.leads {
-            return Some(Said::Follows(status.leader));
+            return Some(Said::Follows(node, status.leader));
         }
         if self.routes.group(shard) != group {
             // It leads an older group. Either it is stale, or the cluster was restored and counts its epochs again. Only in the

@@ -38,7 +38,7 @@ impl Api {
         count: impl FnOnce(CheckId) -> CardAction,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let (secret, deadline) = (self.passwords()?.secret(), caller.deadline);
+        let (secret, deadline) = (self.passwords()?.secrets().current(), caller.deadline);
         let (HolderCheck::Name(_, text) | HolderCheck::Code(text)) = &check;
         let id = CheckId(u128::from_be_bytes(mac(secret, call, b"holder check", text.reveal())));
         let key = Key::from_digest(mac(secret, call, b"holder check key", ""));
@@ -84,7 +84,7 @@ impl Cards for Api {
         call: Request<v1::VerifyCardRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let (secret, asked) = (self.passwords()?.secret(), call.into_inner());
+        let (secret, asked) = (self.passwords()?.secrets().current(), call.into_inner());
         let (new, name) = convert::card_to_verify(asked.clone(), grant.context(), &self.banks)
             .map_err(refused)?;
         self.make_customer(&grant, (&asked.idempotency_key, &asked.account), &caller).await?;

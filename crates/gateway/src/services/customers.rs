@@ -1,6 +1,7 @@
 //! Customers and their cards at the gRPC door.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use access::MacKey;
 use ledger::{Currency, Rejection, TenantId};
@@ -73,7 +74,7 @@ impl Api {
         let currency = self.currency_of(grant, &asked.account, &caller).await?;
         let asked = self.card_banks()?.token(new.bank.number, new.number.clone());
         let token = in_time(asked, caller.deadline).await;
-        let secret = self.passwords.as_ref().map(|passwords| passwords.secret());
+        let secret = self.passwords.as_ref().map(|passwords| passwords.secrets().current());
         let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
         let BoundCard { make, bind } =
             new.bound(known_card(token, "number")?, fingerprint, currency);
@@ -136,7 +137,8 @@ impl Api {
     }
 
     pub(super) fn card_banks(&self) -> Result<Arc<dyn CardBanks>, Status> {
-        self.card_banks.clone().ok_or_else(|| status::failure(Failure::BankSilent, None))
+        let banks = self.card_banks.clone().filter(|_| !self.is_drill.load(Ordering::SeqCst));
+        banks.ok_or_else(|| status::failure(Failure::BankSilent, None))
     }
 
     /// Asks a card's bank for its bill.

@@ -217,7 +217,8 @@ impl Api {
         let is_old_good = u64::try_from(now).is_ok_and(|now| now < old_until.0);
         let old = secret.checked_sub(1).filter(|_| is_old_good);
         let numbers = std::iter::once(secret).chain(old);
-        let keys: Vec<_> = numbers.map(|number| callbacks.keys(order.id, number)).collect();
+        let keys: Vec<_> =
+            numbers.flat_map(|number| callbacks.all_keys(order.id, number)).collect();
         Ok(v1::EndpointSecret {
             signing_secrets: keys.iter().map(EndpointKeys::signing_secret).collect(),
             sealing_keys: keys.iter().map(EndpointKeys::sealing_key).collect(),

@@ -3,16 +3,16 @@
 
 use std::sync::Arc;
 
-use access::MacKey;
+use access::Secrets;
 use argon2::{Algorithm, Argon2, Params, Version};
-use ledger::{AccountId, Command, Rejection, TenantId};
+use ledger::{AccountId, Command, Rejection, TenantId, Time};
 use products::customer::wallet::{RequestDigest, WalletAction};
-use products::customer::{Action, Proof};
+use products::customer::{Action, Body, Proof};
 use runtime::{Instant, timeout_at};
-use tonic::Status;
+use tonic::{Code, Status};
 use wire::convert::{
     Intent, NewPassword, Password, PasswordIntent, PasswordOwner, Refusal, account_name,
-    new_password, shown_password,
+    customer_of, new_password, shown_password,
 };
 use wire::proto::v1;
 use wire::status::Said;
@@ -34,37 +34,38 @@ const AT_ONCE: usize = 2;
 /// Makes proofs of passwords.
 #[derive(Clone, Debug)]
 pub struct Passwords {
-    secret: MacKey,
+    secrets: Secrets,
     room: Arc<TenantPool>,
 }
 
 impl Passwords {
-    /// Proofs that only whoever has this secret can make: the same one at every gateway of the cluster.
+    /// Every gateway of a cluster needs the same secrets.
     #[must_use]
-    pub fn new(secret: MacKey) -> Self {
-        Self { secret, room: Arc::new(TenantPool::new(AT_ONCE, AT_ONCE)) }
+    pub fn new(secrets: impl Into<Secrets>) -> Self {
+        Self { secrets: secrets.into(), room: Arc::new(TenantPool::new(AT_ONCE, AT_ONCE)) }
     }
 
-    /// What other things are made under that are as good as a password for a while.
-    pub(crate) const fn secret(&self) -> &MacKey {
-        &self.secret
+    /// They also authenticate payment codes and make card fingerprints.
+    pub(crate) const fn secrets(&self) -> &Secrets {
+        &self.secrets
     }
 
-    async fn proof(
+    /// A password's proof under each secret, the current one first.
+    async fn proofs(
         &self,
         owner: (TenantId, AccountId),
         password: Password,
         deadline: Instant,
-    ) -> Result<Proof, Failure> {
+    ) -> Result<Vec<Proof>, Status> {
         let room = timeout_at(deadline, self.room.acquire(owner.0)).await;
-        let room = room.map_err(|_| Failure::Overloaded)?;
-        let secret = self.secret.clone();
+        let room = room.map_err(|_| status::failure(Failure::Overloaded, None))?;
+        let secrets = self.secrets.clone();
         let made = tokio::task::spawn_blocking(move || {
-            let proof = Proof(secret.derive(b"payment password", &hash(owner, &password)));
+            let hash = hash(owner, &password);
             drop(room);
-            proof
+            secrets.all().map(|secret| Proof(secret.derive(b"payment password", &hash))).collect()
         });
-        made.await.map_err(|_| Failure::Draining)
+        made.await.map_err(|_| status::failure(Failure::Draining, None))
     }
 }
 
@@ -77,6 +78,16 @@ fn hash((TenantId(tenant), account): (TenantId, AccountId), password: &Password)
     let made = argon2.hash_password_into(password.reveal().as_bytes(), &salt, &mut hash);
     made.expect("a salt of 20 bytes, and so short a password");
     hash
+}
+
+/// A request in one form for each proof.
+fn requests(
+    owner: PasswordOwner,
+    proofs: &[Proof],
+    action: impl Fn(Proof) -> Action,
+    now: Time,
+) -> Vec<PasswordIntent> {
+    proofs.iter().map(|proof| owner.asks(&action(*proof), now)).collect()
 }
 
 /// Says what it means for a call that the account has no customer record.
@@ -107,26 +118,53 @@ impl Api {
             new_password(asked, grant.context()).map_err(refused)?;
         let about = (asked.idempotency_key.as_str(), asked.account.as_str());
         self.make_customer(grant, about, &caller).await?;
-        let made = async |password: Option<Password>| match password {
-            None => Ok(None),
-            Some(password) => {
-                let whose = (owner.tenant, owner.account);
-                let proof = passwords.proof(whose, password, caller.deadline).await;
-                proof.map(Some).map_err(|failure| status::failure(failure, None))
+        let olds = match old {
+            Some(old) => {
+                let proofs = self.shown_proofs(owner, old, caller.deadline).await?;
+                proofs.into_iter().map(Some).collect()
             }
-        };
-        let old = match made(old).await? {
             // Where there is one, no proof is a wrong one.
-            None if grant.check_operates().is_err() => Some(Proof([0; 32])),
-            old => old,
+            None => vec![grant.check_operates().is_err().then_some(Proof([0; 32]))],
         };
-        let new = made(new).await?;
+        let news = match new {
+            Some(new) => {
+                let proofs = passwords.proofs((owner.tenant, owner.account), new, caller.deadline);
+                proofs.await?.into_iter().map(Some).collect()
+            }
+            None => vec![None],
+        };
         let now = self.now(caller.deadline).await?;
-        let mut change = owner.changes(old, new, now);
-        if old.is_none() {
-            change.now = grant.attribute(change.now);
+        let pairs = olds.iter().flat_map(|old| news.iter().map(move |new| (*old, *new)));
+        let changes = pairs.map(|(old, new)| {
+            let mut change = owner.changes(old, new, now);
+            if old.is_none() {
+                change.now = grant.attribute(change.now);
+            }
+            change
+        });
+        let changes: Vec<_> = changes.collect();
+        self.ask_once(changes, caller).await
+    }
+
+    /// The proofs of a password that a customer shows. If the ledger has one of them, it comes first.
+    async fn shown_proofs(
+        &self,
+        PasswordOwner { tenant, account, .. }: PasswordOwner,
+        password: Password,
+        deadline: Instant,
+    ) -> Result<Vec<Proof>, Status> {
+        let mut proofs = self.passwords()?.proofs((tenant, account), password, deadline).await?;
+        if proofs.len() > 1 {
+            let read =
+                self.reads.order(tenant.into(), customer_of(tenant, account), (false, deadline));
+            let stored = match read.await {
+                Ok((order, ..)) => Body::of(&order).password,
+                Err(status) if status.code() == Code::NotFound => None,
+                Err(status) => return Err(status),
+            };
+            proofs.sort_by_key(|proof| !stored.is_some_and(|stored| stored.has_proof(*proof)));
         }
-        self.ask_once(change, caller).await
+        Ok(proofs)
     }
 
     /// Says whether a payment password is right.
@@ -178,17 +216,17 @@ impl Api {
             password: password.to_owned(),
         };
         let (owner, password) = shown_password(&check, grant.context()).map_err(refused)?;
-        let proof = self.passwords()?.proof((owner.tenant, account), password, deadline).await;
-        let proof = proof.map_err(|failure| status::failure(failure, None))?;
+        let proofs = self.shown_proofs(owner, password, deadline).await?;
         let now = self.now(deadline).await?;
-        let consent =
-            Action::Wallet(WalletAction::Consent(proof, RequestDigest::new(*order, action)));
+        let digest = RequestDigest::new(*order, action);
+        let consent = |proof| Action::Wallet(WalletAction::Consent(proof, digest));
         let operator = grant.operator_write("CheckPasswordRequest");
         let caller = Caller { operator, ..Caller::from(deadline) };
-        let mut result = self.ask_once(owner.asks(&consent, now), caller).await;
+        let mut result = self.ask_once(requests(owner, &proofs, consent, now), caller).await;
         // The customer's shard decides which rule holds, whatever level this gateway has heard of.
         if result.as_ref().is_err_and(is_level_too_low) {
-            result = self.ask_once(owner.asks(&Action::Prove(proof), now), deadline.into()).await;
+            let checks = requests(owner, &proofs, Action::Prove, now);
+            result = self.ask_once(checks, deadline.into()).await;
         }
         no_record_as(Rejection::PasswordNotSet, result).map(drop)
     }
@@ -197,27 +235,34 @@ impl Api {
     pub(crate) async fn ask_with_password(
         &self,
         (owner, password): (PasswordOwner, Password),
-        action: impl FnOnce(Proof) -> Action,
+        action: impl Fn(Proof) -> Action,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        let passwords = self.passwords()?;
-        let whose = (owner.tenant, owner.account);
-        let proof = passwords.proof(whose, password, caller.deadline).await;
-        let proof = proof.map_err(|failure| status::failure(failure, None))?;
+        let proofs = self.shown_proofs(owner, password, caller.deadline).await?;
         let now = self.now(caller.deadline).await?;
-        let asked = owner.asks(&action(proof), now);
+        let asked = requests(owner, &proofs, action, now);
         no_record_as(Rejection::PasswordNotSet, self.ask_once(asked, caller).await)
     }
 
-    /// Sends a request under the key that its first attempt had, if there was one.
-    async fn ask_once(&self, asked: PasswordIntent, caller: Caller) -> Result<v1::Posted, Status> {
-        let PasswordIntent { now, before } = asked;
-        if let Some(before) = before
-            && self.reads.is_known(&before.request.scoped_key(), caller.deadline).await?
-        {
-            return self.carry_out(Ok(before), caller).await;
+    /// Sends the first form of a request, unless an earlier attempt was made in another.
+    async fn ask_once(
+        &self,
+        forms: Vec<PasswordIntent>,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        let mut intents = Vec::new();
+        for PasswordIntent { now, before } in forms {
+            intents.push(now);
+            intents.extend(before);
         }
-        self.carry_out(Ok(now), caller).await
+        let mut intents = intents.into_iter();
+        let first = intents.next().expect("there is always a current secret");
+        for earlier in intents {
+            if self.reads.is_known(&earlier.request.scoped_key(), caller.deadline).await? {
+                return self.carry_out(Ok(earlier), caller).await;
+            }
+        }
+        self.carry_out(Ok(first), caller).await
     }
 
     pub(crate) fn passwords(&self) -> Result<&Passwords, Status> {
@@ -227,6 +272,7 @@ impl Api {
 
 #[cfg(test)]
 mod tests {
+    use access::MacKey;
     use wire::proto::v1::CheckPasswordRequest;
 
     use super::*;
@@ -245,7 +291,7 @@ mod tests {
         let soon = || Instant::now().checked_add(std::time::Duration::from_secs(60)).unwrap();
         let proof = async |cluster: &Passwords, tenant, account, password| {
             let owner = (TenantId(tenant), AccountId::from_u128(account));
-            cluster.proof(owner, read(password).unwrap(), soon()).await.unwrap()
+            cluster.proofs(owner, read(password).unwrap(), soon()).await.unwrap()
         };
         let first = proof(&clusters[0], 1, 1, "834159").await;
         assert_eq!(proof(&clusters[0], 1, 1, "834159").await, first);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use access::MacKey;
+use access::{MacKey, Secrets};
 use ledger::directory::is_name;
 use ledger::{AccountId, Plant, Rejection, TenantId, Time};
 use runtime::Instant;
@@ -32,7 +32,7 @@ const PRODUCT: &str = ".";
 /// Makes payment codes and reads them. Nothing is kept of one: whose it is, and until when, stands in it, under a seal that only whoever has the
 /// secret can make.
 #[derive(Clone, Debug)]
-pub(crate) struct PaymentCodes<'a>(pub(crate) &'a MacKey);
+pub(crate) struct PaymentCodes<'a>(pub(crate) &'a Secrets);
 
 impl PaymentCodes<'_> {
     pub(crate) fn write(
@@ -42,7 +42,7 @@ impl PaymentCodes<'_> {
         until: Time,
         product: &str,
     ) -> String {
-        let seal = self.seal(tenant, payer, until, product);
+        let seal = Self::seal(self.0.current(), tenant, payer, until, product);
         let dot = if product.is_empty() { "" } else { PRODUCT };
         format!("{CODE}{PAYERS}{:032x}{:012x}{seal:032x}{dot}{product}", payer.to_u128(), until.0)
     }
@@ -55,13 +55,16 @@ impl PaymentCodes<'_> {
         let (payer, until) = (part(0, 32)?, part(32, 44)?);
         let (payer, until) = (AccountId::from_u128(payer), Time(u64::try_from(until).ok()?));
         // Seals are compared by what they hash to: how long that takes says nothing of the right one.
-        let hashed = |seal: u128| self.0.derive(b"seen payment code", &seal.to_be_bytes());
-        let is_ours = hashed(part(44, 76)?) == hashed(self.seal(tenant, payer, until, product));
+        let hashed =
+            |seal: u128| self.0.current().derive(b"seen payment code", &seal.to_be_bytes());
+        let shown = hashed(part(44, 76)?);
+        let mut ours = self.0.all().map(|secret| Self::seal(secret, tenant, payer, until, product));
+        let is_ours = ours.any(|seal| hashed(seal) == shown);
         (is_one && is_ours).then_some((payer, until))
     }
 
     fn seal(
-        &self,
+        secret: &MacKey,
         TenantId(tenant): TenantId,
         payer: AccountId,
         until: Time,
@@ -70,7 +73,7 @@ impl PaymentCodes<'_> {
         let payer = payer.to_u128().to_be_bytes();
         let what = [&payer[..], &tenant.to_be_bytes(), &until.0.to_be_bytes(), product.as_bytes()]
             .concat();
-        let mac = self.0.derive(b"payment code", &what);
+        let mac = secret.derive(b"payment code", &what);
         let (first, _) = mac.split_first_chunk().expect("32 bytes have a first half");
         u128::from_be_bytes(*first)
     }
@@ -172,7 +175,7 @@ impl Api {
     fn payment_codes(&self) -> Result<PaymentCodes<'_>, Status> {
         let passwords = self.passwords.as_ref();
         let passwords = passwords.ok_or_else(|| refused(Refusal::NotConfigured("passwords")))?;
-        Ok(PaymentCodes(passwords.secret()))
+        Ok(PaymentCodes(passwords.secrets()))
     }
 
     /// Makes the payer's record, if nobody has said anything of him yet.
@@ -237,7 +240,7 @@ mod tests {
 
     #[test]
     fn a_payment_code_is_read_by_its_tenant_alone() {
-        let secrets = [MacKey::random().unwrap(), MacKey::random().unwrap()];
+        let secrets = [(); 2].map(|()| Secrets::from(MacKey::random().unwrap()));
         let codes = PaymentCodes(&secrets[0]);
         let shown = (AccountId::from_u128(0x0192_0000_0000_7000_8000_0000_0000_0000), Time(77));
         let code = codes.write(TenantId(1), shown.0, shown.1, "");
@@ -245,6 +248,9 @@ mod tests {
         assert_eq!(codes.read(TenantId(1), &code), Some(shown));
         assert_eq!(codes.read(TenantId(2), &code), None);
         assert_eq!(PaymentCodes(&secrets[1]).read(TenantId(1), &code), None);
+        let [old, new] = secrets.each_ref().map(|secret| secret.current().clone());
+        let rotated = Secrets::new(new, vec![old]).unwrap();
+        assert_eq!(PaymentCodes(&rotated).read(TenantId(1), &code), Some(shown));
         for place in [code.len() - 1, code.len() - 34, code.len() - 60] {
             let mut bytes = code.clone().into_bytes();
             bytes[place] = if bytes[place] == b'0' { b'1' } else { b'0' };

@@ -1,6 +1,6 @@
 //! What the shard transport reads: the messages to send, and how far each peer has come.
 
-use crate::cross_shard::channels::{Channel, Numbered, PeerSet};
+use crate::cross_shard::channels::{Channel, Message, Numbered, PeerSet};
 use crate::ledger::Ledger;
 use crate::{AccountId, Command, Key, Request, TenantId};
 
@@ -61,6 +61,28 @@ impl Ledger {
     #[must_use]
     pub fn inbox(&self, peer: u16) -> u64 {
         self.channels.get(peer).map_or(0, |channel| channel.cursors().inbox)
+    }
+
+    /// The number of the oldest payment to a peer that is not settled.
+    #[must_use]
+    pub fn oldest_unsettled(&self, peer: u16) -> Option<u64> {
+        self.channels.get(peer)?.unsettled().next().map(|(number, _)| number)
+    }
+
+    /// Whether this ledger has come as far as a delivery from it presumes: it has sent that message to `to`, and applied what the
+    /// delivery acknowledges.
+    #[must_use]
+    pub fn vouches_for(&self, to: u16, acked: u64, message: Option<&(u64, Message)>) -> bool {
+        let has_sent = |(number, message): &(u64, Message)| {
+            let kept = self
+                .channels
+                .get(to)
+                .and_then(|channel| channel.after(number.saturating_sub(1)).next());
+            // One that it no longer has was acknowledged.
+            *number <= self.last_sent(to)
+                && kept.is_none_or(|kept| kept.number != *number || kept.message == *message)
+        };
+        acked <= self.inbox(to) && message.is_none_or(has_sent)
     }
 
     /// How many payments and notices to a peer are not settled.

@@ -307,6 +307,17 @@ impl Command {
         })
     }
 
+    /// Whether it may be logged on a disk that is too full for payments: cuts, freezes, and the messages and records that they need.
+    #[must_use]
+    pub fn may_use_reserve(&self) -> bool {
+        let bare = self.bare();
+        matches!(bare, Self::Audit { .. })
+            || matches!(
+                bare.operation(),
+                Operation::Cut | Operation::Freeze | Operation::Unfreeze | Operation::Deliver
+            )
+    }
+
     /// What it does, as far as keys are concerned.
     #[must_use]
     #[inline]

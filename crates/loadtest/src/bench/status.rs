@@ -40,7 +40,7 @@ pub(super) async fn ask(
                 shard: u32::from(*shard),
                 stale_ok: true,
                 timeout_ms: u32::try_from(ASK_MAX.as_millis())?,
-                question: Some(Question::Status(StatusQuestion {})),
+                question: Some(Question::Status(StatusQuestion::default())),
             };
             let answer = match channel.unary(&method, encoded(&question)).await {
                 Ok(answer) => answer,

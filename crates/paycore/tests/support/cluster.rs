@@ -103,7 +103,12 @@ impl Cluster {
 
     /// Starts the gateway, for the first time or again.
     pub(crate) fn start_gateway(&mut self) {
-        let topology = self.topology.to_str().unwrap().to_owned();
+        self.start_gateway_with(&self.topology.clone());
+    }
+
+    /// The same, with a topology file of its own.
+    pub(crate) fn start_gateway_with(&mut self, topology: &Path) {
+        let topology = topology.to_str().unwrap().to_owned();
         let flags = self.flags.clone();
         let mut words = vec!["gateway", "--topology", &topology];
         words.extend(flags.iter().map(String::as_str));
@@ -120,6 +125,12 @@ impl Cluster {
     /// Asks the gateway to stop, and waits until it has.
     pub(crate) fn stop_gateway(&mut self) -> ExitStatus {
         stop(self.gateway.take().unwrap())
+    }
+
+    pub(crate) fn kill_gateway(&mut self) {
+        let mut child = self.gateway.take().unwrap();
+        child.kill().unwrap();
+        child.wait().unwrap();
     }
 
     /// Kills a node as a power cut would.

@@ -12,6 +12,7 @@
 pub(crate) mod bank;
 pub(crate) mod collector;
 pub(crate) mod mock_server;
+pub(crate) mod payments;
 pub(crate) mod proxy;
 pub(crate) mod receiver;
 #[path = "../../../ledger/tests/sample/mod.rs"]

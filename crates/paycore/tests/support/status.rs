@@ -17,6 +17,13 @@ impl Cluster {
         get(self.admin_of(name), path)
     }
 
+    /// The values of a process's metric, one for each series that begins with `name`.
+    pub(crate) fn metric(&self, process: &str, name: &str) -> Vec<f64> {
+        let page = self.ask(process, "/metrics").map(|(_, page)| page).unwrap_or_default();
+        let lines = page.lines().filter(|line| line.starts_with(name));
+        lines.map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect()
+    }
+
     /// Where a process's admin port is.
     pub(crate) fn admin_of(&self, name: &str) -> &str {
         &self.admin[name]
@@ -37,7 +44,7 @@ impl Cluster {
         };
         self.runtime.block_on(async {
             let mut node = ShardClient::new(address.connect().await.ok()?);
-            let question = Some(Question::Status(StatusQuestion {}));
+            let question = Some(Question::Status(StatusQuestion::default()));
             let asked = ReadRequest { shard, stale_ok: true, timeout_ms: 1_000, question };
             let answer = node.read(asked).await.ok()?.into_inner().answer?;
             let Answer::Status(status) = answer else {

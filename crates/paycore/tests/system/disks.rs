@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use crate::support::payments::account_on_each;
 use crate::support::sample::Dice;
 use crate::support::{Cluster, sample, until};
 
@@ -340,4 +341,24 @@ fn a_disk_that_fails_stops_its_node_and_nobody_else() {
 
 fn logs(cluster: &Cluster) -> String {
     ["n1", "n2", "n3"].map(|name| cluster.log_of(name)).concat()
+}
+
+#[test]
+fn the_reserve_of_a_full_disk_is_for_backups_audits_and_freezes() {
+    let mut cluster = Cluster::builder().shards(2).start();
+    let accounts = account_on_each(&cluster, 2);
+    let stat = rustix::fs::statvfs(cluster.home.path()).unwrap();
+    cluster.stop_node(1);
+    // A limit that is a third more than what is free.
+    let limit = stat.f_bavail * stat.f_frsize / 3 * 4;
+    cluster.append_config(&format!("[store]\nfree_bytes_min = {limit}\n"));
+    cluster.start_node(1);
+    let pay = format!("transfer {} {} 1.00 --currency CNY --timeout 1s", accounts[0], accounts[1]);
+    until("payments are refused", || cluster.run(&pay).2.find("DISK_FULL"));
+
+    cluster.json(&format!("account freeze {} --scope all --authority judicial", accounts[0]));
+    cluster.json("audit");
+    cluster.json("cluster backup whole --topology cluster.toml");
+    cluster.json("cluster backup store --incremental --topology cluster.toml");
+    assert!(cluster.run(&pay).2.contains("DISK_FULL"));
 }

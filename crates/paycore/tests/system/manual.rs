@@ -11,6 +11,7 @@ mod demo;
 mod examples;
 mod links;
 mod page;
+mod runbooks;
 mod sdk_example;
 mod webhook_example;
 mod wechatpay_example;

@@ -314,7 +314,7 @@ fn no_listener_accepts_the_wrong_certificate() {
     };
     let node = |identity| {
         let mut shard = ShardClient::new(connect(cluster.address(1), identity));
-        let question = Some(Question::Status(StatusQuestion {}));
+        let question = Some(Question::Status(StatusQuestion::default()));
         let asked = ReadRequest { shard: 0, stale_ok: true, timeout_ms: 5_000, question };
         runtime.block_on(shard.read(asked)).is_ok()
     };
@@ -361,7 +361,7 @@ fn no_listener_accepts_the_wrong_certificate() {
     // Who dials is as strict: the certificate is for 127.0.0.1.
     let elsewhere = cluster.address(1).replace("127.0.0.1", "localhost");
     let mut shard = ShardClient::new(connect(elsewhere, Some(good("gateway-1"))));
-    let question = Some(Question::Status(StatusQuestion {}));
+    let question = Some(Question::Status(StatusQuestion::default()));
     let asked = ReadRequest { shard: 0, stale_ok: true, timeout_ms: 5_000, question };
     let refused = runtime.block_on(shard.read(asked)).unwrap_err();
     assert!(format!("{refused:?}").contains("NotValidForName"), "{refused:?}");

@@ -45,6 +45,12 @@ impl Password {
         Self { proof, wrong: 0, locked_until: Time(0) }
     }
 
+    /// Whether it was stored as this proof.
+    #[must_use]
+    pub fn has_proof(self, proof: Proof) -> bool {
+        self.proof == proof
+    }
+
     /// When its lock ends, if it is locked.
     #[must_use]
     pub fn lock_end(self, now: Time) -> Option<Time> {

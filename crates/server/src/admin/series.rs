@@ -31,6 +31,8 @@ series! {
     LOG_BYTES = "paycore_log_written_bytes_total", "Bytes of the log written and synced since the process began.";
     ROOM = "paycore_disk_has_room", "0 when the disk is so full that the node proposes nothing.";
     DAMAGE = "paycore_disk_damage_timestamp_seconds", "When the node last stopped for damaged data on its disk; 0 if never. It survives restarts.";
+    BACKUP_LAG = "paycore_backup_lag_seconds", "Time since the newest moment that a continuous backup has in full, as it last told this node. Take the minimum over nodes.";
+    CERTIFICATE = "paycore_certificate_expiry_timestamp_seconds", "When a certificate of the process expires: ca, cert or public_cert.";
     CLOCK = "paycore_clock_alarm", "1 while the clocks are in this state: off (this one), disagree (the only two), jump (most of them), log_ahead (log time waits for them).";
     CLOCK_OFF = "paycore_clock_alarm_seconds", "How far off the clocks are that an alarm is about; 0 without one.";
 
@@ -43,6 +45,7 @@ series! {
     LOG_TIME = "paycore_ledger_log_timestamp_seconds", "Log time: the newest stamp that the shard's ledger has seen.";
 
     OUTBOX = "paycore_outbox_lag_records", "Messages to other shards that these are not known to have applied: payments and their answers.";
+    IN_TRANSIT = "paycore_in_transit_age_seconds", "On the shard's leader: how long its oldest payment to another shard has been unsettled, counted from the first scrape that saw it.";
 
     TOLD = "paycore_directory_told_timestamp_seconds", "The last time that the meta group has told the shard, as this replica knows it; 0 before the first.";
 

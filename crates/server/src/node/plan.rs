@@ -13,6 +13,7 @@ use consensus::{CheckpointOptions, NodeConfig, PeerTls, ScrubOptions, SpaceOptio
 
 use crate::Ports;
 use crate::admin::Metrics;
+use crate::certificates::Certificates;
 use crate::partition::Partition;
 
 /// What a node is to be.
@@ -100,15 +101,18 @@ impl Plan {
     }
 
     /// Where it lets peers and gateways in, and how it dials its peers.
-    pub(super) fn tls(&self) -> Result<(Acceptor, Option<PeerTls>), Failure> {
-        let Some(files) = &self.files else { return Ok((Acceptor::plaintext(), None)) };
+    pub(super) fn tls(&self) -> Result<(Acceptor, Option<PeerTls>, Certificates), Failure> {
+        let Some(files) = &self.files else {
+            return Ok((Acceptor::plaintext(), None, Certificates::default()));
+        };
         let identity = files.clone().follow()?;
         let acceptor = Acceptor::of(identity.clone(), ClientAuth::Members);
         let acceptor = acceptor.map_err(|why| Failure::config(why.to_string()))?;
+        let certificates = Certificates::new(Some(identity.clone()));
         let peers = PeerTls::new(move |node| {
             let now: Arc<Identity> = Arc::clone(&identity.borrow());
             now.dialler_to(node)
         });
-        Ok((acceptor, Some(peers)))
+        Ok((acceptor, Some(peers), certificates))
     }
 }

@@ -40,7 +40,7 @@ pub(crate) struct Sender {
 struct Target {
     url: Url,
     headers: HeaderMap,
-    /// The keys in force, newest first.
+    /// The keys in force. All of them sign, and the last one encrypts.
     keys: Vec<EndpointKeys>,
 }
 
@@ -89,14 +89,15 @@ impl Sender {
         let mut headers = HeaderMap::new();
         if let Some(header) = body.header() {
             let Some((name, value)) = self.decrypt(endpoint, header) else {
-                tracing::warn!(account = %body.account, "cannot decrypt a webhook's header; restore `callbacks.secret`, or set the endpoint again");
+                tracing::warn!(account = %body.account, "cannot decrypt a webhook's header; add its secret to `callbacks.also_accept`, or set the endpoint again");
                 return Err(DeliveryFailure::Internal);
             };
             headers.insert(name, value);
         }
         let previous = body.secret.checked_sub(1).filter(|_| now < body.old_until);
         let numbers = std::iter::once(body.secret).chain(previous);
-        let keys = numbers.map(|number| self.callbacks.keys(endpoint, number)).collect();
+        let keys =
+            numbers.flat_map(|number| self.callbacks.all_keys(endpoint, number).rev()).collect();
         Ok(Target { url, headers, keys })
     }
 

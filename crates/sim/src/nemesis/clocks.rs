@@ -8,7 +8,7 @@ use super::Nemesis;
 use crate::faults::Fault;
 
 /// An hour.
-const JUMP_MS: i64 = 3_600_000;
+pub(super) const JUMP_MS: i64 = 3_600_000;
 
 /// How long a node that takes part may need until its clock is settled: some beats.
 const SETTLED: Duration = Duration::from_secs(1);

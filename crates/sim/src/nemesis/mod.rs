@@ -10,6 +10,7 @@ mod disks;
 mod ends;
 mod gateways;
 mod groups;
+mod lasting;
 mod members;
 mod network;
 mod nodes;

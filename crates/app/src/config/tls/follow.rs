@@ -1,9 +1,10 @@
 //! An identity that follows its files.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use access::tls::Identity;
+use access::tls::{Expiry, Identity};
+use jiff::Timestamp;
 use tokio::sync::watch;
 
 use super::Files;
@@ -12,6 +13,36 @@ use crate::stamp::Stamp;
 
 /// How often the files are looked at: certificates are replaced days before they end.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+/// How often the log repeats that a certificate expires.
+const REMIND_EVERY: Duration = Duration::from_secs(60 * 60);
+
+/// Logs certificates that expire soon or have expired: at once when that changes, and then every hour.
+#[derive(Default)]
+struct Reminder {
+    last: Option<(Instant, Vec<(Expiry, bool)>)>,
+}
+
+impl Reminder {
+    fn check(&mut self, expiries: &[Expiry]) {
+        let now_s = Timestamp::now().as_second();
+        let due = expiries.iter().filter(|one| one.at_s < now_s.saturating_add(Expiry::WARNING_S));
+        let due: Vec<_> = due.map(|one| (*one, one.at_s < now_s)).collect();
+        if self.last.as_ref().is_some_and(|(at, said)| *said == due && at.elapsed() < REMIND_EVERY)
+        {
+            return;
+        }
+        for (Expiry { certificate, at_s }, has_expired) in due.iter().copied() {
+            let at = Timestamp::from_second(at_s).unwrap_or_default();
+            if has_expired {
+                tracing::error!(certificate, %at, "a TLS certificate has expired, so new connections fail; renew it");
+            } else {
+                tracing::warn!(certificate, %at, "a TLS certificate expires soon; renew it");
+            }
+        }
+        self.last = Some((Instant::now(), due));
+    }
+}
 
 impl Files {
     /// Reads them, and again whenever one of them changes, as long as somebody holds the channel. Needs a runtime around
@@ -29,7 +60,9 @@ impl Files {
 
     async fn look(self, mut seen: Vec<Option<Stamp>>, identity: watch::Sender<Arc<Identity>>) {
         let mut turns = tokio::time::interval(LOOK_EVERY);
+        let (mut reminder, mut expiries) = (Reminder::default(), identity.borrow().expiries());
         loop {
+            reminder.check(&expiries);
             tokio::select! {
                 _ = turns.tick() => {}
                 () = identity.closed() => return,
@@ -47,6 +80,7 @@ impl Files {
                 None => {}
                 Some(Ok(new)) => {
                     tracing::info!(cert = %self.cert.display(), "certificates read again");
+                    expiries = new.expiries();
                     identity.send_replace(Arc::new(new));
                 }
                 Some(Err(wrong)) => {

@@ -1,9 +1,9 @@
 //! Which settings of a topology its stored data depends on.
 
+use access::MacKey;
 use wire::FixedSettings;
 
 use super::Topology;
-use crate::config::secret;
 
 impl Topology {
     /// The banks' names and numbers, and the fingerprints of the secrets that this machine can read.
@@ -16,13 +16,14 @@ impl Topology {
                 (format!("banks.{number}.name"), name.clone()),
             ]
         });
+        let directory = self.directory();
         let secrets = [
-            ("passwords.secret", self.passwords.as_ref().map(|spec| &spec.secret)),
-            ("callbacks.secret", self.callbacks.as_ref().map(|spec| &spec.secret)),
+            ("passwords.secret", self.passwords.as_ref().map(|spec| spec.read(directory))),
+            ("callbacks.secret", self.callbacks.as_ref().map(|spec| spec.secrets(directory))),
         ];
-        let secrets = secrets.into_iter().filter_map(|(key, file)| {
-            let secret = secret::read(&self.directory().join(file?)).ok()?;
-            Some((key.to_owned(), format!("fingerprint:{}", secret.fingerprint())))
+        let secrets = secrets.into_iter().filter_map(|(key, secrets)| {
+            let value = FixedSettings::secrets(secrets?.ok()?.all().map(MacKey::fingerprint));
+            Some((key.to_owned(), value))
         });
         banks.chain(secrets).collect()
     }

@@ -38,6 +38,11 @@ const STATE_WAIT_MAX: Duration = Duration::from_secs(30);
 /// How long a request may wait to be proposed.
 const DECIDE_MAX: Duration = Duration::from_secs(5);
 
+/// The longest message for a backup: a full page of the log, and then the longest entry.
+const BACKUP_MESSAGE_BYTES_MAX: usize = 32 << 20;
+
+pub(super) type BackupClient = ClusterClient<Channel>;
+
 /// One change of one shard, asked of its leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Ask {
@@ -107,6 +112,12 @@ impl AdminClient {
             Some(tls) => endpoint.tls_config(tls.clone()).map_err(|why| unreachable(&why))?,
         };
         endpoint.connect().await.map_err(|why| unreachable(&why))
+    }
+
+    /// A connection for a continuous backup. Its calls have no time-out of their own.
+    pub(super) async fn for_backup(&self, address: &str) -> Result<BackupClient, Failure> {
+        Ok(ClusterClient::new(self.channel(address, None).await?)
+            .max_decoding_message_size(BACKUP_MESSAGE_BYTES_MAX))
     }
 
     /// How a node does; nothing, when it does not answer.

@@ -96,15 +96,12 @@ impl Operator {
             self.screen.say(format_args!("shard {group} of {}", shards.meta()));
             receive(stream?, folder).await?;
         }
-        let written = dir.to_path_buf();
-        let proving = tokio::task::spawn_blocking(move || backup::prove(&written, shards));
-        let proven = proving.await.map_err(|why| Failure::internal(why.to_string()))??;
-        let named = (cluster.to_owned(), jiff::Timestamp::now().to_string());
-        let all = (proven.groups, proven.sums);
-        let mut manifest = Manifest::new(named, (cut, shards.count()), all);
-        manifest.settings = view.fixed_settings().into_iter().collect();
-        backup::write(dir, &manifest)?;
-        Ok(manifest)
+        let (dir, cluster) = (dir.to_path_buf(), cluster.to_owned());
+        let settings = view.fixed_settings().into_iter().collect();
+        let proving = tokio::task::spawn_blocking(move || {
+            backup::complete(&dir, shards, &cluster, cut, settings)
+        });
+        proving.await.map_err(|why| Failure::internal(why.to_string()))?
     }
 
     /// Begins the cut on the first shard.
@@ -140,7 +137,7 @@ impl Operator {
 
 /// Whom to ask for a group's state: its followers that answer, the least behind first among those of equal load; its
 /// leader last.
-fn sources(view: &View, group: u16) -> Vec<u64> {
+pub(super) fn sources(view: &View, group: u16) -> Vec<u64> {
     let Some(shard) = view.group_of(group) else { return Vec::new() };
     let mut nodes: Vec<u64> =
         shard.voters.iter().copied().filter(|node| view.is_up(*node)).collect();

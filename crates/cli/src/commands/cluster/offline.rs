@@ -4,9 +4,12 @@ use std::path::{Path, PathBuf};
 
 use consensus::NodeConfig;
 use consensus::backup::{Folder, RestoreError, RestoreId, restore_node};
+use jiff::Timestamp;
 use serde::Serialize;
+use tempfile::TempDir;
 
-use crate::backup::{self, Manifest};
+use crate::backup::store::{Location, Store};
+use crate::backup::{self, Manifest, time_text};
 use app::Invocation;
 use app::config::{StoreKind, Topology};
 use app::exit::Failure;
@@ -14,8 +17,54 @@ use app::output::{Paint, Show};
 use app::settings_file::SettingsFile;
 use wire::FixedSettings;
 
-/// A restore id older than a day probably belongs to an earlier restore.
-const RESTORE_ID_FRESH_MS: u64 = 24 * 60 * 60 * 1_000;
+/// Flags that choose a state of a continuous backup.
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct Point {
+    /// Time to go back to, such as 2026-12-31T23:59:00+08:00; needs a continuous backup [default: its end]
+    #[arg(long, value_name = "TIME")]
+    until: Option<Timestamp>,
+    /// File with the age private key of an encrypted backup
+    #[arg(long, value_name = "FILE")]
+    identity: Option<PathBuf>,
+}
+
+/// A backup folder: the one that was named, or one made from a store.
+struct Source {
+    dir: PathBuf,
+    manifest: Manifest,
+    /// Of a store: the time that gives this state, and up to when it is complete.
+    times: Option<(u64, u64)>,
+    _temporary: Option<TempDir>,
+}
+
+impl Source {
+    /// A store is replayed in a temporary directory below `scratch`, and proven.
+    fn open(path: &Path, point: &Point, scratch: &Path) -> Result<Self, Failure> {
+        let location = Location::of(path)?;
+        if !location.is_store() {
+            let manifest = backup::read(path)?;
+            if point.until.is_some() {
+                return Err(Failure::usage(format!(
+                    "--until: {location} is a single backup, of {}",
+                    manifest.taken_at
+                )));
+            }
+            return Ok(Self { dir: path.to_owned(), manifest, times: None, _temporary: None });
+        }
+        let store = Store::open(&location)?;
+        let keys = store.identities(point.identity.as_deref())?;
+        let until_ms = point.until.map(|until| u64::try_from(until.as_millisecond()).unwrap_or(0));
+        let folder = backup::work_in(scratch)?;
+        let extracted = store.extract(until_ms, &keys, folder.path())?;
+        let times = Some((extracted.until_ms, extracted.complete_ms));
+        Ok(Self {
+            dir: folder.path().to_owned(),
+            manifest: extracted.manifest,
+            times,
+            _temporary: Some(folder),
+        })
+    }
+}
 
 /// A backup that was checked.
 #[derive(Debug, Serialize)]
@@ -50,9 +99,11 @@ impl Show for Checked {
 }
 
 /// Checks a backup: every byte, every record, the books.
-pub(super) fn check(dir: &Path, around: &Invocation) -> Result<(), Failure> {
-    let manifest = backup::read(dir)?;
-    let backup::Proof { problems } = backup::check(dir, &manifest)?;
+pub(super) fn check(dir: &Path, point: &Point, around: &Invocation) -> Result<(), Failure> {
+    app::private_files::restrict_new();
+    let Source { manifest, times, .. } = Source::open(dir, point, &std::env::temp_dir())?;
+    let backup::Proof { problems } =
+        if times.is_some() { backup::Proof::default() } else { backup::check(dir, &manifest)? };
     let line = |problem: backup::Problem| Line { file: problem.file, what: problem.what };
     let problems: Vec<Line> = problems.into_iter().map(line).collect();
     let first = problems.first().map(|line| format!("{}: {}", line.file, line.what));
@@ -72,6 +123,8 @@ pub(super) struct RestoreRequest<'a> {
     pub(super) data: &'a Path,
     /// What the first node's restoration said, on all others.
     pub(super) birth: Option<RestoreId>,
+    pub(super) point: &'a Point,
+    pub(super) is_drill: bool,
 }
 
 /// A node's directory that was made.
@@ -82,6 +135,13 @@ struct Ready {
     birth: String,
     cut: u64,
     groups: Vec<Group>,
+    drill: bool,
+    /// Of a continuous backup: what the other nodes must be given as `--until`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    until: Option<String>,
+    /// Of a continuous backup: everything that was acknowledged before this is restored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    complete_until: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -93,9 +153,14 @@ struct Group {
 
 impl Show for Ready {
     fn text(&self, paint: Paint) -> String {
-        let Self { node, data, birth, cut, groups } = self;
+        let Self { node, data, birth, cut, groups, drill, until, complete_until } = self;
+        let reach = complete_until
+            .as_ref()
+            .map_or(format!("cut {cut}"), |time| format!("complete until {time}"));
+        let drill = if *drill { " · a drill: no bank and no webhook is called" } else { "" };
+        let until = until.as_ref().map(|until| format!(" --until {until}")).unwrap_or_default();
         format!(
-            "{} node {node} in {} · cut {cut} · {} ledgers\nevery other node of this cluster: --birth {birth}",
+            "{} node {node} in {} · {reach} · {} ledgers{drill}\nevery other node of this cluster: --restore-id {birth}{until}",
             paint.good("restored"),
             data.display(),
             groups.len(),
@@ -109,8 +174,16 @@ pub(super) fn restore(
     topology: &Topology,
     around: &Invocation,
 ) -> Result<(), Failure> {
-    let manifest = backup::read(order.dir)?;
     let config = config(order, topology)?;
+    // Before a replay, which may take long.
+    if std::fs::read_dir(order.data)
+        .is_ok_and(|mut entries| entries.any(|it| it.is_ok_and(|it| !backup::is_work(&it.path()))))
+    {
+        return Err(not_restored(&RestoreError::NotEmpty(order.data.to_owned())));
+    }
+    check_restore_id(order, &config, around)?;
+    let source = Source::open(order.dir, order.point, &scratch(order)?)?;
+    let Source { dir, manifest, times, .. } = &source;
     if config.shards.count() != manifest.shards {
         let (has, wants) = (manifest.shards, config.shards.count());
         let what = format!(
@@ -118,11 +191,17 @@ pub(super) fn restore(
         );
         return Err(Failure::coded("BACKUP_MISMATCH", what));
     }
-    let folders = folders(order.dir, &manifest)?;
-    let birth = restore_id(order.birth, around);
-    let settings = settings(&manifest, topology)?;
-    let restored = restore_node(&config, birth, &folders).map_err(|why| not_restored(&why))?;
-    SettingsFile::open(order.data)?.record(&settings, &FixedSettings::default())?;
+    let folders = folders(dir, manifest)?;
+    let birth = order.birth.unwrap_or_else(|| new_restore_id(order, &config));
+    let settings = settings(manifest, topology)?.with_drill(birth.is_drill());
+    // Recorded before the node can start, or an interrupted drill could call banks.
+    let record = || {
+        let recorded = SettingsFile::open(order.data)
+            .and_then(|mut file| file.record(&settings, &FixedSettings::default()));
+        recorded.map(drop).map_err(|why| std::io::Error::other(why.to_string()))
+    };
+    let restored =
+        restore_node(&config, birth, &folders, record).map_err(|why| not_restored(&why))?;
     let groups = restored.into_iter().map(|restored| Group {
         group: restored.group,
         index: restored.index,
@@ -134,20 +213,65 @@ pub(super) fn restore(
         birth: backup::hex(&birth.0),
         cut: manifest.cut,
         groups: groups.collect(),
+        drill: settings.is_drill(),
+        until: times.map(|(until_ms, _)| time_text(until_ms)),
+        complete_until: times.map(|(_, complete_ms)| time_text(complete_ms)),
     })
 }
 
-/// The id that the operator passed, or a new one.
-fn restore_id(given: Option<RestoreId>, around: &Invocation) -> RestoreId {
-    let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
-    let id = given.unwrap_or_else(|| RestoreId::new(now_ms, rand::random()));
-    if id.made_ms().is_none_or(|made_ms| made_ms.abs_diff(now_ms) > RESTORE_ID_FRESH_MS) {
-        around.screen.say(format_args!(
-            "warning: this restore id was not printed by a restore in the last day. An id serves one cluster only: \
-             a second cluster restored with it gives out the same transfer names"
-        ));
+/// Where a store is replayed: in the data directory, which is on a disk with room and may be all that can be written.
+fn scratch(order: &RestoreRequest<'_>) -> Result<PathBuf, Failure> {
+    if Location::of(order.dir)?.is_store() {
+        let failed = |why| Failure::io(order.data.display(), &why);
+        std::fs::create_dir_all(order.data).map_err(failed)?;
+        for left in std::fs::read_dir(order.data)
+            .map_err(failed)?
+            .flatten()
+            .filter(|it| backup::is_work(&it.path()))
+        {
+            std::fs::remove_dir_all(left.path()).map_err(failed)?;
+        }
     }
-    id
+    Ok(order.data.to_owned())
+}
+
+fn new_restore_id(order: &RestoreRequest<'_>, config: &NodeConfig) -> RestoreId {
+    let now_ms = u64::try_from(Timestamp::now().as_millisecond()).unwrap_or(0);
+    let place = config
+        .peers
+        .keys()
+        .position(|node| *node == order.node)
+        .and_then(|place| u16::try_from(place).ok());
+    RestoreId::new(now_ms, place.unwrap_or(0), order.is_drill, rand::random())
+}
+
+/// Refuses an id that would begin a second cluster.
+fn check_restore_id(
+    order: &RestoreRequest<'_>,
+    config: &NodeConfig,
+    around: &Invocation,
+) -> Result<(), Failure> {
+    let Some(id) = order.birth else { return Ok(()) };
+    let first = id.first_node(config.peers.keys().copied());
+    let what = if first == Some(order.node) {
+        format!(
+            "--restore-id: node {} has printed this id. A second cluster with it would give out the same transfer names",
+            order.node
+        )
+    } else if first.is_none() && id.first_node(0..).is_some() {
+        "--restore-id: the node that printed this id is not in this topology".to_owned()
+    } else if order.is_drill && !id.is_drill() {
+        "--drill: the first node of this restore was restored without it".to_owned()
+    } else {
+        if first.is_none() {
+            around.screen.warn(format_args!(
+                "this release did not print this restore id. Use it for one cluster only: a second one would give out the same transfer names"
+            ));
+        }
+        return Ok(());
+    };
+    Err(Failure::usage(what)
+        .with_hint("empty every node's directory, and restore the first node without --restore-id"))
 }
 
 /// The backup's fixed settings, provided that the topology agrees with them.

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use access::tls::Expiry;
+use jiff::Timestamp;
 use serde::Serialize;
 use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
 
@@ -22,6 +24,8 @@ pub(super) struct Status {
     /// What to do about a jump of the clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock_advice: Option<String>,
+    /// It was restored for a drill.
+    drill: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -48,6 +52,8 @@ struct NodeLine {
     disk: Option<String>,
     free_bytes: Option<u64>,
     total_bytes: Option<u64>,
+    /// When the first of its certificates expires, in RFC 3339.
+    certificate_expires: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -106,6 +112,7 @@ impl Status {
             group_warnings: view.group_warnings(),
             zone_warnings: zones::warnings(view),
             clock_advice: super::clock::advice(view),
+            drill: view.fixed_settings().is_drill(),
         }
     }
 }
@@ -144,6 +151,7 @@ impl NodeLine {
             disk,
             free_bytes: bytes(|status| status.free_bytes),
             total_bytes: bytes(|status| status.total_bytes),
+            certificate_expires: status.and_then(certificate_expiry).map(|at| at.to_string()),
         }
     }
 }
@@ -157,7 +165,16 @@ fn warnings(view: &View, status: &NodeStatus) -> Vec<String> {
             format!("it is at {address}, but node {other} dials {dialled}; correct the topology file of node {other}")
         }
     });
-    links.chain(view.changed_setting(*node_id).map(|changed| changed.to_string())).collect()
+    let soon_s = Timestamp::now().as_second().saturating_add(Expiry::WARNING_S);
+    let expiry = certificate_expiry(status).filter(|at| at.as_second() < soon_s);
+    let expiry = expiry.map(|at| format!("a certificate expires at {at}; renew it"));
+    let changed = view.changed_setting(*node_id).map(|changed| changed.to_string());
+    links.chain(changed).chain(expiry).collect()
+}
+
+fn certificate_expiry(status: &NodeStatus) -> Option<Timestamp> {
+    let at = Timestamp::from_second(status.certificate_expiry_s).ok();
+    at.filter(|_| status.certificate_expiry_s > 0)
 }
 
 impl GroupLine {
@@ -237,6 +254,15 @@ impl Show for Status {
         let mut text = format!("{}\n\n{}", aligned(&nodes, paint), aligned(&shards, paint));
         if let Some(meta) = self.shards.iter().find(|shard| shard.meta) {
             let _ = write!(text, "\n\nmeta is shard {} to the other commands", meta.shard);
+        }
+        let expiries = self.nodes.iter();
+        let expiries =
+            expiries.filter_map(|node| Some((node.certificate_expires.as_ref()?, node.node)));
+        if let Some((at, node)) = expiries.min() {
+            let _ = write!(text, "\ncertificates are valid until {at} (node {node} is the first)");
+        }
+        if self.drill {
+            let _ = write!(text, "\nthis cluster is a drill: no bank and no webhook is called");
         }
         for shard in firsts().filter(|shard| shard.changing) {
             let _ = write!(text, "\ngroup {}: a change of voters is not complete", shard.group);

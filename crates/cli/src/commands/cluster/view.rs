@@ -150,7 +150,7 @@ impl View {
     /// A fixed setting in which a node differs from the voters.
     pub(super) fn changed_setting(&self, node: u64) -> Option<ChangedSetting> {
         let its = self.status(node)?.fixed_settings.clone().into_iter().collect();
-        self.fixed_settings().merged(&its, &FixedSettings::default()).err()
+        self.fixed_settings().difference(&its)
     }
 
     /// The group that carries a shard.

@@ -77,7 +77,7 @@ fn run_pages(has_curl: bool) {
 }
 
 /// A line of an example, with a check of what its comment promises.
-fn checked(line: &str) -> String {
+pub(super) fn checked(line: &str) -> String {
     let expect = |(command, text): (&str, &str), test: &str| {
         format!(
             "status=0; output=$(set +x; {command} 2>&1) || status=$?\n\

@@ -1,0 +1,331 @@
+//! A store's documents: what it is, its bases and its segments.
+//!
+//! Each is a line with the XXH3-128 checksum of all that follows, a line of JSON, and for a segment its payload.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Read, Write};
+use std::path::Path;
+
+use app::exit::Failure;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use bytes::Bytes;
+use prost::Message as _;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use storage::store::Offer;
+use wire::proto::cluster::LogPage;
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::encryption::{Identities, encrypt};
+use super::objects::{Location, Objects};
+
+/// The layout of a store. A release reads its own and those before it.
+const FORMAT: u32 = 1;
+
+const ABOUT_NAME: &str = "store";
+
+/// The longest document that is read: several times the longest segment.
+const DOCUMENT_BYTES_MAX: u64 = 512 << 20;
+
+/// What a store is.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct About {
+    format: u32,
+    /// Random. Every document repeats it, so that one from another store is noticed.
+    pub(crate) id: String,
+    pub(crate) cluster: String,
+    pub(crate) shards: u16,
+    /// The age public keys that its data is encrypted to.
+    pub(crate) recipients: Vec<String>,
+}
+
+/// A checkpoint of every group.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Base {
+    /// The first segment that it needs.
+    pub(crate) number: u64,
+    pub(crate) chain: u64,
+    /// The earliest time that it restores to.
+    pub(crate) from_ms: u64,
+    /// [`Segment::log_bytes`] when it was begun.
+    pub(crate) log_bytes: u64,
+    pub(crate) groups: Vec<BaseGroup>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct BaseGroup {
+    pub(crate) id: u32,
+    /// The node that it was read from. Only that one's volumes begin and end where the stored ones do.
+    pub(crate) node: u64,
+    pub(crate) shards: Vec<BaseShard>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct BaseShard {
+    /// The lengths and digests of its files, in base64.
+    offer: String,
+    /// The objects with its pages, and then with each volume.
+    pub(crate) files: Vec<String>,
+}
+
+/// What a segment says about itself, and all that a writer needs to go on behind it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Segment {
+    /// From 1 on, without gaps.
+    pub(crate) number: u64,
+    /// The number of its chain's first segment.
+    pub(crate) chain: u64,
+    /// No entry has a later time. It rises with each segment.
+    pub(crate) at_ms: u64,
+    /// The chain has everything that was acknowledged before this.
+    pub(crate) complete_ms: u64,
+    /// By group: the last entry that the chain has.
+    pub(crate) cursors: BTreeMap<u32, u64>,
+    /// Bytes of entries in all segments so far.
+    pub(crate) log_bytes: u64,
+    /// The ids of the nodes' data directories, by which the cluster is recognised.
+    pub(crate) disks: BTreeSet<String>,
+    /// The topology settings that the data depends on.
+    pub(crate) settings: BTreeMap<String, String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Document<T> {
+    store: String,
+    name: String,
+    content: T,
+}
+
+impl BaseShard {
+    pub(crate) fn new(offer: &Offer, files: Vec<String>) -> Self {
+        Self { offer: BASE64.encode(offer.encode()), files }
+    }
+
+    pub(crate) fn offer(&self) -> Result<Offer, Failure> {
+        let offer =
+            Offer::decode(&BASE64.decode(&self.offer).unwrap_or_default(), Path::new("a base"));
+        offer.map_err(|why| Failure::coded("BACKUP_DAMAGED", why.to_string()))
+    }
+}
+
+impl Base {
+    /// Its shards in order, the meta group last.
+    pub(crate) fn shards(&self) -> impl Iterator<Item = &BaseShard> {
+        self.groups.iter().flat_map(|group| &group.shards)
+    }
+}
+
+pub(super) fn base_name(number: u64) -> String {
+    format!("bases/{number:012}")
+}
+
+pub(super) fn segment_name(number: u64) -> String {
+    format!("log/{number:012}")
+}
+
+/// The number in the name of a base, a segment or a file.
+pub(super) fn number_of(name: &str) -> Option<u64> {
+    name.split('/').nth(1)?.parse().ok()
+}
+
+/// An open store.
+pub(crate) struct Store {
+    pub(super) objects: Objects,
+    pub(crate) about: About,
+}
+
+impl Store {
+    /// Opens a store that exists.
+    pub(crate) fn open(location: &Location) -> Result<Self, Failure> {
+        let objects = Objects::open(location)?;
+        let missing = || {
+            Failure::coded(
+                "BACKUP_UNFINISHED",
+                format!("{location}/{ABOUT_NAME} is missing, so this is no continuous backup"),
+            )
+        };
+        let (document, _) = read::<About>(&objects, ABOUT_NAME)?.ok_or_else(missing)?;
+        if document.content.format > FORMAT {
+            return Err(objects.damaged(ABOUT_NAME, "it was made by a later release"));
+        }
+        Ok(Self { objects, about: document.content })
+    }
+
+    /// Opens a cluster's store, or creates it where there is nothing.
+    pub(crate) fn open_or_create(
+        location: &Location,
+        cluster: &str,
+        shards: u16,
+        recipients: &[String],
+    ) -> Result<Self, Failure> {
+        let objects = Objects::open(location)?;
+        if objects.read(ABOUT_NAME)?.is_none() {
+            if objects.list("", "")?.iter().any(|(name, _)| !name.starts_with(".tmp")) {
+                let what = format!("{location} is not empty, and is no continuous backup");
+                return Err(Failure::coded("DIRECTORY_NOT_EMPTY", what));
+            }
+            let id = format!("{:032x}", rand::random::<u128>());
+            let about = About {
+                format: FORMAT,
+                id,
+                cluster: cluster.to_owned(),
+                shards,
+                recipients: recipients.to_vec(),
+            };
+            let store = Self { objects, about };
+            store.create(ABOUT_NAME, &store.about, &[])?;
+            return Ok(store);
+        }
+        let store = Self::open(location)?;
+        let known = &store.about.recipients;
+        if !recipients.is_empty() && BTreeSet::from_iter(recipients) != BTreeSet::from_iter(known) {
+            let what = if known.is_empty() {
+                "is not encrypted".to_owned()
+            } else {
+                format!("is encrypted to {}", known.join(" and "))
+            };
+            return Err(Failure::config(format!("--encrypt-to: {location} {what}"))
+                .with_hint("a store keeps its keys; use a new location for others"));
+        }
+        Ok(store)
+    }
+
+    pub(crate) const fn location(&self) -> &Location {
+        &self.objects.location
+    }
+
+    /// The keys that read it.
+    pub(crate) fn identities(&self, file: Option<&Path>) -> Result<Identities, Failure> {
+        Identities::read(file, &self.about.recipients, &self.location().to_string())
+    }
+
+    /// The numbers of its bases, oldest first.
+    pub(crate) fn base_numbers(&self) -> Result<Vec<u64>, Failure> {
+        Ok(self.objects.list("bases", "")?.iter().filter_map(|(name, _)| number_of(name)).collect())
+    }
+
+    pub(crate) fn base(&self, number: u64) -> Result<Base, Failure> {
+        Ok(self.document(&base_name(number))?.0)
+    }
+
+    /// Its newest base and its last segment.
+    pub(crate) fn newest(&self) -> Result<(Option<Base>, Option<Segment>), Failure> {
+        let base = self.base_numbers()?.pop().map(|number| self.base(number)).transpose()?;
+        let first = base.as_ref().map(|base| base.number);
+        let listed = self.objects.list("log", &first.map(segment_name).unwrap_or_default())?;
+        let last = listed.iter().filter_map(|(name, _)| number_of(name)).chain(first).max();
+        Ok((base, last.map(|last| self.segment(last)).transpose()?))
+    }
+
+    pub(super) fn segment(&self, number: u64) -> Result<Segment, Failure> {
+        Ok(self.document(&segment_name(number))?.0)
+    }
+
+    /// The last segment of a chain, searched backwards from a later one.
+    pub(crate) fn end_of_chain(&self, chain: u64, mut later: Segment) -> Result<Segment, Failure> {
+        while later.chain > chain {
+            later = self.segment(later.chain.saturating_sub(1))?;
+        }
+        Ok(later)
+    }
+
+    /// A segment with its entries.
+    pub(super) fn read_segment(
+        &self,
+        number: u64,
+        keys: &Identities,
+    ) -> Result<(Segment, Vec<LogPage>), Failure> {
+        let name = segment_name(number);
+        let (segment, payload) = self.document(&name)?;
+        let mut plain = Vec::new();
+        let mut reader = keys
+            .decrypt(io::Cursor::new(payload))
+            .map_err(|why| self.objects.damaged(&name, why))?;
+        reader.read_to_end(&mut plain).map_err(|why| self.objects.damaged(&name, why))?;
+        let (mut plain, mut pages) = (Bytes::from(plain), Vec::new());
+        while !plain.is_empty() {
+            pages.push(
+                LogPage::decode_length_delimited(&mut plain)
+                    .map_err(|why| self.objects.damaged(&name, why))?,
+            );
+        }
+        Ok((segment, pages))
+    }
+
+    /// Stores a segment, and returns its length.
+    pub(crate) fn add_segment(&self, segment: &Segment, pages: &[LogPage]) -> Result<u64, Failure> {
+        let (name, mut payload) = (segment_name(segment.number), Vec::new());
+        let fill = |out: &mut dyn Write| {
+            pages.iter().try_for_each(|page| out.write_all(&page.encode_length_delimited_to_vec()))
+        };
+        encrypt(&self.about.recipients, &mut payload, fill)
+            .map_err(|why| self.objects.failed(&name, why))?;
+        self.create(&name, segment, &payload)
+    }
+
+    /// Lists a base whose files are stored, and returns the document's length.
+    pub(crate) fn add_base(&self, base: &Base) -> Result<u64, Failure> {
+        self.create(&base_name(base.number), base, &[])
+    }
+
+    /// Stores a file of a base, and returns its name.
+    pub(crate) fn add_file(
+        &self,
+        base: u64,
+        digest: u128,
+        fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    ) -> Result<String, Failure> {
+        let name = format!("files/{base:012}/{digest:032x}");
+        self.objects.write(&name, |out| encrypt(&self.about.recipients, out, fill))?;
+        Ok(name)
+    }
+
+    fn create(&self, name: &str, content: &impl Serialize, payload: &[u8]) -> Result<u64, Failure> {
+        let document = Document { store: self.about.id.clone(), name: name.to_owned(), content };
+        let json =
+            serde_json::to_vec(&document).map_err(|why| Failure::internal(why.to_string()))?;
+        let covered = [&json[..], b"\n", payload].concat();
+        let bytes = [checksum_line(&covered).as_bytes(), &covered].concat();
+        let len = bytes.len() as u64;
+        self.objects.create(name, bytes).map(|()| len)
+    }
+
+    fn document<T: DeserializeOwned>(&self, name: &str) -> Result<(T, Vec<u8>), Failure> {
+        let (document, payload) = read(&self.objects, name)?
+            .ok_or_else(|| self.objects.damaged(name, "it is missing"))?;
+        if document.store != self.about.id {
+            return Err(self.objects.damaged(name, "it belongs to another backup"));
+        }
+        Ok((document.content, payload))
+    }
+}
+
+fn checksum_line(covered: &[u8]) -> String {
+    format!("{:032x}\n", xxh3_128(covered))
+}
+
+type WithPayload<T> = (Document<T>, Vec<u8>);
+
+fn read<T: DeserializeOwned>(
+    objects: &Objects,
+    name: &str,
+) -> Result<Option<WithPayload<T>>, Failure> {
+    let Some((download, _)) = objects.read(name)? else { return Ok(None) };
+    let mut bytes = Vec::new();
+    download
+        .take(DOCUMENT_BYTES_MAX)
+        .read_to_end(&mut bytes)
+        .map_err(|why| objects.failed(name, why))?;
+    let (checksum, covered) = bytes.split_at_checked(checksum_line(&[]).len()).unwrap_or_default();
+    if checksum != checksum_line(covered).as_bytes() {
+        return Err(objects.damaged(name, "its checksum differs"));
+    }
+    let mut parts = covered.splitn(2, |byte| *byte == b'\n');
+    let document: Document<T> = serde_json::from_slice(parts.next().unwrap_or_default())
+        .map_err(|why| objects.damaged(name, why))?;
+    if document.name != name {
+        return Err(objects.damaged(name, format!("it is a copy of {}", document.name)));
+    }
+    Ok(Some((document, parts.next().unwrap_or_default().to_vec())))
+}

@@ -1,0 +1,178 @@
+//! Makes an ordinary backup folder from a store, as of some time.
+
+use std::io::{self, Read};
+use std::path::Path;
+
+use app::exit::Failure;
+use consensus::backup::{Replay, ReplayError, install};
+use ledger::{Books, GroupId, Shards, Time};
+use storage::store::Offer;
+use xxhash_rust::xxh3::Xxh3;
+
+use super::catalog::{Base, Segment, Store, base_name};
+use super::encryption::Identities;
+use crate::backup::{self, Manifest, time_text};
+
+/// Entries that may wait for another group's log. With more, that log is taken to have ended.
+const WAITING_BYTES_MAX: usize = 1 << 30;
+
+/// What was extracted.
+pub(crate) struct Extracted {
+    pub(crate) manifest: Manifest,
+    /// Asking for this time again gives the same state, however the store has grown.
+    pub(crate) until_ms: u64,
+    /// Everything that was acknowledged before this is included.
+    pub(crate) complete_ms: u64,
+}
+
+impl Store {
+    /// Writes the state at `until_ms`, or the newest one, into an empty folder, and proves it.
+    pub(crate) fn extract(
+        &self,
+        until_ms: Option<u64>,
+        keys: &Identities,
+        dir: &Path,
+    ) -> Result<Extracted, Failure> {
+        let (base, end, until_ms) = self.choose(until_ms)?;
+        let name = base_name(base.number);
+        let shards = Shards::new(self.about.shards)
+            .ok_or_else(|| self.objects.damaged("store", "its shard count is out of range"))?;
+        let work = backup::work_in(dir)?;
+        for (shard, stored) in (0..).zip(base.shards()) {
+            self.download(
+                work.path(),
+                Books { shard, shards },
+                (stored.offer()?, &stored.files),
+                keys,
+            )?;
+        }
+        let groups: Vec<_> = base.groups.iter().map(|group| GroupId::from_bits(group.id)).collect();
+        let replay =
+            Replay::open(work.path(), shards, &groups, &products::Business, Time(until_ms));
+        let mut replay = replay.map_err(|why| self.objects.damaged(&name, why))?;
+
+        let mut last = Segment::default();
+        for number in base.number..=end {
+            let (segment, pages) = self.read_segment(number, keys)?;
+            for page in pages {
+                let group = GroupId::from_bits(page.group_id);
+                (page.first_index..)
+                    .zip(page.entries)
+                    .for_each(|(index, entry)| replay.add(group, index, entry));
+            }
+            replay
+                .advance()
+                .map_err(|why| self.objects.failed(&super::catalog::segment_name(number), why))?;
+            last = segment;
+            if last.complete_ms >= until_ms
+                || last.at_ms == until_ms
+                || replay.waiting_bytes() > WAITING_BYTES_MAX
+            {
+                break;
+            }
+        }
+        replay.finish(dir).map_err(|why| Failure::new(app::exit::IO, why.to_string()))?;
+        drop(work);
+        let manifest = backup::complete(
+            dir,
+            shards,
+            &self.about.cluster,
+            until_ms.saturating_mul(1_000),
+            last.settings,
+        )?;
+        Ok(Extracted { manifest, until_ms, complete_ms: last.complete_ms.min(until_ms) })
+    }
+
+    /// The newest base that reaches a time, the last segment of its chain, and the time.
+    fn choose(&self, until_ms: Option<u64>) -> Result<(Base, u64, u64), Failure> {
+        let location = self.location();
+        let (Some(mut base), Some(last)) = self.newest()? else {
+            return Err(Failure::coded(
+                "BACKUP_UNFINISHED",
+                format!("{location} has no complete base yet"),
+            ));
+        };
+        let out_of_range = |what: String| {
+            Failure::usage(format!("--until: {what}"))
+                .with_hint("`paycore cluster list-backups` shows the times that can be restored")
+        };
+        let mut earlier = self.base_numbers()?;
+        earlier.retain(|number| *number < base.number);
+        while until_ms.is_some_and(|until_ms| until_ms < base.from_ms) {
+            let first =
+                || out_of_range(format!("{location} begins at {}", time_text(base.from_ms)));
+            base = self.base(earlier.pop().ok_or_else(first)?)?;
+        }
+        let end = self.end_of_chain(base.chain, last)?;
+        let until_ms = until_ms.unwrap_or(end.at_ms);
+        if until_ms > end.at_ms {
+            let (asked, reached) = (time_text(until_ms), time_text(end.at_ms));
+            return Err(out_of_range(format!(
+                "{location} does not cover {asked}; the last time before that is {reached}"
+            )));
+        }
+        Ok((base, end.number, until_ms))
+    }
+
+    /// Installs one shard's checkpoint. A failure names the object that caused it.
+    fn download(
+        &self,
+        work: &Path,
+        books: Books,
+        (offer, names): (Offer, &[String]),
+        keys: &Identities,
+    ) -> Result<(), Failure> {
+        let offered: Vec<_> = offer.files().collect();
+        let (mut current, mut unreadable) = ("", None);
+        let open = |place: usize| -> io::Result<Box<dyn Read>> {
+            let (name, file) =
+                names.get(place).zip(offered.get(place)).ok_or(io::ErrorKind::InvalidData)?;
+            current = name;
+            let object = self
+                .objects
+                .read(name)
+                .map_err(|why| io::Error::other(unreadable.insert(why).to_string()))?;
+            let (download, _) = object.ok_or_else(|| io::Error::other("it is missing"))?;
+            let input = keys.decrypt(download).map_err(io::Error::other)?;
+            // The pages' digest is over their content, and is checked at the end.
+            Ok(if place == 0 {
+                input
+            } else {
+                Box::new(Checked { input, left: file.len, digest: file.digest, hash: Xxh3::new() })
+            })
+        };
+        install(work, books, offer, open).map_err(|why| match (unreadable, why) {
+            (Some(unreadable), _) => unreadable,
+            (None, ReplayError::Store(why @ storage::store::StoreError::Io { .. })) => {
+                Failure::new(app::exit::IO, why.to_string())
+            }
+            (None, ReplayError::Store(why)) => {
+                self.objects.damaged(names.first().map_or("", String::as_str), why)
+            }
+            (None, why) => self.objects.damaged(current, why),
+        })
+    }
+}
+
+/// Fails at the end of a file whose bytes are not those that were written.
+struct Checked {
+    input: Box<dyn Read>,
+    left: u64,
+    digest: u128,
+    hash: Xxh3,
+}
+
+impl Read for Checked {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let len = self.input.read(into)?;
+        self.hash.update(into.get(..len).unwrap_or_default());
+        self.left = self.left.saturating_sub(len as u64);
+        if len == 0 && self.left > 0 {
+            return Err(io::Error::other("it ends too early"));
+        }
+        if self.left == 0 && self.hash.digest128() != self.digest {
+            return Err(io::Error::other("its checksum differs"));
+        }
+        Ok(len)
+    }
+}

@@ -1,0 +1,52 @@
+//! Deletes what no restore from some time on needs. It can run beside the writer, and be interrupted.
+
+use std::collections::BTreeSet;
+
+use app::exit::Failure;
+use serde::Serialize;
+
+use super::catalog::{Store, base_name, number_of};
+
+/// What was deleted, or would be.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Pruned {
+    pub(crate) bases: usize,
+    pub(crate) objects: usize,
+    pub(crate) bytes: u64,
+}
+
+impl Store {
+    /// Keeps the newest base that reaches back to `keep_from_ms`, and all after it.
+    pub(crate) fn prune(&self, keep_from_ms: u64, is_dry_run: bool) -> Result<Pruned, Failure> {
+        let mut old = self.base_numbers()?;
+        let Some(newest) = old.last().copied() else { return Ok(Pruned::default()) };
+        let (mut needed, mut oldest) = (BTreeSet::new(), newest);
+        while let Some(number) = old.pop() {
+            let base = self.base(number)?;
+            needed.extend(base.shards().flat_map(|shard| shard.files.clone()));
+            oldest = number;
+            if base.from_ms <= keep_from_ms {
+                break;
+            }
+        }
+        let mut unused = self.objects.list("log", "")?;
+        unused.retain(|(name, _)| number_of(name).is_some_and(|number| number < oldest));
+        // Files with a later number belong to a base that is being written.
+        let is_unused = |name: &str| {
+            number_of(name).is_some_and(|number| number <= newest) && !needed.contains(name)
+        };
+        unused.extend(
+            self.objects.list("files", "")?.into_iter().filter(|(name, _)| is_unused(name)),
+        );
+
+        let bytes = unused.iter().map(|(_, len)| len).sum();
+        let pruned =
+            Pruned { bases: old.len(), objects: unused.len().saturating_add(old.len()), bytes };
+        if !is_dry_run {
+            // The bases go first, so that none is ever listed without its files.
+            self.objects.delete(old.into_iter().map(base_name).collect())?;
+            self.objects.delete(unused.into_iter().map(|(name, _)| name).collect())?;
+        }
+        Ok(pruned)
+    }
+}

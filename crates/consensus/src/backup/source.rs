@@ -1,0 +1,210 @@
+//! What a running replica gives to a continuous backup: its committed log, and now and then a checkpoint.
+//!
+//! The node keeps nothing for the backup's sake. If the backup falls behind the log's purge, it needs a new checkpoint.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use ledger::Time;
+use serde::{Deserialize, Serialize};
+use storage::store::{
+    CHUNK_LEN_MAX, Checkpoint, FileNumber, Offer, Snapshot, StoreError, VolumeFacts,
+};
+
+use crate::group::Group;
+use crate::group::checkpoint::Meta;
+use crate::group::reads::ReadError;
+use crate::runtime;
+
+/// Bytes of entries in one page, unless a single entry is longer.
+const PAGE_BYTES: u64 = 2 << 20;
+
+/// A merged volume is sent again if the backup has its records in more pieces than this, so that a restore gets few files.
+const PIECES_MAX: usize = 32;
+
+/// Opening fails while the next checkpoint is half written, and is tried again for about a minute.
+const OPEN_ATTEMPTS: u32 = 240;
+const OPEN_PAUSE: Duration = Duration::from_millis(250);
+
+/// Committed entries of one group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LogPage {
+    /// The entries as the log stores them. `None` if the first one has been purged.
+    pub entries: Option<Vec<Bytes>>,
+    /// Everything that was acknowledged before `asked_at` is at or before this index.
+    pub last_index: u64,
+    /// The cluster's time when the page was asked for.
+    pub asked_at: Time,
+    /// No entry of the page has a later time.
+    pub log_time: Time,
+}
+
+/// One shard of a checkpoint on its way to a backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardFiles {
+    /// The checkpoint, with the backup's own volumes in the place of those that are not sent.
+    pub offer: Offer,
+    /// For each of its volumes, whether it is sent. They follow the pages, in order.
+    pub is_sent: Vec<bool>,
+}
+
+/// What precedes a checkpoint's files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CheckpointHead {
+    /// The last log entry that it covers.
+    pub index: u64,
+    /// The group's shards, in order.
+    pub shards: Vec<ShardFiles>,
+}
+
+/// A checkpoint that is being sent. Its files stay on the disk until it is dropped.
+pub struct OpenCheckpoint {
+    head: CheckpointHead,
+    files: Vec<(Snapshot, Vec<FileNumber>)>,
+}
+
+/// A bound on the encoding of all volumes of a group: 100,000 of them.
+const FACTS_BYTES_MAX: usize = 16 << 20;
+
+fn encode(value: &impl Serialize) -> Vec<u8> {
+    bincode::serde::encode_to_vec(value, bincode::config::standard())
+        .expect("plain structs can be written to memory")
+}
+
+fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
+    let config = bincode::config::standard().with_limit::<FACTS_BYTES_MAX>();
+    Ok(bincode::serde::decode_from_slice(bytes, config).map_err(io::Error::other)?.0)
+}
+
+/// Encodes the volumes that a backup has of each of a group's shards, for [`Group::open_checkpoint`].
+#[must_use]
+pub fn encode_stored(stored: &[&[VolumeFacts]]) -> Vec<u8> {
+    encode(&stored)
+}
+
+impl CheckpointHead {
+    /// Reads the first piece of [`OpenCheckpoint::send`].
+    ///
+    /// # Errors
+    /// If the bytes are no head.
+    pub fn decode(bytes: &[u8]) -> io::Result<Self> {
+        decode(bytes)
+    }
+}
+
+impl Group {
+    /// Reads committed entries after an index. Only the leader can tell that they are all there are.
+    ///
+    /// # Errors
+    /// As [`Self::read_index`].
+    pub fn read_log(&self, after: u64) -> BoxFuture<'_, Result<LogPage, ReadError>> {
+        Box::pin(async move {
+            let asked_at = self.clock.now();
+            self.read_index().await?;
+            let (first, last_index) = (after.saturating_add(1), self.state.applied_index());
+            let log_time = self.state.log_time().unwrap_or_default();
+            let read =
+                self.log.bodies(first..last_index.saturating_add(1).max(first), PAGE_BYTES).await;
+            let bodies = read.map_err(|_| ReadError::Stopped)?;
+            let follows = bodies.first().map_or(after == last_index, |(index, _)| *index == first);
+            let entries = follows.then(|| bodies.into_iter().map(|(_, body)| body).collect());
+            Ok(LogPage { entries, last_index, asked_at, log_time })
+        })
+    }
+
+    /// Makes a checkpoint, and opens it without the volumes whose records are among the `stored` ones.
+    ///
+    /// # Errors
+    /// During a split or a merge, or if the group has no checkpoint and no room for one.
+    pub fn open_checkpoint(&self, stored: Bytes) -> BoxFuture<'_, io::Result<OpenCheckpoint>> {
+        Box::pin(async move {
+            let stored: Arc<Vec<Vec<VolumeFacts>>> = Arc::new(decode(&stored)?);
+            if self.state.is_settling() || self.state.is_sealed() {
+                return Err(io::Error::other("the group is being split or merged"));
+            }
+            let covered = self.state.mark().map(|mark| mark.index);
+            if covered < Some(self.state.applied_index()) {
+                // An older one serves too, with more log.
+                self.checkpoint().await.or_else(|error| covered.ok_or(error))?;
+            }
+            for _ in 0..OPEN_ATTEMPTS {
+                let (state, stored) = (Arc::clone(&self.state), Arc::clone(&stored));
+                let opening = move || {
+                    let snapshots = state.shards.iter().map(|shard| shard.checkpoints.snapshot());
+                    let snapshots = snapshots
+                        .collect::<Result<Option<Vec<_>>, _>>()
+                        .map_err(io::Error::other)?;
+                    snapshots
+                        .map_or(Ok(None), |all| OpenCheckpoint::new(all, state.id.first(), &stored))
+                };
+                if let Some(open) = self.state.first().offload.run(opening).await? {
+                    return Ok(open);
+                }
+                runtime::sleep(OPEN_PAUSE).await;
+            }
+            Err(io::Error::other("the group's shards have no checkpoint in common"))
+        })
+    }
+}
+
+impl OpenCheckpoint {
+    /// `None` unless the shards' checkpoints belong together.
+    fn new(
+        snapshots: Vec<Snapshot>,
+        first: u16,
+        stored: &[Vec<VolumeFacts>],
+    ) -> io::Result<Option<Self>> {
+        let mut labels = snapshots.iter().map(|snapshot| &snapshot.offer().checkpoint.meta);
+        let Some(label) = labels.next().filter(|label| labels.all(|other| other == *label)) else {
+            return Ok(None);
+        };
+        let index = Meta::decode(label, first)?.index();
+        let (mut shards, mut files) = (Vec::new(), Vec::new());
+        for (place, snapshot) in snapshots.into_iter().enumerate() {
+            let checkpoint = &snapshot.offer().checkpoint;
+            let stored = stored.get(place).map_or(&[][..], Vec::as_slice);
+            let (mut volumes, mut is_sent, mut sent) =
+                (Vec::new(), Vec::new(), vec![FileNumber(0)]);
+            for (file, volume) in (1..).map(FileNumber).zip(&checkpoint.volumes) {
+                let pieces = pieces_of(volume, stored);
+                sent.extend(pieces.is_none().then_some(file));
+                volumes.extend_from_slice(pieces.unwrap_or(std::slice::from_ref(volume)));
+                is_sent.resize(volumes.len(), pieces.is_none());
+            }
+            (1..).zip(&mut volumes).for_each(|(number, volume)| volume.number = number);
+            let offer = Offer { checkpoint: Checkpoint { volumes, ..checkpoint.clone() } };
+            shards.push(ShardFiles { offer, is_sent });
+            files.push((snapshot, sent));
+        }
+        Ok(Some(Self { head: CheckpointHead { index, shards }, files }))
+    }
+
+    /// Hands out the head, and then the files in pieces, until `take` says no. Blocks.
+    ///
+    /// # Errors
+    /// When a file cannot be read.
+    pub fn send(&self, mut take: impl FnMut(Vec<u8>) -> bool) -> Result<(), StoreError> {
+        let mut goes_on = take(encode(&self.head));
+        for (snapshot, files) in &self.files {
+            for file in snapshot.offer().files().filter(|file| files.contains(&file.file)) {
+                for offset in (0..file.len).step_by(CHUNK_LEN_MAX) {
+                    goes_on =
+                        goes_on && take(snapshot.chunk(file.file, offset, CHUNK_LEN_MAX)?.bytes);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The stored volumes that together have a volume's records. Merges rewrite the files, but keep their ranges of steps and their digests.
+fn pieces_of<'a>(volume: &VolumeFacts, stored: &'a [VolumeFacts]) -> Option<&'a [VolumeFacts]> {
+    let first = stored.iter().position(|piece| piece.interval.first == volume.interval.first)?;
+    let last = stored.iter().position(|piece| piece.interval.last == volume.interval.last)?;
+    let pieces = stored.get(first..=last)?;
+    let digest = pieces.iter().map(|piece| piece.digest).fold(0, u128::wrapping_add);
+    (digest == volume.digest && (1..=PIECES_MAX).contains(&pieces.len())).then_some(pieces)
+}

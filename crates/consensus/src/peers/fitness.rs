@@ -1,0 +1,202 @@
+//! Keeps each group led by a node through which payments can flow.
+//!
+//! Raft only asks that a leader reaches a majority. That is not enough, so a leader hands over in these cases too:
+//!
+//! | The leader | Sign |
+//! | --- | --- |
+//! | Should not lead | It is drained, its clock is wrong, or its disk is nearly full |
+//! | Is cut off | It has not exchanged heartbeats in both directions with a majority |
+//! | Has a stalled disk | Writes wait, and no sync ends |
+//! | Is out of a gateway's reach | A follower that the gateway does reach asks for the lead |
+//!
+//! A drained or cut-off node does not stand for election, except as a last resort: it may have the longest log, and then nobody else can
+//! win. It hands over again as soon as it leads, which brings the other's log up to date first.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use bytes::Bytes;
+use openraft::ServerState;
+use openraft::async_runtime::WatchReceiver;
+use storage::log::Log;
+
+use crate::clock::ClockAlarm;
+use crate::group::Group;
+use crate::peers::heartbeat::HEARTBEAT_EVERY;
+use crate::peers::responder::Responder;
+use crate::runtime;
+use crate::transport::{Kind, Lane, Message};
+
+/// A silence means nothing before this, however short the election time-out is.
+const SILENCE_MIN: Duration = Duration::from_millis(1_600);
+
+/// A node that lost a lead because a gateway could not reach it is given none for so long.
+const SHUNNED_FOR: Duration = Duration::from_secs(600);
+
+/// Entries that a follower may lack when it is given the lead. Payments wait until it has them.
+const LAG_MAX: u64 = 64;
+
+/// How long nothing has been heard, counted in this node's own heartbeats, so that a pause of its own does not count.
+#[derive(Debug, Default)]
+pub(crate) struct Silence(AtomicU32);
+
+impl Silence {
+    pub(crate) fn end(&self) {
+        self.0.store(0, Ordering::Relaxed);
+    }
+
+    fn tick(&self) {
+        self.0.store(self.0.load(Ordering::Relaxed).saturating_add(1), Ordering::Relaxed);
+    }
+
+    fn exceeds(&self, time: Duration) -> bool {
+        HEARTBEAT_EVERY.saturating_mul(self.0.load(Ordering::Relaxed)) > time.max(SILENCE_MIN)
+    }
+}
+
+/// Judges this node's fitness, once for each heartbeat.
+pub(crate) struct Fitness {
+    responder: Arc<Responder>,
+    log: Log,
+    synced_frames: u64,
+    unsynced: Silence,
+    /// The longest election time-out.
+    patience: Duration,
+}
+
+impl Fitness {
+    pub(crate) fn new(responder: Arc<Responder>, log: Log, patience: Duration) -> Self {
+        Self { responder, log, synced_frames: 0, unsynced: Silence::default(), patience }
+    }
+
+    /// Lets each group campaign or not, and hands over the leads that this node should not have.
+    pub(crate) async fn tick(&mut self) {
+        let peers = &self.responder.peers;
+        for link in peers.roster.peers().into_iter().map(|peer| peers.link(peer)) {
+            link.unanswered.tick();
+            link.unheard.tick();
+        }
+        let before = std::mem::replace(&mut self.synced_frames, self.log.synced_frames());
+        if before == self.synced_frames && self.log.queued_bytes() > 0 {
+            self.unsynced.tick();
+        } else {
+            self.unsynced.end();
+        }
+        self.responder.is_stalled.store(self.unsynced.exceeds(self.patience), Ordering::Relaxed);
+        for group in self.responder.hosts() {
+            self.judge(&group).await;
+        }
+    }
+
+    async fn judge(&self, group: &Group) {
+        let Self { responder, patience, .. } = self;
+        let (term, leads, is_unmade, voters) = {
+            let metrics = group.raft.metrics();
+            let metrics = metrics.borrow_watched();
+            let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();
+            let leads = metrics.state == ServerState::Leader;
+            (metrics.vote.leader_id.term, leads, metrics.last_applied.is_none(), voters)
+        };
+        let is_out_of_touch = |voter: &&u64| {
+            let link = responder.peers.link(**voter);
+            link.unanswered.exceeds(*patience) || link.unheard.exceeds(*patience)
+        };
+        let others = voters.iter().filter(|voter| **voter != group.node());
+        let lost = others.filter(is_out_of_touch).count();
+        let is_cut_off = lost > 0 && lost.saturating_mul(2) >= voters.len();
+        group.is_cut_off.store(is_cut_off, Ordering::Relaxed);
+
+        if leads {
+            group.leaderless.end();
+        } else {
+            group.leaderless.tick();
+        }
+        // The others have had their time-out, and half of another.
+        let is_last_resort = group.leaderless.exceeds(patience.mul_f32(1.5));
+        // Only a clock that is known to be wrong is a reason to give up a lead. One that has heard no other merely does not stand.
+        let is_off = matches!(responder.clock.alarm(), Some(ClockAlarm::Off { .. }));
+        // A group in which nothing was ever committed is known only to the node that makes it, so nobody else could stand.
+        let must_stand =
+            if is_off { is_unmade } else { is_last_resort && responder.clock.may_lead() };
+        group.raft.runtime_config().elect(must_stand || (responder.may_campaign() && !is_cut_off));
+
+        let unreachable = group.unreachable_leader.swap(0, Ordering::Relaxed);
+        if !leads {
+            return self.ask_for_lead(group, unreachable);
+        }
+        let is_unfit = is_cut_off || responder.is_stalled.load(Ordering::Relaxed);
+        // Where nobody has room the leader stays, and refuses writes: then there are reads at least.
+        if (is_unfit || is_off || *responder.is_drained.borrow() || !responder.has_room())
+            && let Some(to) = self.best_follower(group, &voters)
+        {
+            tracing::warn!(
+                shard = group.id().first(),
+                to,
+                is_cut_off,
+                "this node should not lead: handing over"
+            );
+            if is_unfit {
+                // It may never hear of its successor, or be unable to write down its vote.
+                group.state.given_up_term.send_replace(term);
+            }
+            group.transfer_leadership(to).await;
+        }
+    }
+
+    /// The voter with the longest log among those that are reachable and may lead.
+    fn best_follower(&self, group: &Group, voters: &[u64]) -> Option<u64> {
+        let metrics = group.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let followers = metrics.replication.iter().flatten().filter(|(node, matched)| {
+            let link = self.responder.peers.link(**node);
+            **node != group.node()
+                && voters.contains(node)
+                && matched.is_some()
+                && link.may_lead()
+                && link.is_up(Lane::Control)
+        });
+        followers.max_by_key(|(_, matched)| **matched).map(|(node, _)| *node)
+    }
+
+    fn ask_for_lead(&self, group: &Group, unreachable: u64) {
+        if group.leadership.borrow().leader == Some(unreachable) && self.responder.is_fit_for(group)
+        {
+            let (link, within) = (self.responder.peers.link(unreachable), self.patience);
+            let question = Message::question(group.id(), Kind::AskForLead, Bytes::new());
+            // The gateway complains again if nothing comes of it.
+            runtime::spawn(async move { drop(link.call(Lane::Control, question, within).await) });
+        }
+    }
+}
+
+impl Responder {
+    /// Whether this node would be a good leader of a group.
+    pub(crate) fn is_fit_for(&self, group: &Group) -> bool {
+        self.may_campaign() && self.has_room() && !group.is_cut_off.load(Ordering::Relaxed)
+    }
+
+    /// Gives the lead to a follower that has asked for it, if that is a voter with nearly the whole log.
+    pub(crate) async fn grant_lead(&self, group: &Group, to: u64) {
+        let status = group.status();
+        let matched = status.matched.iter().find(|(node, _)| *node == to).and_then(|(_, at)| *at);
+        let is_close =
+            matched.is_some_and(|at| Some(at.saturating_add(LAG_MAX)) >= status.last_log);
+        if status.is_leader && status.voters.contains(&to) && is_close {
+            tracing::warn!(
+                shard = group.id().first(),
+                to,
+                "a gateway cannot reach this node: handing over"
+            );
+            self.spread_pause.prolong(SHUNNED_FOR);
+            group.transfer_leadership(to).await;
+        }
+    }
+}
+
+impl Group {
+    /// Notes that a gateway reaches a majority of the voters, but not `leader`. This node then asks it for the lead.
+    pub fn report_unreachable(&self, leader: u64) {
+        self.unreachable_leader.fetch_max(leader, Ordering::Relaxed);
+    }
+}

@@ -1,0 +1,67 @@
+//! Faults that stay in force, outside a healthy majority that reaches the gateway. Payments must go on while they last.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use crate::draw::Draw;
+
+/// How long a payment may take, from its first attempt.
+pub(crate) const PAYMENT_MAX: Duration = Duration::from_secs(10);
+
+/// The one-way links among three nodes, in the order of the bits of [`Lasting::Cuts`]. Each is followed by its reverse.
+pub(crate) const LINKS: [(u64, u64); 6] = [(1, 2), (2, 1), (1, 3), (3, 1), (2, 3), (3, 2)];
+
+/// A lasting fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lasting {
+    /// Some one-way links among three nodes are cut, a bit for each.
+    Cuts(u8),
+    /// The leader dies while only a drained node has its newest entries.
+    Drained,
+    /// The seed chooses a healthy majority, and any faults of the other nodes and their links.
+    Minority,
+}
+
+impl Lasting {
+    /// Every set of cuts that leaves two nodes connected in both directions.
+    pub fn all_cuts() -> impl Iterator<Item = Self> {
+        (1..64_u8)
+            .filter(|cuts| [0b11, 0b1100, 0b11_0000].iter().any(|pair| cuts & pair == 0))
+            .map(Self::Cuts)
+    }
+
+    /// A cluster for it, in which every node is a voter of every group.
+    ///
+    /// # Panics
+    /// Never: the line is well formed.
+    #[must_use]
+    pub fn draw(self) -> Draw {
+        let (nodes, shards) = if self == Self::Minority { (5, 4) } else { (3, 3) };
+        let line = format!(
+            "nodes={nodes} shards={shards} replicas={nodes} clients=4 gateways=1 sessions=4 lasting={self} harm=24000 work= faults="
+        );
+        line.parse().expect("the line is well formed")
+    }
+}
+
+impl fmt::Display for Lasting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Cuts(cuts) => write!(f, "{cuts:06b}"),
+            Self::Drained => f.write_str("drained"),
+            Self::Minority => f.write_str("minority"),
+        }
+    }
+}
+
+impl FromStr for Lasting {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut all = Self::all_cuts().chain([Self::Drained, Self::Minority]);
+        all.find(|lasting| lasting.to_string() == text).ok_or_else(|| {
+            "use minority, drained, or six bits that leave two nodes connected".to_owned()
+        })
+    }
+}

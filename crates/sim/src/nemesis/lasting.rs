@@ -1,0 +1,110 @@
+//! Brings about a [`Lasting`] fault, and keeps it up.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use consensus::simulated::Weather;
+use runtime::simulated;
+
+use super::Nemesis;
+use super::clocks::JUMP_MS;
+use crate::lasting::{LINKS, Lasting};
+
+/// How long connections over a cut link look alive, until their probes fail.
+const PROBES_FAIL_AFTER: Duration = Duration::from_millis(600);
+
+/// Of a thousand nodes outside the majority, so many have each kind of fault.
+const EACH_FAULT: u64 = 200;
+
+impl Nemesis {
+    /// Keeps a fault in force until a time has passed. Then everything is well again.
+    pub(crate) async fn persist(mut self, lasting: Lasting, until: Duration) {
+        simulated::sleep(self.rng.time(1_000, 3_000)).await;
+        match lasting {
+            Lasting::Cuts(cuts) => {
+                let links = (0..).zip(LINKS).filter(|(bit, _)| cuts >> bit & 1 == 1);
+                links.for_each(|(_, (from, to))| self.cut_for_good(from, to));
+            }
+            Lasting::Drained => self.leave_drained_node_ahead().await,
+            Lasting::Minority => self.harm_minority().await,
+        }
+        simulated::sleep(PROBES_FAIL_AFTER).await;
+        let sky = self.cluster.sky.clone();
+        self.cluster
+            .plan
+            .network
+            .break_lanes(|from, to| !sky.is_open(from, to) || !sky.is_open(to, from));
+        simulated::sleep(until.saturating_sub(simulated::elapsed())).await;
+
+        for id in self.cluster.ids() {
+            self.cluster.with_machine(id, |machine| {
+                machine.set_stalled(false);
+                machine.clocks.jump(0);
+            });
+            self.set_drained(id, false).await;
+        }
+        self.heal(None).await;
+    }
+
+    fn cut_for_good(&self, from: u64, to: u64) {
+        self.note(format_args!("nothing goes from {from} to {to}"));
+        self.cluster.sky.cut(from, to);
+    }
+
+    async fn set_drained(&self, id: u64, is_drained: bool) {
+        let Some(host) = self.cluster.host(id) else { return };
+        let node = Arc::clone(&host.node);
+        let changed = host.life.live(async move { node.set_drained(is_drained).await }).await;
+        self.note(format_args!("node {id} is drained ({is_drained}): {changed:?}"));
+    }
+
+    async fn leave_drained_node_ahead(&mut self) {
+        let drained = self.victim();
+        self.set_drained(drained, true).await;
+        simulated::sleep(Duration::from_secs(1)).await;
+        let leader = self.cluster.leader(0).map_or(1, |(host, _)| host.node.id());
+        for behind in self.cluster.ids().into_iter().filter(|id| ![drained, leader].contains(id)) {
+            self.cut_for_good(leader, behind);
+        }
+        simulated::sleep(PROBES_FAIL_AFTER).await;
+        self.crash(leader, false);
+    }
+
+    async fn harm_minority(&mut self) {
+        let (all, mut healthy) = (self.cluster.ids(), self.cluster.ids());
+        let mut has_wrong_clock = false;
+        for _ in 0..all.len().saturating_sub(1) / 2 {
+            let id = self.rng.pick(&healthy).unwrap_or(1);
+            healthy.retain(|other| *other != id);
+            if self.rng.happens(EACH_FAULT) {
+                self.set_drained(id, true).await;
+            }
+            let share = self.rng.below(500);
+            for other in all.iter().copied().chain(self.gateways.ids()).filter(|other| *other != id)
+            {
+                for (from, to) in [(id, other), (other, id)] {
+                    if self.rng.happens(share) {
+                        self.cut_for_good(from, to);
+                    }
+                }
+            }
+            if self.rng.happens(EACH_FAULT) {
+                self.note(format_args!("the port of node {id} drops connections"));
+                self.cluster.sky.close_port(id);
+                self.cluster.plan.network.break_lanes(|_, to| to == id);
+                self.cluster.wires.break_all(|_, node| node == id);
+            }
+            if self.rng.happens(EACH_FAULT) {
+                self.note(format_args!("the disk of node {id} stalls"));
+                self.cluster.with_machine(id, |machine| machine.set_stalled(true));
+            }
+            // Two wrong clocks would outvote a node that hears only them.
+            if !has_wrong_clock && self.rng.happens(EACH_FAULT) {
+                has_wrong_clock = true;
+                let by_ms = if self.rng.happens(500) { JUMP_MS } else { JUMP_MS.wrapping_neg() };
+                self.note(format_args!("the clock of node {id} jumps by {by_ms} ms"));
+                self.cluster.with_machine(id, |machine| machine.clocks.jump(by_ms));
+            }
+        }
+    }
+}
