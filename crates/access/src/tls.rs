@@ -341,7 +341,7 @@ impl Acceptor {
         let stream = match tokio::time::timeout(HANDSHAKE_MAX, acceptor.accept(stream)).await {
             Ok(Ok(stream)) => stream,
             Ok(Err(why)) => {
-                tracing::warn!(from, %why, "turned a connection away: no TLS that will do");
+                tracing::warn!(from, %why, "turned a connection away: the TLS handshake failed");
                 return None;
             }
             Err(_) => {

@@ -1,7 +1,6 @@
 //! The state behind the public services, and the steps by which they submit requests.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use access::Callbacks;
 use ledger::Command;
@@ -16,6 +15,7 @@ use wire::{Failure, status};
 
 use crate::auth::Access;
 use crate::call::Caller;
+use crate::cluster_check::Findings;
 use crate::directory::Follower;
 use crate::reads::Reads;
 use crate::risk::RiskCheck;
@@ -40,8 +40,7 @@ pub struct Api {
     pub banks: Banks,
     /// Who asks those banks about cards, if anybody here does.
     pub card_banks: Option<Arc<dyn CardBanks>>,
-    /// While this is set, no bank is asked.
-    pub(crate) is_drill: Arc<AtomicBool>,
+    pub(crate) findings: Arc<Findings>,
     /// What merchants agree to.
     pub(crate) tariff: ChargeTariff,
     /// What events are signed with that are sent to endpoints; they are sent nowhere, when absent.

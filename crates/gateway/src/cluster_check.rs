@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use ledger::Shards;
+use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 use wire::proto::cluster::cluster_client::ClusterClient;
@@ -31,6 +32,34 @@ const RETRY_AFTER: Duration = Duration::from_millis(50);
 /// How often the settings are offered to nodes that were down, or have joined since.
 const REPEAT_EVERY: Duration = Duration::from_secs(30);
 
+/// The shortest time between two comparisons.
+const REPEAT_AFTER_MIN: Duration = Duration::from_millis(250);
+
+/// What the nodes' records mean for the services.
+#[derive(Debug, Default)]
+pub struct Findings {
+    is_drill: AtomicBool,
+    lacks_password_secret: AtomicBool,
+    is_doubted: Notify,
+}
+
+impl Findings {
+    /// Whether no bank may be asked. It is known before the first request.
+    pub(crate) fn is_drill(&self) -> bool {
+        self.is_drill.load(Ordering::SeqCst)
+    }
+
+    /// Whether another process has a password secret that this one lacks. A right password may then look wrong here.
+    pub(crate) fn lacks_password_secret(&self) -> bool {
+        self.lacks_password_secret.load(Ordering::SeqCst)
+    }
+
+    /// Has the settings compared again at once.
+    pub(crate) fn doubt(&self) {
+        self.is_doubted.notify_one();
+    }
+}
+
 /// What a gateway's topology says about its cluster.
 #[derive(Clone, Debug)]
 pub struct ClusterCheck {
@@ -42,13 +71,13 @@ pub struct ClusterCheck {
     pub settings: FixedSettings,
     /// The changes of them that the operator has accepted.
     pub accepted: FixedSettings,
-    /// Is set before the first request if the cluster is a drill: [`crate::Options::is_drill`].
-    pub is_drill: Arc<AtomicBool>,
+    /// Where the services hear of the result: [`crate::Options::findings`].
+    pub findings: Arc<Findings>,
 }
 
 impl ClusterCheck {
     /// Opens `nodes` for traffic once they agree. Returns only if they do not.
-    pub async fn run(mut self, nodes: &Nodes) -> ChangedSetting {
+    pub async fn run(self, nodes: &Nodes) -> ChangedSetting {
         let mut silent = Silent::default();
         let mut answers = ask(nodes, &mut silent).await;
         while answers.is_empty() {
@@ -59,19 +88,42 @@ impl ClusterCheck {
         if let Some(changed) = objections.nth(answers.len().saturating_sub(1) / 2) {
             return changed;
         }
-        let record = |status: &NodeStatus| FixedSettings::from_iter(status.fixed_settings.clone());
-        if answers.iter().any(|(_, status)| record(status).is_drill()) {
+        if answers.iter().any(|(_, status)| stored(status).is_drill()) {
             tracing::warn!("the cluster is a drill: no bank is called");
-            self.is_drill.store(true, Ordering::SeqCst);
+            self.findings.is_drill.store(true, Ordering::SeqCst);
         }
-        self.record(answers).await;
+        record(answers, |status| match self.compare(status) {
+            Ok(is_news) => is_news.then(|| (self.settings.clone(), self.accepted.clone())),
+            Err(changed) => report(status, &changed),
+        })
+        .await;
         nodes.set_open(true);
-        // A gateway that keeps running must not undo a later change.
-        self.accepted = FixedSettings::default();
         loop {
-            sleep(REPEAT_EVERY).await;
-            self.record(ask(nodes, &mut silent).await).await;
+            sleep(REPEAT_AFTER_MIN).await;
+            let _ = timeout(REPEAT_EVERY, self.findings.is_doubted.notified()).await;
+            self.compare_again(ask(nodes, &mut silent).await).await;
         }
+    }
+
+    /// A gateway that keeps running must not undo a later change, so it only adds settings that a node has never heard of.
+    async fn compare_again(&self, answers: Vec<Answer>) {
+        let own = self.settings.clone().into_iter().filter(|(key, _)| key == "passwords.secret");
+        let (own, none) = (FixedSettings::from_iter(own), FixedSettings::default());
+        let richer = answers.iter().filter(|(_, it)| stored(it).merged(&own, &none).is_err());
+        if !answers.is_empty() {
+            let lacks = richer.count() > answers.len().saturating_sub(1) / 2;
+            self.findings.lacks_password_secret.store(lacks, Ordering::SeqCst);
+        }
+        record(answers, |status| {
+            if let Err(changed) = stored(status).merged(&self.settings, &none) {
+                return report(status, &changed);
+            }
+            let new = self.settings.clone().into_iter();
+            let new: FixedSettings =
+                new.filter(|(key, _)| !status.fixed_settings.contains_key(key)).collect();
+            (new != none).then(|| (new, FixedSettings::default()))
+        })
+        .await;
     }
 
     /// Whether the node's record lacks any of these settings.
@@ -86,35 +138,42 @@ impl ClusterCheck {
         let own = unchangeable(self.shards.count().into(), self.has_test_clock);
         unchangeable(status.shards, status.has_test_clock)
             .merged(&own, &FixedSettings::default())?;
-        let stored = FixedSettings::from_iter(status.fixed_settings.clone());
+        let stored = stored(status);
         Ok(stored.merged(&self.settings, &self.accepted)? != stored)
     }
+}
 
-    async fn record(&self, answers: Vec<(ClusterClient<Channel>, NodeStatus)>) {
-        let calls = answers.into_iter().map(|(mut client, status)| async move {
-            match self.compare(&status) {
-                Ok(false) => {}
-                Ok(true) => {
-                    let request = RecordSettingsRequest {
-                        settings: self.settings.clone().into_iter().collect(),
-                        accepted: self.accepted.clone().into_iter().collect(),
-                    };
-                    // A failure is made up for by the next round. The first release keeps no record.
-                    drop(timeout(ANSWER_MAX, client.record_settings(request)).await);
-                }
-                Err(changed) => {
-                    tracing::error!(node = status.node_id, %changed, "a node has other settings");
-                }
-            }
-        });
-        join_all(calls).await;
-    }
+type Answer = (ClusterClient<Channel>, NodeStatus);
+
+/// Settings to record, and the accepted changes among them.
+type News = (FixedSettings, FixedSettings);
+
+fn stored(status: &NodeStatus) -> FixedSettings {
+    FixedSettings::from_iter(status.fixed_settings.clone())
+}
+
+fn report(status: &NodeStatus, changed: &ChangedSetting) -> Option<News> {
+    tracing::error!(node = status.node_id, %changed, "a node has other settings");
+    None
+}
+
+async fn record(answers: Vec<Answer>, news: impl Fn(&NodeStatus) -> Option<News>) {
+    let calls = answers.into_iter().filter_map(|(mut client, status)| {
+        let (settings, accepted) = news(&status)?;
+        let request = RecordSettingsRequest {
+            settings: settings.into_iter().collect(),
+            accepted: accepted.into_iter().collect(),
+        };
+        // The first release keeps no record, and fails the call.
+        Some(async move { drop(timeout(ANSWER_MAX, client.record_settings(request)).await) })
+    });
+    join_all(calls.collect::<Vec<_>>()).await;
 }
 
 /// Why each node did not answer when it was last asked. A cause is logged once.
 type Silent = BTreeMap<u64, String>;
 
-async fn ask(nodes: &Nodes, silent: &mut Silent) -> Vec<(ClusterClient<Channel>, NodeStatus)> {
+async fn ask(nodes: &Nodes, silent: &mut Silent) -> Vec<Answer> {
     let calls = nodes.ids().into_iter().filter_map(|node| {
         let mut client = ClusterClient::new(nodes.unchecked_channel(node)?);
         Some(async move {

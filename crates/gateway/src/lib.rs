@@ -57,7 +57,7 @@ mod unread;
 pub use api::{Api, check_batch, refused};
 pub use auth::{AUTHORIZATION, Access, Grant, TENANT};
 pub use call::Caller;
-pub use cluster_check::ClusterCheck;
+pub use cluster_check::{ClusterCheck, Findings};
 pub use config::{ConfigError, GatewayConfig, Limits, Topology};
 pub use dial::{Dial, Wire};
 pub use directory::DirectoryApi;

@@ -5,7 +5,6 @@
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use access::{Callbacks, Keyring};
 use futures::FutureExt;
@@ -18,6 +17,7 @@ use crate::api::Api;
 use crate::auth::Access;
 use crate::budget::Budget;
 use crate::cached::Cached;
+use crate::cluster_check::Findings;
 use crate::config::GatewayConfig;
 use crate::dial::Dial;
 use crate::directory::{Follower, SharedDirectory};
@@ -46,8 +46,8 @@ pub struct Options {
     pub banks: Banks,
     /// Asks those banks about cards.
     pub card_banks: Option<Arc<dyn CardBanks>>,
-    /// While this is set, no bank is asked.
-    pub is_drill: Arc<AtomicBool>,
+    /// What the comparison with the nodes' settings has found.
+    pub findings: Arc<Findings>,
     /// The fee and the sharing cap of new charges.
     pub tariff: ChargeTariff,
     /// Enables webhook endpoints.
@@ -189,7 +189,7 @@ impl Setup {
             draining,
             banks: options.banks,
             card_banks: options.card_banks,
-            is_drill: options.is_drill,
+            findings: options.findings,
             tariff: options.tariff,
             callbacks: options.callbacks,
             passwords: options.passwords,

@@ -3,7 +3,6 @@
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use gateway::{
     ClusterCheck, FaultInjector, GatewayConfig, Meter, Options, Passwords, Sampling, Standing,
@@ -197,7 +196,7 @@ async fn serve_until(
     let sampling =
         trace.otlp.as_ref().map(|_| Sampling::of(trace.sample_ratio)).unwrap_or_default();
     let options = Options { keys, meter, sampling, ..options(&topology)? };
-    let is_drill = Arc::clone(&options.is_drill);
+    let findings = Arc::clone(&options.findings);
     let gateway = Gateway::new(GatewayConfig::new(places), options)
         .map_err(|why| Failure::config(why.to_string()))?;
     let gateway = match identity {
@@ -207,7 +206,7 @@ async fn serve_until(
             .map_err(|why| Failure::config(why.to_string()))?,
     };
     let gateway = web.into_iter().fold(gateway.with_allowed_hosts(hosts), Gateway::with_http);
-    let gateway = with_cluster(gateway, &topology, is_drill).with_threads(threads);
+    let gateway = with_cluster(gateway, &topology, findings).with_threads(threads);
     let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
     let ports = Ports { admin: listeners.admin, trace, sockets };
     let _admin = Admin::open(&ports, metrics, probe(&gateway, certificates), supervisor.share())?;
@@ -230,7 +229,11 @@ async fn serve_until(
 }
 
 /// The same gateway, which checks its topology against the cluster and follows the nodes' addresses in it.
-fn with_cluster(gateway: Gateway, topology: &Topology, is_drill: Arc<AtomicBool>) -> Gateway {
+fn with_cluster(
+    gateway: Gateway,
+    topology: &Topology,
+    findings: Arc<gateway::Findings>,
+) -> Gateway {
     let (edits, addresses) = tokio::sync::watch::channel(topology.peers());
     tokio::spawn(crate::addresses::follow(topology.clone(), move |edited| {
         drop(edits.send(edited));
@@ -240,7 +243,7 @@ fn with_cluster(gateway: Gateway, topology: &Topology, is_drill: Arc<AtomicBool>
         has_test_clock: topology.has_test_clock(),
         settings: topology.fixed_settings(),
         accepted: topology.accepted_changes(),
-        is_drill,
+        findings,
     })
 }
 

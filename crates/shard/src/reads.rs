@@ -398,7 +398,8 @@ fn status(node_id: u64, leader: Option<Leader>, replica: &Replica) -> ReplyAnswe
         node_id,
         term: status.term,
         leader,
-        leads: replica.group().leadership().borrow().leads,
+        // A leader that is cut off may never hear of its successor, and gateways must look for that one.
+        leads: replica.group().leadership().borrow().leads && !replica.group().is_cut_off(),
         last_log_index: status.last_log.unwrap_or(0),
         committed_index: status.committed.unwrap_or(0),
         applied_index: status.applied,

@@ -89,11 +89,11 @@ impl ChangedSetting {
                 ("set it back", "stored cards and open repayments would go to another bank")
             }
             Some("passwords") => (
-                "set it back, or list the missing secret in `passwords.also_accept`",
+                "a secret is missing; list it in `passwords.also_accept`",
                 "no payment password that was stored under it would match",
             ),
             Some("callbacks") => (
-                "set it back, or list the missing secret in `callbacks.also_accept`",
+                "a secret is missing; list it in `callbacks.also_accept`",
                 "receivers that have only its keys would refuse every webhook",
             ),
             Some(DRILL) => return "a drill takes no new node, since that would call banks".into(),
@@ -104,7 +104,7 @@ impl ChangedSetting {
             }
         };
         format!(
-            "{remedy}: {effect}. If you mean the change, add \"{key}={configured}\" to `accept_changes` in the topology"
+            "{remedy}, or {effect}. If you mean the change, add \"{key}={configured}\" to `accept_changes` in the topology"
         )
     }
 }

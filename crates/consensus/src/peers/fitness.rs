@@ -173,7 +173,7 @@ impl Fitness {
 impl Responder {
     /// Whether this node would be a good leader of a group.
     pub(crate) fn is_fit_for(&self, group: &Group) -> bool {
-        self.may_campaign() && self.has_room() && !group.is_cut_off.load(Ordering::Relaxed)
+        self.may_campaign() && self.has_room() && !group.is_cut_off()
     }
 
     /// Gives the lead to a follower that has asked for it, if that is a voter with nearly the whole log.
@@ -195,6 +195,11 @@ impl Responder {
 }
 
 impl Group {
+    /// Whether this node is out of touch with a majority of the voters.
+    pub fn is_cut_off(&self) -> bool {
+        self.is_cut_off.load(Ordering::Relaxed)
+    }
+
     /// Notes that a gateway reaches a majority of the voters, but not `leader`. This node then asks it for the lead.
     pub fn report_unreachable(&self, leader: u64) {
         self.unreachable_leader.fetch_max(leader, Ordering::Relaxed);

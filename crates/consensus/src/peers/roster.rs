@@ -36,7 +36,9 @@ pub(crate) enum TurnedAway {
     #[error("unknown node {0}")]
     UnknownNode(u64),
     /// The node's data directory was replaced. It must come back under a new node id.
-    #[error("node {0} is known with another data directory: it must rejoin under a new node id")]
+    #[error(
+        "node {0} is known with another data directory: it must rejoin under a new node id, or after a restore be restored again with the others' --restore-id"
+    )]
     OtherDisk(u64),
     /// The node's certificate is another's, or names none. Give every node its own, which names it.
     #[error("node {node} shows a certificate that names {}", named.map_or("no node".to_owned(), |named| format!("node {named}")))]

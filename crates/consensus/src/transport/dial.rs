@@ -89,7 +89,7 @@ pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch:
                         peer = link.peer,
                         ?lane,
                         why,
-                        "no TLS with the peer that will do"
+                        "the TLS handshake with a peer failed"
                     );
                 }
                 tracing::debug!(peer = link.peer, ?lane, %error, "lane is down");

@@ -9,7 +9,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt;
+use futures::future::Fuse;
+use futures::{FutureExt, StreamExt};
 use ledger::{GroupId, Plant};
 use runtime::{Instant, sleep_until};
 use wire::Failure;
@@ -48,6 +49,9 @@ const HAND_OVER_MAX: Duration = Duration::from_secs(1);
 /// A stream that has lasted so long had a real leader, even if it carried no request.
 const STEADY_AFTER: Duration = Duration::from_secs(1);
 
+/// A leader that decides nothing for so long is asked whether it still leads. If it is cut off, nobody else can tell it.
+const DOUBT_AFTER: Duration = Duration::from_secs(1);
+
 /// Drives the link of the group that begins with its shard, and sleeps while there is none.
 #[derive(Debug)]
 pub(super) struct Driver {
@@ -65,6 +69,8 @@ pub(super) struct Driver {
     failed: u32,
     /// When a stream whose node does not lead any more is left.
     leave_at: Option<Instant>,
+    /// When the leader is doubted, unless it has decided something by then.
+    doubt_at: Option<Instant>,
     meter: Arc<Meter>,
 }
 
@@ -89,6 +95,7 @@ impl Driver {
             hint: None,
             failed: 0,
             leave_at: None,
+            doubt_at: None,
             meter,
         }
     }
@@ -174,8 +181,15 @@ impl Driver {
     /// Carries frames and answers until the stream is left.
     async fn ride(&mut self, mut stream: Wire) -> Leave {
         self.queue(|queue| queue.suspicion = None);
+        let mut doubt = Fuse::terminated();
         loop {
-            if let Some(leave) = self.turn(&stream) {
+            let now = Instant::now();
+            if self.doubt_at.is_some_and(|at| at <= now) {
+                self.expect_decision(now);
+                let (search, node) = (Arc::clone(&self.search), stream.node);
+                doubt = async move { search.has_stepped_down(node).await }.boxed().fuse();
+            }
+            if let Some(leave) = self.turn(&stream, now) {
                 return leave;
             }
             tokio::select! {
@@ -188,14 +202,20 @@ impl Driver {
                     }
                     Some(Err(_)) | None => return Leave::Broken,
                 },
+                has_stepped_down = &mut doubt => if has_stepped_down {
+                    return Leave::NotLeader;
+                },
                 () = self.until(self.due()) => {}
             }
         }
     }
 
+    fn expect_decision(&mut self, now: Instant) {
+        self.doubt_at = now.checked_add(DOUBT_AFTER).filter(|_| !self.in_flight.is_empty());
+    }
+
     /// What there is to do besides waiting.
-    fn turn(&mut self, stream: &Wire) -> Option<Leave> {
-        let now = Instant::now();
+    fn turn(&mut self, stream: &Wire, now: Instant) -> Option<Leave> {
         self.expire(Failure::DeadlinePassed);
         self.heed_suspicion(stream.node);
         if self.routes.group(self.shard) != self.group {
@@ -263,6 +283,9 @@ impl Driver {
         frame.sends = frame.sends.saturating_add(1);
         frame.sent = Some(now);
         self.in_flight.push_back((self.next_id, frame));
+        if self.doubt_at.is_none() {
+            self.expect_decision(now);
+        }
         stream.frames.try_send(message).err().map(|_| Leave::Broken)
     }
 
@@ -287,6 +310,7 @@ impl Driver {
         };
         if heard.answered {
             self.failed = 0;
+            self.expect_decision(now);
         }
         let is_regrouped = answer.group_id.is_some_and(|bits| bits != self.group.to_bits());
         if is_regrouped {
@@ -323,7 +347,7 @@ impl Driver {
 
     /// Takes back what was in flight on a stream that is left.
     fn recall(&mut self) {
-        self.leave_at = None;
+        (self.leave_at, self.doubt_at) = (None, None);
         while let Some((_, mut frame)) = self.in_flight.pop_back() {
             frame.lose();
             if let Some(rest) = frame.rest() {
@@ -354,7 +378,7 @@ impl Driver {
         let pause_end = pause_end.filter(|_| has_room);
         let gathered = last.filter(|_| has_room && has_draft);
         let gathered = gathered.and_then(|last| last.checked_add(GATHER_MAX));
-        let own = self.leave_at.into_iter().chain(pause_end).chain(gathered);
+        let own = self.leave_at.into_iter().chain(self.doubt_at).chain(pause_end).chain(gathered);
         deadlines.chain(overdue).chain(own).chain(queued).min()
     }
 

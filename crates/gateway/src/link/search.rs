@@ -114,6 +114,11 @@ impl Search {
         Some((stream, group))
     }
 
+    /// Whether a node says that it does not lead this driver's group.
+    pub(super) async fn has_stepped_down(&self, node: u64) -> bool {
+        matches!(self.ask(node, self.shard).await, Some(Said::Follows(..)))
+    }
+
     /// Each of the group's other shards in turn, once the search has taken long.
     fn shard_to_probe(&self, failed: u32) -> Option<u16> {
         let turn = usize::try_from(failed.checked_sub(PROBE_AFTER_ROUNDS)?).ok()?;

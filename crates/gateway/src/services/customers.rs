@@ -1,7 +1,6 @@
 //! Customers and their cards at the gRPC door.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use access::MacKey;
 use ledger::{Currency, Rejection, TenantId};
@@ -137,7 +136,7 @@ impl Api {
     }
 
     pub(super) fn card_banks(&self) -> Result<Arc<dyn CardBanks>, Status> {
-        let banks = self.card_banks.clone().filter(|_| !self.is_drill.load(Ordering::SeqCst));
+        let banks = self.card_banks.clone().filter(|_| !self.findings.is_drill());
         banks.ok_or_else(|| status::failure(Failure::BankSilent, None))
     }
 

@@ -153,6 +153,9 @@ impl Api {
         password: Password,
         deadline: Instant,
     ) -> Result<Vec<Proof>, Status> {
+        if self.findings.lacks_password_secret() {
+            return Err(refused(Refusal::NotConfigured("passwords.also_accept")));
+        }
         let mut proofs = self.passwords()?.proofs((tenant, account), password, deadline).await?;
         if proofs.len() > 1 {
             let read =
@@ -262,7 +265,12 @@ impl Api {
                 return self.carry_out(Ok(earlier), caller).await;
             }
         }
-        self.carry_out(Ok(first), caller).await
+        let result = self.carry_out(Ok(first), caller).await;
+        if is_rejected(&result) == Some(Rejection::PasswordWrong { left: 0 }.code()) {
+            // It may have been set under a secret that this gateway lacks.
+            self.findings.doubt();
+        }
+        result
     }
 
     pub(crate) fn passwords(&self) -> Result<&Passwords, Status> {

@@ -198,9 +198,12 @@ fn a_backup_adds_what_is_new_restores_to_a_time_and_is_pruned() {
     let bases = || old.json(&format!("cluster list-backups {store}"))["bases"].clone();
     let before = bases();
     assert_eq!(old.json(&format!("cluster prune-backups {store} --keep 1h"))["bases"], 0);
-    assert_eq!(old.json(&format!("cluster prune-backups {store} --keep 0s --dry-run"))["bases"], 1);
+    assert_eq!(
+        old.json(&format!("cluster prune-backups {store} --keep 1ms --dry-run"))["bases"],
+        1
+    );
     assert_eq!(bases(), before);
-    old.json(&format!("cluster prune-backups {store} --keep 0s"));
+    old.json(&format!("cluster prune-backups {store} --keep 1ms"));
     assert_eq!(bases().as_array().unwrap()[..], before.as_array().unwrap()[1..]);
     let (code, _, err) = old.run(&format!("cluster check-backup {store} --until {between}"));
     assert!(code == 64 && err.contains("begins at"), "{err}");

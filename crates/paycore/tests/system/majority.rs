@@ -56,7 +56,7 @@ fn payments_cross_between_two_leaders_whose_link_is_cut() {
         assert_payments_cross(&cluster, &accounts, round);
     }
     let status = cluster.run("cluster status --topology cluster.toml").1;
-    assert!(status.contains("node 1 cannot connect to it"), "the link is cut: {status}");
+    assert!(status.contains("but node 1 dials"), "the link is cut: {status}");
 }
 
 #[test]

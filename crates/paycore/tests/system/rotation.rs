@@ -79,12 +79,34 @@ fn passwords_under_the_old_and_the_new_secret_work_side_by_side() {
     // Four wrong attempts do not lock, so each was counted once.
     assert!((0..4).all(|_| !check(&cluster, &early, "000000\n")));
     assert!(check(&cluster, &early, "135790\n") && check(&cluster, &late, "246801\n"));
-    let change = format!("password set {early} --change --key change-1");
+    let change = format!("password set {early} --change --idempotency-key change-1");
     for _ in ["a change", "its retry, when the old password is no longer stored"] {
         assert!(succeeds(&cluster, &change, "135790\n975310\n"));
     }
     take_step(&mut cluster, 3);
     assert!(check(&cluster, &early, "975310\n") && check(&cluster, &late, "246801\n"));
+}
+
+#[test]
+fn a_gateway_that_has_missed_a_step_locks_nobody_out() {
+    let cluster = cluster("[passwords]");
+    let account = open(&cluster);
+    cluster.edit_topology("ahead.toml", &[(STEPS[0], STEPS[2])]);
+    let address = free();
+    let words = format!("gateway --topology ahead.toml --listen {address} --http {}", free());
+    let mut ahead = cluster.command(&words).stderr(Stdio::null()).spawn().unwrap();
+    let at_ahead = |verb: &str| {
+        succeeds(&cluster, &format!("password {verb} {account} -e http://{address}"), "135790\n")
+    };
+    until("the password is set under the new secret", || at_ahead("set").then_some(()));
+    let check = format!("password check {account}");
+    assert!(!succeeds(&cluster, &check, "135790\n"));
+    until("it notices", || cluster.log_of("gateway").find("a node has other settings"));
+    assert!((0..5).all(|_| !succeeds(&cluster, &check, "135790\n")));
+    let is_accepted = at_ahead("check");
+    ahead.kill().unwrap();
+    ahead.wait().unwrap();
+    assert!(is_accepted);
 }
 
 #[test]
@@ -183,7 +205,7 @@ fn a_certificate_that_expires_is_announced_and_renewed() {
         at.duration_since(Timestamp::now()).as_hours() / 24
     };
     let status = || cluster.run("cluster status --topology cluster.toml").1;
-    assert!(status().contains("certificates are valid until") && !status().contains("renew"));
+    assert!(status().contains("first certificate to expire") && !status().contains("renew"));
     let key = fs::read(cluster.home.path().join("certs/node-1.key")).unwrap();
 
     for (days, warns) in [(3, true), (90, false)] {

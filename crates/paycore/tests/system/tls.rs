@@ -73,7 +73,9 @@ fn three_processes_live_with_tls_as_without() {
     let (stranger, other) = (format!("n{id}"), format!("n{}", cluster.leader()));
     until("the stranger hears that nobody trusts it", || says(&stranger, [TURNED_AWAY, "alert"]));
     until("the others say whom they turned away", || says(&other, [TURNED_AWAY, "BadSignature"]));
-    until("and whom they do not dial", || says(&other, ["no TLS with the peer", "BadSignature"]));
+    until("and whom they do not dial", || {
+        says(&other, ["TLS handshake with a peer", "BadSignature"])
+    });
     cluster.json(&pay);
     cluster.kill_node(id);
     for kind in ["pem", "key"] {
@@ -110,10 +112,10 @@ fn a_node_is_turned_away_with_another_nodes_certificate() {
             says(id, &["turned a node away", &greets])
         });
         until("who dials says whom he did not find", || {
-            says(id, &["no TLS with the peer", &expected])
+            says(id, &["TLS handshake with a peer", &expected])
         });
     }
-    until("the node hears why", || says(thief, &["no TLS with the peer", &greets]));
+    until("the node hears why", || says(thief, &["TLS handshake with a peer", &greets]));
     // The others live without it.
     let open = |owner: &str| {
         cluster.json(&format!("account open --currency CNY --opening 1.00 --owner {owner}"));
@@ -292,7 +294,7 @@ fn an_authority_is_replaced_while_money_moves() {
         cluster.settled();
     }
     for (log, _) in &processes {
-        assert!(!cluster.log_of(log).contains("no TLS with the peer"), "{log}: on the way");
+        assert!(!cluster.log_of(log).contains("TLS handshake with a peer"), "{log}: on the way");
     }
 }
 

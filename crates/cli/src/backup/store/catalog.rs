@@ -144,6 +144,7 @@ impl Store {
                 "BACKUP_UNFINISHED",
                 format!("{location}/{ABOUT_NAME} is missing, so this is no continuous backup"),
             )
+            .with_hint("check the location")
         };
         let (document, _) = read::<About>(&objects, ABOUT_NAME)?.ok_or_else(missing)?;
         if document.content.format > FORMAT {

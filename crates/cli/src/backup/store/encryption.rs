@@ -82,6 +82,9 @@ impl Identities {
         };
         let file = file.ok_or_else(|| wrong(wanted.clone()))?;
         let text = app::input::read_text(file).map_err(|why| Failure::io(file.display(), &why))?;
+        if public_key(text.trim()).is_some() {
+            return Err(wrong(format!("{}: this is a public key", file.display())));
+        }
         let keys = text.lines().filter_map(|line| private_key(line.trim()));
         let keys: Vec<_> =
             keys.filter_map(|(key, public)| recipients.contains(&public).then_some(key)).collect();

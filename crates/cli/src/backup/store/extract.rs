@@ -54,6 +54,9 @@ impl Store {
         let mut last = Segment::default();
         for number in base.number..=end {
             let (segment, pages) = self.read_segment(number, keys)?;
+            if segment.chain != base.chain {
+                break;
+            }
             for page in pages {
                 let group = GroupId::from_bits(page.group_id);
                 (page.first_index..)
@@ -71,6 +74,9 @@ impl Store {
                 break;
             }
         }
+        if last.at_ms < until_ms && replay.waiting_bytes() <= WAITING_BYTES_MAX {
+            return Err(self.not_covered(until_ms, last.at_ms));
+        }
         replay.finish(dir).map_err(|why| Failure::new(app::exit::IO, why.to_string()))?;
         drop(work);
         let manifest = backup::complete(
@@ -83,35 +89,48 @@ impl Store {
         Ok(Extracted { manifest, until_ms, complete_ms: last.complete_ms.min(until_ms) })
     }
 
-    /// The newest base that reaches a time, the last segment of its chain, and the time.
+    /// The newest base that reaches a time, the last segment that it may need, and the time.
     fn choose(&self, until_ms: Option<u64>) -> Result<(Base, u64, u64), Failure> {
-        let location = self.location();
-        let (Some(mut base), Some(last)) = self.newest()? else {
-            return Err(Failure::coded(
-                "BACKUP_UNFINISHED",
-                format!("{location} has no complete base yet"),
-            ));
+        let (location, newest) = (self.location(), self.newest());
+        let unfinished =
+            || Failure::coded("BACKUP_UNFINISHED", format!("{location} has no complete base yet"));
+        let Some(until_ms) = until_ms else {
+            let (Some(base), Some(last)) = newest? else { return Err(unfinished()) };
+            let end = self.end_of_chain(base.chain, last)?;
+            return Ok((base, end.number, end.at_ms));
         };
-        let out_of_range = |what: String| {
-            Failure::usage(format!("--until: {what}"))
-                .with_hint("`paycore cluster list-backups` shows the times that can be restored")
-        };
-        let mut earlier = self.base_numbers()?;
-        earlier.retain(|number| *number < base.number);
-        while until_ms.is_some_and(|until_ms| until_ms < base.from_ms) {
-            let first =
-                || out_of_range(format!("{location} begins at {}", time_text(base.from_ms)));
-            base = self.base(earlier.pop().ok_or_else(first)?)?;
+        // Damage to what is newer must not keep an older base from being used.
+        let mut why_not = unfinished();
+        for number in self.base_numbers()?.into_iter().rev() {
+            match self.base(number) {
+                Ok(base) if base.from_ms <= until_ms => {
+                    let last = newest.ok().and_then(|(_, last)| last);
+                    let end = match last.and_then(|last| self.end_of_chain(base.chain, last).ok()) {
+                        Some(end) if end.at_ms < until_ms => {
+                            return Err(self.not_covered(until_ms, end.at_ms));
+                        }
+                        Some(end) => end.number,
+                        None => self.inventory()?.last_segment(),
+                    };
+                    return Ok((base, end, until_ms));
+                }
+                Ok(base) => {
+                    why_not =
+                        out_of_range(&format!("{location} begins at {}", time_text(base.from_ms)));
+                }
+                Err(why) if why.exit() == app::exit::IO => return Err(why),
+                Err(damaged) => why_not = damaged,
+            }
         }
-        let end = self.end_of_chain(base.chain, last)?;
-        let until_ms = until_ms.unwrap_or(end.at_ms);
-        if until_ms > end.at_ms {
-            let (asked, reached) = (time_text(until_ms), time_text(end.at_ms));
-            return Err(out_of_range(format!(
-                "{location} does not cover {asked}; the last time before that is {reached}"
-            )));
-        }
-        Ok((base, end.number, until_ms))
+        Err(why_not)
+    }
+
+    fn not_covered(&self, asked_ms: u64, reached_ms: u64) -> Failure {
+        let (location, asked, reached) =
+            (self.location(), time_text(asked_ms), time_text(reached_ms));
+        out_of_range(&format!(
+            "{location} does not cover {asked}; the last time before that is {reached}"
+        ))
     }
 
     /// Installs one shard's checkpoint. A failure names the object that caused it.
@@ -152,6 +171,11 @@ impl Store {
             (None, why) => self.objects.damaged(current, why),
         })
     }
+}
+
+fn out_of_range(what: &str) -> Failure {
+    Failure::usage(format!("--until: {what}"))
+        .with_hint("`paycore cluster list-backups` shows the times that can be restored")
 }
 
 /// Fails at the end of a file whose bytes are not those that were written.

@@ -18,6 +18,7 @@
 mod catalog;
 mod encryption;
 mod extract;
+mod inventory;
 mod objects;
 mod prune;
 

@@ -122,7 +122,13 @@ impl Objects {
     }
 
     pub(super) fn damaged(&self, name: &str, why: impl fmt::Display) -> Failure {
-        Failure::coded("BACKUP_DAMAGED", format!("{}/{name}: {why}", self.location))
+        Failure::coded("BACKUP_DAMAGED", format!("{}/{name}: {why}", self.location)).with_hint(
+            "an earlier --until may not need it; if it is the last object in log/, you can delete it",
+        )
+    }
+
+    fn taken(&self, name: &str) -> Failure {
+        self.failed(name, "it exists already; is another process writing this backup?")
     }
 
     /// The names and lengths of the objects below a prefix and after a name, sorted.
@@ -160,11 +166,17 @@ impl Objects {
     pub(super) fn create(&self, name: &str, bytes: Vec<u8>) -> Result<(), Failure> {
         if let Location::Folder(dir) = &self.location {
             let written = write_file(&dir.join(name), false, |file| file.write_all(&bytes));
-            return written.map_err(|why| self.failed(name, why));
+            let is_taken = |why: &io::Error| why.kind() == io::ErrorKind::AlreadyExists;
+            return written.map_err(|why| {
+                if is_taken(&why) { self.taken(name) } else { self.failed(name, why) }
+            });
         }
         let key = Key::from(name);
         let put = self.store.put_opts(&key, bytes.into(), PutMode::Create.into());
-        self.runtime.block_on(put).map(drop).map_err(|why| self.failed(name, why))
+        match self.runtime.block_on(put) {
+            Err(object_store::Error::AlreadyExists { .. }) => Err(self.taken(name)),
+            put => put.map(drop).map_err(|why| self.failed(name, why)),
+        }
     }
 
     /// Stores an object of any length durably, with what `fill` writes.

@@ -20,24 +20,33 @@ impl Store {
     pub(crate) fn prune(&self, keep_from_ms: u64, is_dry_run: bool) -> Result<Pruned, Failure> {
         let mut old = self.base_numbers()?;
         let Some(newest) = old.last().copied() else { return Ok(Pruned::default()) };
-        let (mut needed, mut oldest) = (BTreeSet::new(), newest);
+        let (mut needed, mut kept, mut oldest) = (BTreeSet::new(), Vec::new(), newest);
         while let Some(number) = old.pop() {
             let base = self.base(number)?;
             needed.extend(base.shards().flat_map(|shard| shard.files.clone()));
             oldest = number;
-            if base.from_ms <= keep_from_ms {
+            let is_enough = base.from_ms <= keep_from_ms;
+            kept.push(base);
+            if is_enough {
                 break;
             }
         }
-        let mut unused = self.objects.list("log", "")?;
-        unused.retain(|(name, _)| number_of(name).is_some_and(|number| number < oldest));
+        let inventory = self.inventory()?;
+        for base in &kept {
+            if let Some(name) = inventory.lacks(base, inventory.last_segment())? {
+                let refused = self.objects.damaged(&name, "it is missing or cut short");
+                return Err(refused.with_hint(
+                    "nothing was deleted, since older bases may be all that restores; start a new location",
+                ));
+            }
+        }
         // Files with a later number belong to a base that is being written.
-        let is_unused = |name: &str| {
-            number_of(name).is_some_and(|number| number <= newest) && !needed.contains(name)
+        let is_unused = |name: &str| match number_of(name) {
+            Some(number) if name.starts_with("log") => number < oldest,
+            Some(number) => number <= newest && !needed.contains(name),
+            None => false,
         };
-        unused.extend(
-            self.objects.list("files", "")?.into_iter().filter(|(name, _)| is_unused(name)),
-        );
+        let unused: Vec<_> = inventory.0.into_iter().filter(|(name, _)| is_unused(name)).collect();
 
         let bytes = unused.iter().map(|(_, len)| len).sum();
         let pruned =

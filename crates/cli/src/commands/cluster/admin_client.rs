@@ -75,6 +75,11 @@ impl Interceptor for Reason {
     }
 }
 
+/// A refused connection or a failed TLS handshake is the innermost of several transport errors.
+fn root_cause(error: &dyn std::error::Error) -> String {
+    error.source().map_or_else(|| error.to_string(), root_cause)
+}
+
 impl AdminClient {
     /// A client that uses TLS if it is configured.
     pub(super) fn new(tls: Option<ClientTlsConfig>, reason: Option<&str>) -> Result<Self, Failure> {
@@ -111,7 +116,7 @@ impl AdminClient {
             None => endpoint,
             Some(tls) => endpoint.tls_config(tls.clone()).map_err(|why| unreachable(&why))?,
         };
-        endpoint.connect().await.map_err(|why| unreachable(&why))
+        endpoint.connect().await.map_err(|why| unreachable(&root_cause(&why)))
     }
 
     /// A connection for a continuous backup. Its calls have no time-out of their own.
@@ -120,10 +125,14 @@ impl AdminClient {
             .max_decoding_message_size(BACKUP_MESSAGE_BYTES_MAX))
     }
 
-    /// How a node does; nothing, when it does not answer.
-    pub(super) async fn look(&self, address: &str) -> Option<NodeStatus> {
-        let mut client = self.connect(address, LOOK_MAX).await.ok()?;
-        client.get_node(GetNodeRequest {}).await.ok().map(tonic::Response::into_inner)
+    /// How a node does, or why it does not answer.
+    pub(super) async fn look(&self, address: &str) -> Result<NodeStatus, String> {
+        let client = self.connect(address, LOOK_MAX).await;
+        let mut client = client.map_err(|why| why.message().to_owned())?;
+        let status = client.get_node(GetNodeRequest {}).await;
+        status
+            .map(tonic::Response::into_inner)
+            .map_err(|why| format!("{address}: {}", root_cause(&why)))
     }
 
     /// Asks for a change. Says whether anything was different before.

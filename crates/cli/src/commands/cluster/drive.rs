@@ -109,7 +109,7 @@ impl Operator {
         self.known.insert(node, address.to_owned());
         let until = after(PERHAPS_MAX.min(self.left()));
         loop {
-            match self.admin.look(address).await {
+            match self.admin.look(address).await.ok() {
                 None if Instant::now() < until => tokio::time::sleep(LOOK_EVERY).await,
                 None => {
                     let what = format!("node {node} does not answer at {address}");
@@ -471,8 +471,7 @@ fn group_of(view: &View, shard: u16) -> Result<&ShardView, Failure> {
 /// What somebody has said; nobody may have.
 fn somebody(view: View) -> Result<View, Failure> {
     if view.shards.is_empty() {
-        return Err(Failure::coded("NODE_UNREACHABLE", "no node of the topology answers")
-            .with_hint("check that the cluster is running and that --topology is correct"));
+        return Err(view.nobody_answers());
     }
     Ok(view)
 }

@@ -182,6 +182,10 @@ pub(super) fn restore(
         return Err(not_restored(&RestoreError::NotEmpty(order.data.to_owned())));
     }
     check_restore_id(order, &config, around)?;
+    if order.birth.is_some() && order.point.until.is_none() && Location::of(order.dir)?.is_store() {
+        return Err(Failure::usage("--until is missing, so this node could get another state")
+            .with_hint("pass both flags that the first node's restore printed"));
+    }
     let source = Source::open(order.dir, order.point, &scratch(order)?)?;
     let Source { dir, manifest, times, .. } = &source;
     if config.shards.count() != manifest.shards {

@@ -8,7 +8,7 @@ use app::config::Topology;
 use app::exit::Failure;
 use app::output::{Paint, Show};
 use app::settings_file::SettingsFile;
-use consensus::backup::{Recovery, recover};
+use consensus::backup::{Recovery, ReplayError, recover};
 use ledger::{Command, Request, Shards, Time};
 use serde::Serialize;
 
@@ -95,8 +95,11 @@ pub(super) fn run(
     app::private_files::restrict_new();
     let absolute =
         |path: &Path| std::path::absolute(path).map_err(|why| Failure::io(path.display(), &why));
+    let mut seen = std::collections::BTreeSet::new();
     for disk in disks {
-        std::fs::read_dir(disk).map_err(|why| Failure::io(disk.display(), &why))?;
+        if !seen.insert(disk.canonicalize().map_err(|why| Failure::io(disk.display(), &why))?) {
+            return Err(Failure::usage(format!("--data: {} is named twice", disk.display())));
+        }
         if absolute(dir)?.starts_with(absolute(disk)?) {
             return Err(Failure::usage(format!(
                 "{} lies inside {}, which must stay unchanged",
@@ -120,9 +123,13 @@ pub(super) fn run(
     let work = backup::work_in(dir)?;
     let recovered = recover(disks, shards, &products::Business, work.path(), dir);
     let recovered = recovered.map_err(|why| {
-        Failure::coded("BACKUP_DAMAGED", why.to_string()).with_hint(
-            "check each --data; a damaged one can be left out if the others have its shards",
-        )
+        let failure = match why {
+            ReplayError::Unusable(why) => Failure::config(format!("--data: {why}")),
+            ReplayError::Store(_) | ReplayError::Io(_) => {
+                Failure::coded("BACKUP_DAMAGED", why.to_string())
+            }
+        };
+        failure.with_hint("a disk can be left out if the others have its shards")
     })?;
     drop(work);
     let newest_ms = recovered.iter().map(|shard| shard.complete_until.0).max().unwrap_or(0);

@@ -37,6 +37,9 @@ struct NodeLine {
     /// It answers this command, but no other node can connect to it.
     unreachable: bool,
     warnings: Vec<String>,
+    /// Why it does not answer this command.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    down_because: Option<String>,
     /// It has left the cluster permanently.
     retired: bool,
     drained: bool,
@@ -137,6 +140,7 @@ impl NodeLine {
                 && view.who_hears(node).is_none()
                 && !view.unreachable_from(node).is_empty(),
             warnings: status.map(|status| warnings(view, status)).unwrap_or_default(),
+            down_because: view.silent.get(&node).filter(|_| !view.is_retired(node)).cloned(),
             retired: view.is_retired(node),
             drained: status.is_some_and(|status| status.is_drained),
             restarting: status.is_some_and(|status| status.is_restarting),
@@ -259,7 +263,10 @@ impl Show for Status {
         let expiries =
             expiries.filter_map(|node| Some((node.certificate_expires.as_ref()?, node.node)));
         if let Some((at, node)) = expiries.min() {
-            let _ = write!(text, "\ncertificates are valid until {at} (node {node} is the first)");
+            let _ = write!(
+                text,
+                "\nof the nodes that answer, node {node} has the first certificate to expire: {at}"
+            );
         }
         if self.drill {
             let _ = write!(text, "\nthis cluster is a drill: no bank and no webhook is called");
@@ -277,7 +284,7 @@ impl Show for Status {
             let _ = write!(text, "\n{} {warning}", paint.warn("warning:"));
         }
         for node in &self.nodes {
-            for warning in &node.warnings {
+            for warning in node.down_because.iter().chain(&node.warnings) {
                 let _ = write!(text, "\n{} node {}: {warning}", paint.warn("warning:"), node.node);
             }
             if let Some(alarm) = &node.clock_alarm {

@@ -28,6 +28,9 @@ struct BaseLine {
     groups: usize,
     /// Of all its files, including those that it shares with other bases.
     bytes: u64,
+    /// An object that it needs, and that is missing or cut short.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lacks: Option<String>,
 }
 
 impl Show for Listed {
@@ -40,7 +43,12 @@ impl Show for Listed {
             self.bases.len()
         );
         let lines = self.bases.iter().map(|it| {
-            format!("\nbase {}: from {} until {} · {} bytes", it.base, it.from, it.until, it.bytes)
+            let BaseLine { base, from, until, bytes, lacks, .. } = it;
+            let lacks = lacks.as_ref().map(|name| format!(" · DAMAGED: lacks {name}"));
+            format!(
+                "\nbase {base}: from {from} until {until} · {bytes} bytes{}",
+                lacks.unwrap_or_default()
+            )
         });
         head + &lines.collect::<String>()
     }
@@ -50,6 +58,7 @@ pub(super) fn list(path: &Path, around: &Invocation) -> Result<(), Failure> {
     let store = Store::open(&Location::of(path)?)?;
     let numbers = store.base_numbers()?;
     let (mut bases, mut end) = (Vec::new(), store.newest()?.1.unwrap_or_default());
+    let inventory = store.inventory()?;
     for number in numbers.into_iter().rev() {
         let base = store.base(number)?;
         end = store.end_of_chain(base.chain, end)?;
@@ -62,6 +71,7 @@ pub(super) fn list(path: &Path, around: &Invocation) -> Result<(), Failure> {
             until: time_text(end.at_ms),
             groups,
             bytes,
+            lacks: inventory.lacks(&base, end.number)?,
         });
     }
     bases.reverse();

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use app::exit::Failure;
 use futures::future::join_all;
 use ledger::GroupId;
 use wire::proto::cluster::{NodeStatus, ReplicaState, Role};
@@ -23,6 +24,8 @@ pub(super) struct View {
     pub(super) meta: Option<u16>,
     /// How many replicas each shard should have.
     pub(super) replication: usize,
+    /// Why each node that was asked did not answer.
+    pub(super) silent: BTreeMap<u64, String>,
 }
 
 /// A node.
@@ -62,7 +65,7 @@ impl View {
             .iter()
             .map(|(node, address)| (*node, Seen { address: address.clone(), status: None }))
             .collect();
-        let mut asked = BTreeSet::new();
+        let (mut asked, mut silent) = (BTreeSet::new(), BTreeMap::new());
         for _ in 0..ROUNDS {
             let to_ask: Vec<_> = nodes
                 .iter()
@@ -70,11 +73,14 @@ impl View {
                 .map(|(node, seen)| (*node, seen.address.clone()))
                 .collect();
             asked.extend(to_ask.iter().map(|(node, _)| *node));
-            let look = |(node, address): (u64, String)| async move {
-                // Another node at its address is none at all.
-                (node, admin.look(&address).await.filter(|status| status.node_id == node))
-            };
-            for (node, status) in join_all(to_ask.into_iter().map(look)).await {
+            let look =
+                |(node, address): (u64, String)| async move { (node, admin.look(&address).await) };
+            for (node, answer) in join_all(to_ask.into_iter().map(look)).await {
+                let own = answer.and_then(|status| match status.node_id {
+                    id if id == node => Ok(status),
+                    other => Err(format!("node {other} is at its address")),
+                });
+                let status = own.map_err(|why| silent.insert(node, why)).ok();
                 for (named, address) in status.iter().flat_map(named) {
                     nodes.entry(named).or_insert(Seen { address, status: None });
                 }
@@ -83,7 +89,15 @@ impl View {
                 }
             }
         }
-        Self::of(nodes)
+        Self { silent, ..Self::of(nodes) }
+    }
+
+    /// The failure of a command when no node answers.
+    pub(super) fn nobody_answers(&self) -> Failure {
+        let first = self.silent.values().next().map(|why| format!(" ({why})")).unwrap_or_default();
+        Failure::coded("NODE_UNREACHABLE", format!("no node of the topology answers{first}")).with_hint(
+            "check that the cluster is running, that --topology is correct, and with TLS that no certificate has expired",
+        )
     }
 
     /// Puts together what the nodes have said.
@@ -104,7 +118,8 @@ impl View {
             };
             shards.entry(group.id.first()).or_insert(group);
         }
-        Self { nodes, shards, meta, replication: usize::try_from(replication).unwrap_or(0) }
+        let replication = usize::try_from(replication).unwrap_or(0);
+        Self { nodes, shards, meta, replication, silent: BTreeMap::new() }
     }
 
     /// Whether a node answers and takes part.

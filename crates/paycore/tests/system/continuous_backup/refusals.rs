@@ -62,20 +62,49 @@ fn every_damaged_or_missing_object_is_named() {
 }
 
 #[test]
+fn damage_to_the_newest_base_leaves_earlier_times_and_stops_a_prune() {
+    let old = one_node().start();
+    old.json("account open --currency CNY");
+    let earlier = old.json(BACK_UP)["complete_until"].as_str().unwrap().to_owned();
+    old.json(BACK_UP);
+    let until = old.json("cluster list-backups store")["bases"][0]["from"]
+        .as_str()
+        .unwrap()
+        .max(&earlier)
+        .to_owned();
+    old.json("account open --currency CNY");
+    old.json(&format!("{BACK_UP} --base-every 1ms"));
+    let newest =
+        |folder: &str| files(&old.home.path().join("store").join(folder)).pop_last().unwrap().0;
+
+    std::fs::write(newest("files"), "short").unwrap();
+    let (code, _, err) = old.run("cluster prune-backups store --keep 1ms");
+    assert!(code == 3 && err.contains("nothing was deleted"), "{err}");
+    assert!(old.json("cluster list-backups store")["bases"][1]["lacks"].is_string());
+    for folder in ["log", "bases"] {
+        std::fs::write(newest(folder), "short").unwrap();
+        old.json(&format!("cluster check-backup store --until {until}"));
+    }
+}
+
+#[test]
 fn an_encrypted_backup_shows_no_data_and_needs_its_key() {
     let [key, other] = [(); 2].map(|()| Identity::generate());
     let builder = one_node().file("key", key.to_string().expose_secret());
     let old = builder.file("other", other.to_string().expose_secret()).start();
-    let has_owner = |store: &str| {
+    let has_memo = |store: &str| {
         let all = files(&old.home.path().join(store)).into_values();
         all.filter(|bytes| bytes.windows(9).any(|bytes| bytes == b"secretive")).count()
     };
+    let accounts = account_on_each(&old, SHARDS);
+    let pay =
+        format!("transfer {} {} 1.00 --currency CNY --memo secretive", accounts[0], accounts[1]);
     for _ in ["in the base", "in the log"] {
-        old.json("account open --currency CNY --owner secretive");
+        old.json(&pay);
         old.json(&format!("{BACK_UP} --encrypt-to {}", key.to_public()));
         old.json(&BACK_UP.replace("store", "plain"));
     }
-    assert!(has_owner("plain") > 0 && has_owner("store") == 0);
+    assert!(has_memo("plain") > 0 && has_memo("store") == 0);
 
     assert_refused(&old, "", "is encrypted to");
     assert_refused(&old, "--identity other", "other: wrong key");
@@ -83,7 +112,7 @@ fn an_encrypted_backup_shows_no_data_and_needs_its_key() {
     assert!(code != 0, "a store keeps its keys: {err}");
     let flags = format!("--identity {}", absolute(&old, "key"));
     let (new, _) = restore(one_node(), &absolute(&old, "store"), &flags);
-    assert_eq!(new.json("read-all")["accounts"].as_array().unwrap().len(), 2);
+    assert_eq!(new.json(&format!("balance {}", accounts[1]))["available"]["amount"], 1_000_200);
 }
 
 #[test]
@@ -97,13 +126,15 @@ fn a_restore_id_begins_one_cluster_only() {
 
     let mut second = three_nodes().build();
     let again = |node: u64| {
-        let id = restored["birth"].as_str().unwrap();
+        let [id, until] = ["birth", "until"].map(|field| restored[field].as_str().unwrap());
         format!(
-            "cluster restore {store} --topology cluster.toml --node {node} --data n{node} --restore-id {id}"
+            "cluster restore {store} --topology cluster.toml --node {node} --data n{node} --restore-id {id} --until {until}"
         )
     };
     let (code, _, err) = second.run(&again(1));
     assert!(code == 64 && err.contains("same transfer names"), "{err}");
+    let (code, _, err) = second.run(again(2).split(" --until").next().unwrap());
+    assert!(code == 64 && err.contains("--until is missing"), "{err}");
     // The other two are a majority, but not a cluster.
     for node in [2, 3] {
         second.json(&again(node));

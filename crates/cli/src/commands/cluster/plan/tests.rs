@@ -16,7 +16,7 @@ fn view(nodes: u64, replication: usize, shards: &[(u64, &[u64])]) -> View {
         (shard, ShardView { leader: Some(*leader), voters, lag, ..ShardView::default() })
     });
     let nodes = (1..=nodes).map(seen).collect();
-    View { nodes, shards: shards.collect(), meta: None, replication }
+    View { nodes, shards: shards.collect(), meta: None, replication, ..View::default() }
 }
 
 /// Does what a leader would do when it is asked.
