@@ -195,6 +195,7 @@ fn a_backup_adds_what_is_new_restores_to_a_time_and_is_pruned() {
     assert!(early.is_replayed_by(&new) && !late.is_replayed_by(&new));
 
     assert_eq!(back_up("--base-every 1ms")["new_bases"], 1);
+    back_up("");
     let bases = || old.json(&format!("cluster list-backups {store}"))["bases"].clone();
     let before = bases();
     assert_eq!(old.json(&format!("cluster prune-backups {store} --keep 1h"))["bases"], 0);

@@ -130,8 +130,11 @@ fn a_node_that_was_suspended_names_the_scheduler() {
 /// tables is there. No label names an account.
 fn check_explanations(all: &str) {
     let shared = [consensus::meter::SERIES, shard::meter::SERIES, gateway::meter::SERIES];
-    let known: BTreeMap<&str, &str> =
+    let mut known: BTreeMap<&str, &str> =
         shared.into_iter().chain([series::SERIES]).flatten().copied().collect();
+    // These need a continuous backup and TLS, whose tests read them.
+    known.remove("paycore_backup_lag_seconds");
+    known.remove("paycore_certificate_expiry_timestamp_seconds");
     let told = |word: &str| -> BTreeMap<&str, &str> {
         let lines = all.lines().filter_map(|line| line.strip_prefix(word)?.split_once(' '));
         lines.collect()
