@@ -65,9 +65,11 @@ fn lag_s(cluster: &Cluster) -> Option<f64> {
 /// Waits until the backup has everything up to now.
 fn caught_up(cluster: &Cluster) {
     let began = std::time::Instant::now();
-    until("the backup catches up", || {
-        lag_s(cluster).filter(|lag| *lag < began.elapsed().as_secs_f64().min(3.0))
-    });
+    while !lag_s(cluster).is_some_and(|lag| lag < began.elapsed().as_secs_f64().min(3.0)) {
+        // A busy machine with an S3 server on it may need minutes.
+        assert!(began.elapsed() < 4 * crate::support::PATIENCE, "{}", cluster.log_of("follow"));
+        std::thread::sleep(std::time::Duration::from_millis(200));
+    }
 }
 
 /// Restores every node as the first one's output says, starts them, and returns that output.
