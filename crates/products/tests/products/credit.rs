@@ -12,6 +12,7 @@ mod inputs;
 mod lender;
 mod messages;
 mod purchases;
+mod rules;
 mod score;
 mod timers;
 mod wallets;

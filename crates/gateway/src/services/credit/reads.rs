@@ -3,6 +3,7 @@
 //! A shard does not check the tenant of child records, so every read begins with the line itself.
 
 use futures::{StreamExt, TryStreamExt, stream};
+use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::lists::Window;
 use ledger::{Child, ChildScan, Direction, OrderId, Rejection};
 use products::credit::order::{History, line_ids};
@@ -62,7 +63,9 @@ impl<'a> Reader<'a> {
         let (order, log_time, _) = self.api.reads.order(self.context(), id, self.how()).await?;
         // Log time stands still while a shard is idle, but interest does not.
         let now = self.api.now(self.caller.deadline).await?.max(log_time);
-        read(LineView::new(&order, now, spendable))
+        let is_level_3 =
+            self.api.reads.has_level(LEVEL_3, &[id.slot()], self.caller.deadline).await?;
+        read(LineView::new(&order, now, spendable, if is_level_3 { LEVEL_3 } else { LEVEL_2 }))
     }
 
     async fn scan(&self, line: &LineView, scans: &[ChildScan]) -> Result<Vec<Child>, Status> {

@@ -17,6 +17,7 @@ mod billing;
 mod clock;
 mod debts;
 mod early;
+mod level_3;
 mod operation;
 mod options;
 mod outcome;
@@ -36,6 +37,7 @@ pub use accrual::Accrual;
 pub use billing::BILLS_MAX;
 pub use debts::Receivables;
 pub use early::Prepayment;
+pub(crate) use level_3::Level3;
 pub use operation::{Allocation, Autopay, Funds, Grant, Operation, Spending};
 pub use options::{Due, EarlySettlement, LateCharge, Options};
 pub use outcome::{Account, Entry, Event, Outcome};
@@ -77,6 +79,7 @@ pub struct Line {
     /// The cost since the line was last free of debt.
     cost: accrual::Cost,
     written_off: u64,
+    pub(crate) level_3: level_3::Detached,
 }
 
 /// What a line allows. Only an active line lends; every line accepts repayments and refunds.
@@ -126,6 +129,7 @@ impl Line {
             penalty: Accrual::default(),
             cost: accrual::Cost::default(),
             written_off: 0,
+            level_3: level_3::Detached::default(),
         };
         line.apply(today, Operation::SetLimit(grant))
     }

@@ -116,6 +116,7 @@ impl Outcome {
             self.line.interest.drop_carry();
             self.line.penalty.drop_carry();
             self.line.cost = Cost::default();
+            self.line.level_3.has_earlier_debt &= !self.line.holds.is_empty();
         }
         let is_cured = before.oldest_overdue().is_some() && self.line.oldest_overdue().is_none();
         if is_cured && self.line.written_off <= before.written_off {

@@ -31,7 +31,8 @@ pub(super) struct Draft<'a> {
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn new(order: &'a Order, body: Body, present: Present<'a>) -> Self {
+    pub(super) fn new(order: &'a Order, mut body: Body, present: Present<'a>) -> Self {
+        body.upgrade(present.level());
         // A closing notice freezes a wallet, but not against its own debt.
         let can_repay = |it: &&Account| !it.freezes.with_closing(false).stops_debit();
         let wallet = present.account(body.account).filter(can_repay);

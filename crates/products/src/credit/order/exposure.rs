@@ -58,8 +58,9 @@ impl<'a> Draft<'a> {
         let options = options.ok_or(Rejection::CreditProductNotFound)?;
         let others = OtherLines::of(order, terms.account, present);
         let grant = others.grant(&terms.decision, terms.limit)?;
-        let outcome = Line::open(options, terms.bill_day, grant, BusinessDate::at(now))?;
+        let mut outcome = Line::open(options, terms.bill_day, grant, BusinessDate::at(now))?;
         let mut draft = Self::new(order, Body::new(terms, outcome.line.clone(), now), present);
+        outcome.line.clone_from(&draft.body.line);
         draft.check_wallet(present)?;
         draft.effects.push(Effect::RequireOwner(draft.body.account));
         draft.commit(outcome, Route::Direct);

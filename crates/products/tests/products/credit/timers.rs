@@ -29,7 +29,13 @@ fn a_request_years_behind_finds_what_the_timers_would_have_left() {
         it.buy(95_000);
         it.ask(&loan(240_000, Instalments { periods: 12, pricing: Pricing::Listed })).unwrap();
         let order = it.scene.groups[0].order(&it.line).unwrap();
-        let read = Body::as_of(&order, midnight("2031-01-15"), OPENING + 240_000).unwrap();
+        let read = Body::as_of(
+            &order,
+            midnight("2031-01-15"),
+            OPENING + 240_000,
+            ledger::directory::LEVEL_2,
+        )
+        .unwrap();
         it.jump(midnight("2031-01-15"));
         if !is_late {
             it.run_timers();

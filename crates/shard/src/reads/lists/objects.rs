@@ -91,11 +91,12 @@ impl Reader<'_> {
     }
 
     pub(super) async fn credit_lines(&self) -> Rows<v1::CreditLine> {
+        let level = self.replica.with_ledger(|it| it.directory().level());
         Ok(self.orders().await?.filter_map(|_, order| {
             let account = products::credit::order::Body::read(&order)?.account;
             let (now, wallet) = self.replica.with_ledger(|it| (it.now(), it.account(&account)));
             let spendable = wallet.map_or(0, |wallet| wallet.available());
-            let row = convert::credit::LineView::new(&order, now, spendable)?.line();
+            let row = convert::credit::LineView::new(&order, now, spendable, level)?.line();
             self.has_state(row.state).then_some(row)
         }))
     }
