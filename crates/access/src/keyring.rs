@@ -34,21 +34,24 @@ const OPERATOR: TenantId = TenantId(0);
 pub enum Scope {
     /// Read its tenant's accounts, holds and outcomes.
     Read,
-    /// That, and move its tenant's money.
+    /// Read, and make its tenant's lending decisions. It moves none of the tenant's money.
+    Lender,
+    /// Read, and move its tenant's money.
     Tenant,
-    /// That for whichever tenant the call names, and whatever concerns the whole cluster.
+    /// All of that for whichever tenant the call names, and whatever concerns the whole cluster.
     Admin,
 }
 
 impl Scope {
     /// Every scope.
-    pub const ALL: [Self; 3] = [Self::Read, Self::Tenant, Self::Admin];
+    pub const ALL: [Self; 4] = [Self::Read, Self::Lender, Self::Tenant, Self::Admin];
 
     /// Its name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Read => "read",
+            Self::Lender => "lender",
             Self::Tenant => "tenant",
             Self::Admin => "admin",
         }
@@ -69,7 +72,7 @@ impl FromStr for Scope {
 pub struct Scopes(BTreeSet<Scope>);
 
 impl Scopes {
-    /// The scope that includes the others.
+    /// The highest of them.
     #[must_use]
     pub fn widest(&self) -> Option<Scope> {
         self.0.last().copied()
@@ -78,7 +81,11 @@ impl Scopes {
     /// Whether they allow what a scope stands for.
     #[must_use]
     pub fn allow(&self, scope: Scope) -> bool {
-        self.0.last().is_some_and(|widest| *widest >= scope)
+        match scope {
+            // A tenant does not decide on its own credit.
+            Scope::Lender => self.0.contains(&Scope::Lender) || self.0.contains(&Scope::Admin),
+            Scope::Read | Scope::Tenant | Scope::Admin => self.widest() >= Some(scope),
+        }
     }
 }
 
@@ -242,6 +249,7 @@ fn entry(name: &str, record: &ApiKeyRecord) -> KeyEntry {
     let scope = match wire::convert::scope(record.scopes) {
         v1::ApiKeyScope::Unspecified => None,
         v1::ApiKeyScope::Read => Some(Scope::Read),
+        v1::ApiKeyScope::Lender => Some(Scope::Lender),
         v1::ApiKeyScope::Tenant => Some(Scope::Tenant),
         v1::ApiKeyScope::Admin => Some(Scope::Admin),
     };
@@ -261,8 +269,8 @@ pub enum KeyringError {
     /// Give the key 1 to 64 letters, digits, `_`, `-`, `.` as its name.
     #[error("`{0}` is no key's name: 1 to {NAME_BYTES_MAX} letters, digits, `_`, `-`, `.`")]
     Name(String),
-    /// Use `read`, `tenant` or `admin`.
-    #[error("`{0}` is no scope; there are `read`, `tenant` and `admin`")]
+    /// Use `read`, `lender`, `tenant` or `admin`.
+    #[error("`{0}` is no scope; there are `read`, `lender`, `tenant` and `admin`")]
     Scope(String),
     /// Give the key a scope.
     #[error("key `{0}` has no scope")]
@@ -340,6 +348,11 @@ mod tests {
             (Scope::Tenant, Scope::Read, true),
             (Scope::Tenant, Scope::Tenant, true),
             (Scope::Tenant, Scope::Admin, false),
+            (Scope::Tenant, Scope::Lender, false),
+            (Scope::Lender, Scope::Read, true),
+            (Scope::Lender, Scope::Lender, true),
+            (Scope::Lender, Scope::Tenant, false),
+            (Scope::Admin, Scope::Lender, true),
             (Scope::Admin, Scope::Tenant, true),
             (Scope::Admin, Scope::Admin, true),
         ] {

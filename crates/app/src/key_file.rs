@@ -12,7 +12,7 @@
 //! [[keys]]
 //! name = "shop"
 //! tenant = 7
-//! scopes = ["tenant"]                    # read, tenant or admin
+//! scopes = ["tenant"]                    # read, lender, tenant or admin
 //! mac = "64 hexadecimal digits"
 //! expires = "2027-01-01T00:00:00Z"       # may be absent
 //! ```

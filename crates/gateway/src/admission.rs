@@ -48,6 +48,25 @@ impl Api {
         self.head(call).writer()
     }
 
+    /// Admits only the tenant's lender or the operator, and counts the call against the rate limit.
+    pub(crate) fn authorize_lender<T>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
+        self.head(call).lend()
+    }
+
+    /// As [`Self::authorize_write`], but admits the lender too. [`Grant::read`] then keeps it to its decisions.
+    pub(crate) fn authorize_lender_or_tenant<T>(
+        &self,
+        call: &Request<T>,
+    ) -> Result<(Grant, Caller), Status> {
+        let head = self.head(call);
+        head.count(head.lender_or_writer()?)
+    }
+
+    /// The same for a call with many writes. The method counts them against the rate limit.
+    pub(crate) fn authorize_lending_batch<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
+        self.head(call).lender_or_writer()
+    }
+
     /// Admits only an operator, and gives the call's deadline.
     pub(crate) fn authorize_operator<T>(
         &self,
@@ -79,6 +98,18 @@ impl Head<'_> {
         let grant = self.authenticate()?;
         grant.check_moves().map_err(refused)?;
         Ok(grant)
+    }
+
+    fn lender_or_writer(self) -> Result<Grant, Status> {
+        let grant = self.authenticate()?;
+        grant.check_lends().or_else(|_| grant.check_moves()).map_err(refused)?;
+        Ok(grant)
+    }
+
+    fn lend(self) -> Result<(Grant, Caller), Status> {
+        let grant = self.authenticate()?;
+        grant.check_lends().map_err(refused)?;
+        self.count(grant)
     }
 
     fn read(self) -> Result<(Grant, Caller), Status> {

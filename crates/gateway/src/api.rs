@@ -69,6 +69,16 @@ impl Api {
         self.carry_out(grant.read(call.get_ref()), caller).await.map(Response::new)
     }
 
+    /// Carries out a lending decision, which is the one request of a call.
+    pub(crate) async fn decide<T: ToIntent>(
+        &self,
+        call: Request<T>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_lender(&call)?;
+        let intent = grant.read(call.get_ref()).map(|intent| grant.attribute(intent));
+        self.carry_out(intent, caller).await.map(Response::new)
+    }
+
     /// Carries one request out.
     pub async fn carry_out(
         &self,

@@ -14,7 +14,7 @@ use access::{ApiKey, Bucket, KeyMac};
 use ledger::{Authority, Command, Directory, TenantId};
 use wire::audit_log::Fingerprint;
 use wire::convert::{
-    CredentialFault, Forbidden, Intent, Refusal, TenantContext, ToIntent, invalid,
+    CredentialFault, Forbidden, Intent, Refusal, TenantContext, ToIntent, credit, invalid, scores,
 };
 
 pub(crate) use self::attribution::is_privileged;
@@ -139,6 +139,12 @@ impl Access {
     }
 }
 
+/// Whether a key that has only the scope `lender` may send a command.
+#[cold]
+fn is_decision(command: &Command) -> bool {
+    credit::is_lenders(command) && !credit::is_purchase(command) || scores::decides_appeal(command)
+}
+
 fn read_bearer(header: &[u8]) -> Option<ApiKey> {
     let (scheme, key) = std::str::from_utf8(header).ok()?.split_once(' ')?;
     ApiKey::read(key.trim()).filter(|_| scheme.eq_ignore_ascii_case("bearer"))
@@ -169,7 +175,23 @@ impl Grant {
         if self.scopes.allow(Scope::Tenant) {
             return Ok(());
         }
-        Err(Refusal::PermissionDenied(Forbidden::ReadOnly))
+        let is_lender = self.scopes.allow(Scope::Lender);
+        Err(Refusal::PermissionDenied(if is_lender {
+            Forbidden::LenderOnly
+        } else {
+            Forbidden::ReadOnly
+        }))
+    }
+
+    /// Whether the caller may make the tenant's lending decisions.
+    ///
+    /// # Errors
+    /// [`Refusal::PermissionDenied`].
+    pub(crate) fn check_lends(&self) -> Result<(), Refusal> {
+        if self.scopes.allow(Scope::Lender) {
+            return Ok(());
+        }
+        Err(Refusal::PermissionDenied(Forbidden::Lenders))
     }
 
     /// Whether the caller may ask what concerns the whole cluster.
@@ -205,13 +227,20 @@ impl Grant {
         self.bucket.as_ref().map_or(requests, |bucket| bucket.take(requests))
     }
 
-    /// An opening balance comes from the bank's own books, which are the operator's; and courts speak to him alone.
+    /// Checks the commands that need more than the method's scope, and attributes the privileged ones.
+    ///
+    /// Opening balances and judicial freezes are the operator's. A purchase at the lender's price is both a decision and a
+    /// payment, so it needs both scopes.
     pub(crate) fn allow(&self, mut intent: Intent) -> Result<Intent, Refusal> {
         let command = intent.request.command.bare();
-        let is_lenders = wire::convert::credit::is_lenders(command);
-        let forbidden = if is_lenders {
-            Some(Forbidden::Operators)
-        } else if matches!(command, Command::Open { opening: Some(_), .. }) {
+        let is_lenders = credit::is_lenders(command);
+        if is_lenders {
+            self.check_lends()?;
+        }
+        if self.scopes.widest() == Some(Scope::Lender) && !is_decision(command) {
+            return Err(Refusal::PermissionDenied(Forbidden::LenderOnly));
+        }
+        let forbidden = if matches!(command, Command::Open { opening: Some(_), .. }) {
             Some(Forbidden::OpeningBalance)
         } else if let Command::Freeze { authority: Authority::Judicial, .. }
         | Command::Unfreeze { authority: Authority::Judicial, .. } = command

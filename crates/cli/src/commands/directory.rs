@@ -176,6 +176,7 @@ pub(super) const fn scope(scope: v1::ApiKeyScope) -> &'static str {
     match scope {
         v1::ApiKeyScope::Unspecified => "none",
         v1::ApiKeyScope::Read => "read",
+        v1::ApiKeyScope::Lender => "lender",
         v1::ApiKeyScope::Tenant => "tenant",
         v1::ApiKeyScope::Admin => "admin",
     }

@@ -55,7 +55,7 @@ enum Command {
 #[derive(Debug, clap::Args)]
 struct New {
     /// Permissions of the key
-    #[arg(long, value_name = "SCOPE", value_parser = ["read", "tenant", "admin"])]
+    #[arg(long, value_name = "SCOPE", value_parser = ["read", "lender", "tenant", "admin"])]
     scope: String,
     /// Name of the key
     #[arg(long, value_name = "NAME")]
@@ -137,6 +137,7 @@ fn ask_cluster(
 ) -> Result<String, Failure> {
     let scope = match scope {
         Scope::Read => v1::ApiKeyScope::Read,
+        Scope::Lender => v1::ApiKeyScope::Lender,
         Scope::Tenant => v1::ApiKeyScope::Tenant,
         Scope::Admin => v1::ApiKeyScope::Admin,
     };

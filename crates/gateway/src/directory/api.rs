@@ -7,7 +7,7 @@ use std::time::Duration;
 use access::ApiKey;
 use access::keyring::Scope;
 use ledger::TenantId;
-use ledger::directory::{LEVEL_2, Name};
+use ledger::directory::{LEVEL_2, LEVEL_3, Name};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
@@ -188,6 +188,7 @@ impl Directory for DirectoryApi {
         let scope = match grant.scope() {
             Some(Scope::Admin) => v1::ApiKeyScope::Admin,
             Some(Scope::Tenant) => v1::ApiKeyScope::Tenant,
+            Some(Scope::Lender) => v1::ApiKeyScope::Lender,
             Some(Scope::Read) | None => v1::ApiKeyScope::Read,
         };
         Ok(Response::new(v1::CallerInfo {
@@ -236,6 +237,9 @@ impl Directory for DirectoryApi {
         let key = wire::convert::untimed_key();
         let wanted = call.into_inner().api_key.unwrap_or_default();
         self.check_key_name("api_key.name", &wanted.name, "choose another name")?;
+        if wanted.scope() == v1::ApiKeyScope::Lender {
+            self.api.reads.require_level(LEVEL_3, deadline).await?;
+        }
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
         self.api.carry_out(intent.map(|it| grant.attribute(it)), deadline).await?;
         self.api.see(deadline).await;

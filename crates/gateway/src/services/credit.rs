@@ -1,4 +1,4 @@
-//! The `Credit` service. [`crate::auth`] keeps the lender's decisions to operators.
+//! The `Credit` service. [`crate::auth`] keeps the lender's decisions to keys of scope `lender` or `admin`.
 
 mod reads;
 
@@ -32,7 +32,7 @@ impl Api {
         name: &str,
         password: &str,
     ) -> Result<(v1::Posted, LineId), Status> {
-        let (grant, caller) = self.authorize_write(call)?;
+        let (grant, caller) = self.authorize_lender_or_tenant(call)?;
         let intent = grant.read(call.get_ref()).map_err(refused)?;
         let line = LineId::within(name, grant.context()).map_err(refused)?;
         let posted =
@@ -52,7 +52,7 @@ impl Credit for Api {
         &self,
         call: Request<v1::OpenCreditLineRequest>,
     ) -> Reply<v1::Posted> {
-        let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
+        let ((grant, caller), asked) = (self.authorize_lender(&call)?, call.get_ref());
         let account = named_account("account", &asked.account, grant.context()).map_err(refused)?;
         let resource = LineId::new(account, &asked.product).to_string();
         Ok(Response::new(v1::Posted {
@@ -65,14 +65,14 @@ impl Credit for Api {
         &self,
         call: Request<v1::SetCreditLimitRequest>,
     ) -> Reply<v1::Posted> {
-        self.one(call).await
+        self.decide(call).await
     }
 
     async fn set_credit_frozen(
         &self,
         call: Request<v1::SetCreditFrozenRequest>,
     ) -> Reply<v1::Posted> {
-        self.one(call).await
+        self.decide(call).await
     }
 
     async fn set_credit_autopay(
@@ -121,7 +121,7 @@ impl Credit for Api {
         &self,
         call: Request<v1::BounceCreditRepaymentRequest>,
     ) -> Reply<v1::Posted> {
-        self.one(call).await
+        self.decide(call).await
     }
 
     async fn convert_credit(&self, call: Request<v1::ConvertCreditRequest>) -> Reply<v1::Posted> {
@@ -155,21 +155,21 @@ impl Credit for Api {
         &self,
         call: Request<v1::AccelerateCreditRequest>,
     ) -> Reply<v1::Posted> {
-        self.one(call).await
+        self.decide(call).await
     }
 
     async fn write_off_credit(
         &self,
         call: Request<v1::WriteOffCreditRequest>,
     ) -> Reply<v1::Posted> {
-        self.one(call).await
+        self.decide(call).await
     }
 
     async fn submit_credit_batch(
         &self,
         call: Request<v1::SubmitCreditBatchRequest>,
     ) -> Reply<v1::SubmitCreditBatchResponse> {
-        let grant = self.authorize_batch(&call)?;
+        let grant = self.authorize_lending_batch(&call)?;
         let caller = self.caller(&grant, &call);
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;

@@ -115,7 +115,7 @@ impl Scores for Api {
 
 impl Api {
     async fn change_score<T: ToIntent>(&self, call: Request<T>) -> Posted {
-        let (grant, caller) = self.authorize_write(&call)?;
+        let (grant, caller) = self.authorize_lender_or_tenant(&call)?;
         let intent = grant.read(call.get_ref()).map(|intent| grant.attribute(intent));
         no_record_as(Rejection::ScoreNotOpened, self.carry_out(intent, caller).await)
             .map(Response::new)

@@ -8,8 +8,10 @@ use crate::support::{Cluster, until};
 use crate::tenants::key;
 
 pub(crate) const OPERATOR: usize = 0;
+/// The key of tenant 1's lender.
+pub(crate) const LENDER: usize = 3;
 
-/// Two shards, and a key for each of the operator and tenants 1 and 2.
+/// Two shards, and a key for each of the operator, tenants 1 and 2, and tenant 1's lender.
 pub(crate) struct Tenants {
     cluster: Cluster,
     keys: Vec<String>,
@@ -26,6 +28,7 @@ impl Tenants {
                     &format!("--tenant {tenant} --scope {scope} --name k{tenant}"),
                 ));
             }
+            keys.push(key(home, "--tenant 1 --scope lender --name underwriter"));
         });
         Self { cluster, keys }
     }

@@ -16,6 +16,6 @@ pub use instalments::instalment_quote;
 pub(super) use instalments::{optional as optional_instalments, shown_instalments};
 pub use names::LineId;
 pub use quote::Quoted;
-pub use requests::{is_lenders, new_purchase};
+pub use requests::{is_lenders, is_purchase, new_purchase};
 pub(crate) use views::LINE_STATES;
 pub use views::{LineView, debts};

@@ -159,10 +159,14 @@ pub fn api_key_intent(
     let name = named(&mut fields, "api_key.name", &wanted.name);
     let scopes = match wanted.scope() {
         v1::ApiKeyScope::Unspecified => {
-            fields.wrong("api_key.scope", invalid::choice(wanted.scope, "read, tenant or admin"));
+            fields.wrong(
+                "api_key.scope",
+                invalid::choice(wanted.scope, "read, lender, tenant or admin"),
+            );
             0
         }
         v1::ApiKeyScope::Read => READ,
+        v1::ApiKeyScope::Lender => LENDER,
         v1::ApiKeyScope::Tenant => TENANT,
         v1::ApiKeyScope::Admin => ADMIN,
     };
@@ -184,6 +188,7 @@ pub fn api_key_intent(
 const READ: u8 = 1;
 const TENANT: u8 = 2;
 const ADMIN: u8 = 4;
+const LENDER: u8 = 8;
 
 /// The widest scope among those of a key.
 #[must_use]
@@ -192,6 +197,8 @@ pub const fn scope(scopes: u8) -> v1::ApiKeyScope {
         v1::ApiKeyScope::Admin
     } else if scopes & TENANT != 0 {
         v1::ApiKeyScope::Tenant
+    } else if scopes & LENDER != 0 {
+        v1::ApiKeyScope::Lender
     } else if scopes & READ != 0 {
         v1::ApiKeyScope::Read
     } else {

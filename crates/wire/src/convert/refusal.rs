@@ -128,6 +128,12 @@ pub enum Forbidden {
     /// Use a key of scope `admin`.
     #[error("this call requires an API key of scope `admin`")]
     Operators,
+    /// Use a key of scope `lender` or `admin`.
+    #[error("a lending decision requires an API key of scope `lender` or `admin`")]
+    Lenders,
+    /// Use a key of scope `tenant`.
+    #[error("an API key of scope `lender` only makes lending decisions; use one of scope `tenant`")]
+    LenderOnly,
     /// Call the gateway by an allowed name.
     #[error("the `Host` header is not allowed; use localhost, or add the host to --allowed-hosts")]
     Host,

@@ -5,5 +5,5 @@ mod requests;
 mod views;
 
 pub(super) use events::{event, event_word};
-pub use requests::{NewScore, count_earlier};
+pub use requests::{NewScore, count_earlier, decides_appeal};
 pub use views::{change, incident_name, report};

@@ -1,10 +1,10 @@
 //! Who may use a line: the lender, its tenant, and the holder of a protected wallet.
 
 use super::scene::Scene;
-use crate::tenant_isolation::{OPERATOR, Tenants};
+use crate::tenant_isolation::{LENDER, OPERATOR, Tenants};
 
 #[test]
-fn only_the_operator_lends_and_a_tenant_sees_only_its_own_lines() {
+fn only_a_lender_lends_and_a_tenant_sees_only_its_own_lines() {
     let tenants = Tenants::start();
     let (me, foreign) = (tenants.open(1, ""), tenants.open(2, ""));
     let words = |text: &str| format!("credit {}", text.replace("ME", &me));
@@ -40,6 +40,49 @@ fn only_the_operator_lends_and_a_tenant_sees_only_its_own_lines() {
     assert_eq!(tenants.done(1, "credit export")["line"]["principal"]["amount"], 3_000);
     let log = tenants.done(OPERATOR, "audit log --tenant 1").to_string();
     assert!(log.contains("app-1") && log.contains("approved"), "{log}");
+}
+
+#[test]
+fn a_lender_key_decides_for_its_tenant_and_spends_nothing() {
+    let tenants = Tenants::start();
+    let (me, shop, foreign) = (tenants.open(1, ""), tenants.open(1, ""), tenants.open(2, ""));
+    let words = |text: &str| text.replace("ME", &me).replace("SHOP", &shop);
+    for call in ["score open ME --born 1990-05-17", "score blacklist ME --decision d-1"] {
+        tenants.done(1, &words(call));
+    }
+    tenants.done(1, &words("score appeal ME 1 --statement mistaken"));
+    for decision in [
+        "score review ME 1",
+        "score uphold ME 1 --decision d-2",
+        "credit open ME --limit 100 --decision app-1 --reason approved",
+        "credit limit ME 900 --decision review-1",
+        "credit freeze ME",
+        "credit unfreeze ME",
+        "credit draw ME 10 --periods 3 --model flat-fee --fee-rate 1%",
+    ] {
+        tenants.done(LENDER, &words(decision));
+    }
+    tenants.fails(LENDER, &words("credit write-off ME"), "NOT_OVERDUE");
+    for call in [
+        "transfer ME SHOP 1 --currency CNY",
+        "credit pay ME SHOP 1",
+        "credit pay ME SHOP 10 --periods 3 --model flat-fee --fee-rate 1%",
+        "credit draw ME 1",
+        "credit repay ME 1",
+        "credit autopay ME full",
+        "score blacklist ME --decision d-3",
+        "account open --currency CNY",
+        "tenants show",
+        "credit list --tenant 2",
+    ] {
+        tenants.fails(LENDER, &words(call), "PERMISSION_DENIED");
+    }
+    let open = format!("credit open {foreign} --limit 1 --currency CNY --decision app-2");
+    tenants.fails(LENDER, &open, "NOT_FOUND");
+    let log = tenants.done(OPERATOR, "audit log --tenant 1").to_string();
+    assert!(log.contains("underwriter") && log.contains("approved"), "{log}");
+    tenants.done(OPERATOR, "keys new --tenant 2 --scope lender --name second");
+    assert!(tenants.done(OPERATOR, "directory show").to_string().contains("\"lender\""));
 }
 
 #[test]

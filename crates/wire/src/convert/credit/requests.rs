@@ -24,6 +24,12 @@ pub fn is_lenders(command: &Command) -> bool {
     matches!(command, Command::Make { order, .. } if is_line(*order))
 }
 
+/// Whether a command pays someone with the borrower's credit.
+pub fn is_purchase(command: &Command) -> bool {
+    let Command::Act { order, action } = command else { return false };
+    is_line(*order) && matches!(Action::read(action), Some((Action::Pay(_), _)))
+}
+
 /// Reads a payment with credit. Its payee is read as that of any other payment.
 ///
 /// # Errors

@@ -1,6 +1,7 @@
 //! Reads the requests of the `Scores` service.
 
-use ledger::{AMOUNT_MAX, Command, Currency, Key, Order};
+use ledger::codec::get_hot;
+use ledger::{AMOUNT_MAX, Command, Currency, Key, Order, SubKind};
 use products::BusinessDate;
 use products::score::{
     Action, BirthDate, DailyCounts, ID_BYTES_MAX, Inputs, SCORE_MAX, STATEMENT_BYTES_MAX, Terms,
@@ -58,6 +59,14 @@ pub fn count_earlier(record: &Order, payments: DailyCounts) -> Intent {
     let (order, action) = (record.id, Action::CountEarlier(payments).encode());
     let key = Key::from_digest(order.to_u128().to_be_bytes());
     intent(key, record.tenant, Command::Act { order, action })
+}
+
+/// Whether a command reviews or decides an appeal.
+#[must_use]
+pub fn decides_appeal(command: &Command) -> bool {
+    let Command::Act { order, action } = command else { return false };
+    order.product() == Some(SubKind::Score.into())
+        && matches!(get_hot(action), Ok(Action::Review { .. } | Action::Decide { .. }))
 }
 
 impl ToIntent for v1::SetScoreInputsRequest {
