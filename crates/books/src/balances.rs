@@ -1,6 +1,6 @@
 //! The verifier's own bookkeeping for one shard: opening balances plus postings.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use ledger::{AccountId, AccountKind};
 
@@ -16,14 +16,18 @@ pub(crate) struct Balances {
     /// The balance of each customer account that has had a posting.
     customers: HashMap<AccountId, i128>,
     /// What all other customer accounts hold together, by currency.
-    others: BTreeMap<String, i128>,
+    /// It has no bound in a currency with accounts that may go below zero.
+    others: BTreeMap<String, Option<i128>>,
 }
 
 impl Balances {
     /// Starts with the shard's first trial balance of the export.
     pub(crate) fn new(opening: &[Balance]) -> Result<Self, String> {
-        let customers = opening.iter().filter(|line| line.account.is_none());
-        let others = customers.map(|line| (line.currency.clone(), line.balance.0)).collect();
+        let mut others = BTreeMap::new();
+        for line in opening.iter().filter(|line| line.account.is_none()) {
+            let bound = others.entry(line.currency.clone()).or_insert(Some(line.balance.0));
+            *bound = bound.filter(|_| !has_limit(line));
+        }
         Ok(Self { totals: trial_balance(opening)?, customers: HashMap::new(), others })
     }
 
@@ -67,7 +71,9 @@ impl Balances {
 
     /// A customer's first posting implies an opening balance, which must be part of the opening total.
     fn open_customer(&mut self, currency: &str, id: AccountId, had: i128) -> Result<(), String> {
-        let others = self.others.entry(currency.to_owned()).or_default();
+        let Some(others) = self.others.entry(currency.to_owned()).or_insert(Some(0)) else {
+            return Ok(());
+        };
         if !(0..=*others).contains(&had) {
             return Err(format!(
                 "{id} had {had} before this posting, but the opening balances allow 0 to {others}"
@@ -80,19 +86,30 @@ impl Balances {
 
 /// Indexes a trial balance, whose debits must equal its credits in each currency.
 fn trial_balance(lines: &[Balance]) -> Result<BTreeMap<Key, Balance>, String> {
-    let (mut indexed, mut sums) = (BTreeMap::new(), BTreeMap::new());
+    let (mut indexed, mut sums) = (BTreeMap::<Key, Balance>::new(), BTreeMap::new());
+    let mut listed = BTreeSet::new();
     for line in lines {
         let sum = sums.entry(&line.currency).or_insert(0);
         *sum = add(*sum, signed(line.balance.0, line.side == Side::Debit)?)?;
         let key = (line.currency.clone(), line.account.map(|account| account.0));
-        if indexed.insert(key, line.clone()).is_some() {
+        if !listed.insert((key.clone(), has_limit(line).then_some(&line.name))) {
             return Err(format!("the balances list {} twice", line.name));
         }
+        // A posting does not say of which kind its account is, so all of the customers' are one sum.
+        let sum =
+            indexed.entry(key).or_insert_with(|| Balance { balance: Text(0), ..line.clone() });
+        sum.balance.0 = add(sum.balance.0, signed(line.balance.0, line.side == sum.side)?)?;
     }
     match sums.into_iter().find(|(_, sum)| *sum != 0) {
         Some((currency, sum)) => Err(format!("the trial balance in {currency} is off by {sum}")),
         None => Ok(indexed),
     }
+}
+
+/// Whether a line is the sum of a kind of customer account that may go below zero.
+fn has_limit(line: &Balance) -> bool {
+    let kinds = [AccountKind::Overdraft, AccountKind::External];
+    line.account.is_none() && kinds.iter().any(|kind| kind.name() == line.name)
 }
 
 fn mismatch(what: impl std::fmt::Display, stated: i128, computed: i128) -> String {

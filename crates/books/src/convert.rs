@@ -129,6 +129,12 @@ fn name(kind: AccountKind) -> String {
         | AccountKind::LenderFunding
         | AccountKind::OwnFunds
         | AccountKind::CreditClearing
+        | AccountKind::Overdraft
+        | AccountKind::External
+        | AccountKind::Overdrawn
+        | AccountKind::DistributedIncome
+        | AccountKind::IncomePayable
+        | AccountKind::IncomePaid
         | AccountKind::FundingReserve => kind.name().into(),
     }
 }

@@ -139,6 +139,43 @@ fn three_days() -> World {
     world
 }
 
+#[test]
+fn an_export_with_negative_balances_and_an_asset_verifies() {
+    use ledger::directory::{Name, Record};
+    let (mut world, points) = (group(0, 3), Currency::from_code("PTS/0").unwrap());
+    let (name, record) = (Name::Asset(ledger::TenantId(0), points), Record::Allowed);
+    let message = Some((1, ledger::Message::Record { name, version: 1, record }));
+    apply(&mut world, [Command::Deliver { books: account(0), from: 1, acked: 0, message }]);
+    let kinds = [
+        AccountKind::External,
+        AccountKind::Overdraft,
+        AccountKind::Overdraft,
+        AccountKind::Wallet,
+    ];
+    let open = |(number, kind)| Command::Open {
+        account: account(number),
+        currency: points,
+        kind,
+        opening: None,
+    };
+    apply(&mut world, (1..).zip(kinds).map(open));
+    apply(&mut world, [Command::SetLimit { account: account(2), limit: 90 }]);
+    let pay = |(from, to, units)| Command::Transfer {
+        debit: account(from),
+        credit: account(to),
+        amount: minor(units),
+        currency: points,
+    };
+    for day in [vec![(2, 3, 40)], vec![(1, 4, 500), (2, 3, 5)], vec![(4, 1, 7), (3, 2, 1)]] {
+        apply(&mut world, day.into_iter().map(pay));
+        pass_days(&mut world, 1);
+    }
+    lead(&mut Sealer::default(), &mut world);
+    for (from, journals) in [(0, 5), (1, 4), (2, 2)] {
+        assert_eq!(verify(&export(&world, from, 2), &[]).unwrap()[0].journals, journals);
+    }
+}
+
 /// Auditors keep exports for years, so neither the format nor the hash may change.
 #[test]
 fn a_stored_export_of_the_demo_verifies() {

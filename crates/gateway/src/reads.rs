@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use ledger::{
     Account, AccountId, Annotation, Cut, Directory, Event, EventId, EventPlace, Hold, HoldId,
-    Order, OrderId, Rejection, ScopedKey, Slot, TenantId, Time,
+    LimitedAccount, Order, OrderId, Rejection, ScopedKey, Slot, TenantId, Time,
 };
 use products::customer::{Body, Card, CardId};
 use runtime::{Instant, random_between, sleep, timeout, timeout_at};
@@ -103,7 +103,8 @@ impl Reads {
         let ((account, position), annotation) =
             self.annotated_account((context.tenant, id), how).await?;
         let (memo, metadata) = convert::annotation_fields(&annotation);
-        Ok(v1::Account { memo, metadata, ..convert::account(&account, position).map_err(refused)? })
+        let shown = convert::limited_account(&account, position).map_err(refused)?;
+        Ok(v1::Account { memo, metadata, ..shown })
     }
 
     /// An account, and up to where that is true.
@@ -112,14 +113,15 @@ impl Reads {
         account: (TenantId, AccountId),
         how: (bool, Instant),
     ) -> Result<(Account, v1::Position), Status> {
-        Ok(self.annotated_account(account, how).await?.0)
+        let ((limited, position), _) = self.annotated_account(account, how).await?;
+        Ok((limited.account, position))
     }
 
     async fn annotated_account(
         &self,
         (TenantId(tenant), id): (TenantId, AccountId),
         (stale_ok, deadline): (bool, Instant),
-    ) -> Result<((Account, v1::Position), Annotation), Status> {
+    ) -> Result<((LimitedAccount, v1::Position), Annotation), Status> {
         let question =
             Question::Account(AccountQuestion { account: sixteen(id.to_u128()), tenant });
         let reply =

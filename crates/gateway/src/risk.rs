@@ -277,6 +277,8 @@ pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         | Command::Allow(_)
         | Command::Attached(_)
         | Command::SetMetadata { .. }
+        | Command::SetLimit { .. }
+        | Command::PayIncome { .. }
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => Vec::new(),
         #[cfg(next_level)]

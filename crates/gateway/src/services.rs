@@ -34,5 +34,6 @@ mod service_orders;
 pub(crate) mod suspense;
 mod tenant_endpoint;
 mod transfers;
+mod treasury;
 pub(crate) mod turn;
 mod wallets;

@@ -32,6 +32,7 @@ use wire::proto::v1::scores_server::ScoresServer;
 use wire::proto::v1::security_server::SecurityServer;
 use wire::proto::v1::service_orders_server::ServiceOrdersServer;
 use wire::proto::v1::transfers_server::TransfersServer;
+use wire::proto::v1::treasury_server::TreasuryServer;
 use wire::proto::v1::wallets_server::WalletsServer;
 
 pub(crate) fn payments(api: &Arc<Api>) -> PaymentsServer<Api> {
@@ -61,6 +62,7 @@ pub(crate) fn others(
         .add_service(ClosuresServer::from_arc(api()))
         .add_service(ServiceOrdersServer::from_arc(api()))
         .add_service(ScoresServer::from_arc(api()))
+        .add_service(TreasuryServer::from_arc(api()))
         .add_service(WalletsServer::from_arc(api()))
         .add_service(EventsServer::from_arc(api()))
         .add_service(FeedServer::from_arc(api()))

@@ -222,6 +222,8 @@ impl Ledger {
                 | Command::Allow(_)
                 | Command::Attached(_)
                 | Command::SetMetadata { .. }
+                | Command::SetLimit { .. }
+                | Command::PayIncome { .. }
                 | Command::Defer(_) => {}
             }
         }
@@ -388,6 +390,10 @@ impl Ledger {
                 self.operator_freeze(*tenant, *account, *scope)?;
             }
             Command::Close { account } => self.close(*tenant, *account)?,
+            Command::SetLimit { account, limit } => {
+                return self.set_limit(position, request, (*account, *limit));
+            }
+            Command::PayIncome { payout, .. } => return self.pay_income(position, *tenant, payout),
             Command::SetMetadata { .. } => self.set_metadata(position, request, fetched)?,
             Command::Transfer { debit, credit, amount, currency } => {
                 let leg =

@@ -33,7 +33,7 @@ pub enum Violation {
         /// What the accounts say.
         sum: i128,
     },
-    /// I4: an account has less than nothing, more than it may, or a closed one has anything.
+    /// I4: an account is below its limit or has more than it may, or a closed one has anything.
     #[error("I4: {account} has {posted}, {held} of it held")]
     Bound {
         /// Which account.
@@ -134,9 +134,11 @@ impl Ledger {
             let account = &stored.account;
             let sum = sums.entry((account.currency, account.kind)).or_default();
             *sum = sum.saturating_add(account.posted);
-            let covered = i128::from(account.held) <= account.posted;
+            let limit = self.with_limit(*account).limit;
+            let covered = i128::from(account.held) <= account.posted.saturating_add(limit.into());
             let within = covered && account.posted <= BALANCE_MAX;
-            let empty = account.posted == 0 && account.held == 0 && account.holds == 0;
+            let empty =
+                account.posted == 0 && account.held == 0 && account.holds == 0 && limit == 0;
             if account.kind.is_bounded() && !within || account.closed && !empty {
                 let (posted, held) = (account.posted, account.held);
                 return Err(Violation::Bound { account: account.id, posted, held });

@@ -35,6 +35,7 @@ use crate::query::lists::{AccountIndex, LiveIndex, Migration};
 use crate::snapshot::cut_image::CutImage;
 use crate::snapshot::cuts::{Cut, Cuts};
 use crate::snapshot::image::Image;
+use crate::treasury::overdraft::Limits;
 
 /// Sums in minor units by currency and kind of account, each on its normal side.
 pub type Totals = BTreeMap<(Currency, AccountKind), i128>;
@@ -74,6 +75,7 @@ pub struct Ledger {
     pub(crate) retention: Retention,
     pub(crate) accounts: Table<StoredAccount>,
     pub(crate) holds: Holds,
+    pub(crate) limits: Limits,
     pub(crate) account_index: AccountIndex,
     pub(crate) live_index: LiveIndex,
     pub(crate) migration: Migration,
@@ -125,6 +127,7 @@ impl Ledger {
             retention: Retention::default(),
             accounts: Table::new(),
             holds: Holds::new(),
+            limits: Limits::default(),
             account_index: AccountIndex::default(),
             live_index: LiveIndex::new(),
             migration: Migration::default(),
@@ -260,7 +263,7 @@ impl Ledger {
         let rest =
             [recent, orders, self.sent.digest(), channels, cuts, self.directory.digest(), facts];
         let freezes = self.bucket_freezes.iter().map(|freeze| hash::part(&freeze));
-        let lists = [self.live_index.digest(), self.migration.digest()];
+        let lists = [self.live_index.digest(), self.migration.digest(), self.limits.digest()];
         rest.into_iter().chain(lists).chain(freezes).fold(self.sealed, u128::wrapping_add)
     }
 

@@ -33,6 +33,7 @@
 //! | `model` | Ids, amounts, requests, outcomes and rejections |
 //! | `accounts` | Balances, transfers, holds and freezes |
 //! | `orders` | Money that a product keeps for a while |
+//! | `treasury` | Overdrafts, tenants' own assets, and payouts of income |
 //! | `cross_shard` | Channels to other shards |
 //! | `history` | Immutable records, from memory to the volumes |
 //! | `snapshot` | Images of one shard, and consistent cuts of all |
@@ -60,6 +61,7 @@ mod orders;
 pub mod plant;
 mod query;
 mod snapshot;
+mod treasury;
 
 pub use history::{days, runs};
 pub use model::batch;
@@ -73,7 +75,7 @@ pub use accounts::buckets::{Buckets, Unsettled};
 pub use accounts::closing::Closing;
 #[cfg(next_level)]
 pub use accounts::extend::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};
-pub use accounts::funding::{Funding, credit_net};
+pub use accounts::funding::{Funding, collected_income, credit_net};
 pub use accounts::hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use accounts::isolation::Origin;
 pub use accounts::payment_meter::MeterReading;
@@ -139,3 +141,6 @@ pub use snapshot::consistency::{Disagreement, Standing, disagreements, parts};
 pub use snapshot::cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};
 pub use snapshot::cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
 pub use snapshot::image::{Image, ImagePage, Restore};
+pub use treasury::income::IncomePayout;
+pub use treasury::message::{LimitRaise, TreasuryMessage};
+pub use treasury::overdraft::LimitedAccount;

@@ -13,10 +13,11 @@ use app::exit::{Failure, USAGE};
 use app::options::Global;
 use app::{Invocation, bare_screen};
 use cli::commands::{
-    account, alias, audit, balance, bill, card, charge, clock, closure, cluster, code, config,
-    credit, directory, envelope, event, feed, get_transfer, hold, import, keys, list, log, lookup,
-    multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse, score,
-    service, service_order, statement, tables, tenants, transfer, unclaimed, wallet, webhook,
+    account, alias, asset, audit, balance, bill, card, charge, clock, closure, cluster, code,
+    config, credit, directory, envelope, event, feed, get_transfer, hold, import, keys, list, log,
+    lookup, multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse,
+    score, service, service_order, statement, tables, tenants, transfer, treasury, unclaimed,
+    wallet, webhook,
 };
 
 /// The release, and the feature levels whose data it opens.
@@ -41,6 +42,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     Account(account::Args),
     Alias(alias::Args),
+    Asset(asset::Args),
     Audit(audit::Args),
     Balance(balance::Args),
     BankSim(bank::sim::Args),
@@ -87,6 +89,7 @@ pub(crate) enum Command {
     Tables(tables::Args),
     Tenants(tenants::Args),
     Transfer(transfer::Args),
+    Treasury(treasury::Args),
     Unclaimed(unclaimed::Args),
     Verify(loadtest::verify::Args),
     Closure(closure::Args),
@@ -103,6 +106,7 @@ impl Command {
         match self {
             Self::Account(args) => Some(args.reach().flags()),
             Self::Alias(args) => Some(args.reach().flags()),
+            Self::Asset(args) => Some(args.reach().flags()),
             Self::Audit(args) => Some(args.flags()),
             Self::Balance(args) => Some(args.reach.flags()),
             Self::Bill(args) => Some(args.reach().flags()),
@@ -139,6 +143,7 @@ impl Command {
             Self::Tables(args) => Some(args.reach().flags()),
             Self::Tenants(args) => Some(args.reach().flags()),
             Self::Transfer(args) => Some(args.reach.flags()),
+            Self::Treasury(args) => Some(args.reach().flags()),
             Self::Unclaimed(args) => Some(args.reach().flags()),
             Self::Closure(args) => Some(args.reach().flags()),
             Self::Score(args) => Some(args.reach().flags()),
@@ -188,6 +193,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
     match command {
         Command::Account(args) => account::run(args, around),
         Command::Alias(args) => alias::run(args, around),
+        Command::Asset(args) => asset::run(args, around),
         Command::Audit(args) => audit::run(args, around),
         Command::Balance(args) => balance::run(args, around),
         Command::BankSim(args) => bank::sim::run(args, around),
@@ -234,6 +240,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Tables(args) => tables::run(args, around),
         Command::Tenants(args) => tenants::run(args, around),
         Command::Transfer(args) => transfer::run(args, around),
+        Command::Treasury(args) => treasury::run(args, around),
         Command::Unclaimed(args) => unclaimed::run(args, around),
         Command::Verify(args) => loadtest::verify::run(args, around),
         Command::Closure(args) => closure::run(args, around),

@@ -63,6 +63,8 @@ impl EventRules for Business {
             EventKind::AccountOpened.to(account)
         } else if let Command::Close { account } = *command {
             EventKind::AccountClosed.to(account)
+        } else if let Command::SetLimit { account, limit } = *command {
+            EventKind::LimitSet { limit }.to(account)
         } else if let Command::SetMetadata { account } = *command {
             EventKind::AccountUpdated { request: posted.transfer }.to(account)
         } else {

@@ -292,6 +292,11 @@ pub enum EventKind {
     Credit(CreditEvent),
     /// A change to a customer's Pay Score.
     Score(crate::score::ScoreEvent),
+    /// An account's overdraft limit was changed.
+    LimitSet {
+        /// The new limit, in minor units.
+        limit: u64,
+    },
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -31,7 +31,8 @@ mod score;
 
 use std::collections::BTreeSet;
 
-use ledger::{AMOUNT_MAX, Directory, Time};
+use ledger::directory::Name;
+use ledger::{AMOUNT_MAX, AccountId, Directory, TenantId, Time};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -288,6 +289,12 @@ impl Charges {
     }
 }
 
+/// The fee rate that the operator has given a merchant, in place of that of [`Charges`].
+#[must_use]
+pub fn own_fee(directory: &Directory, tenant: TenantId, merchant: AccountId) -> Option<Rate> {
+    Rate::from_ppm(directory.number(&Name::MerchantFee(tenant, merchant))?.try_into().ok()?)
+}
+
 /// Whoever published a table that nobody can read has been told so ([`check`]); it changes nothing.
 fn in_force<T: DeserializeOwned>(directory: &Directory, name: &str, now: Time) -> Option<T> {
     let (_, _, content) = directory.table_at(name, now)?;
@@ -343,7 +350,7 @@ pub fn check(name: &str, content: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use ledger::directory::{Name, Record};
+    use ledger::directory::Record;
 
     use super::*;
     use crate::repayment::Funding;

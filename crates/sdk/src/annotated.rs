@@ -29,6 +29,8 @@ pub struct Annotated<T> {
     pub(crate) service_order: Option<Box<v1::ServiceOrderEvent>>,
     pub(crate) pay_score: Option<Box<v1::ScoreEvent>>,
     pub(crate) abnormal_order: Option<Box<v1::AbnormalOrder>>,
+    /// Only accounts have one.
+    pub(crate) overdraft: Option<crate::Overdraft>,
 }
 
 impl<T> Annotated<T> {
@@ -42,6 +44,7 @@ impl<T> Annotated<T> {
             service_order: None,
             pay_score: None,
             abnormal_order: None,
+            overdraft: None,
         }
     }
 }

@@ -71,6 +71,7 @@ mod session;
 mod suspense;
 mod tls;
 mod transfers;
+mod treasury;
 mod unclaimed;
 mod views;
 mod wallets;
@@ -128,6 +129,7 @@ pub use session::{Pending, Session};
 pub use suspense::SuspenseCase;
 pub use tls::Tls;
 pub use transfers::{Transfer, TransferFilter, TransferLeg, TransferState};
+pub use treasury::{Overdraft, OverdraftCap, OverdraftKind};
 pub use unclaimed::Unclaimed;
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
 pub use wallets::{

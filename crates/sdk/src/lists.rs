@@ -170,9 +170,7 @@ impl Client {
             ListsClient::new(client.transport()).list_accounts(request).await
         };
         let answer = self.read(request, ask).await?;
-        page(answer.accounts, answer.next_page_token, |row| {
-            Some(Annotated::new(Account::read(&row)?, row.memo, row.metadata))
-        })
+        page(answer.accounts, answer.next_page_token, Account::read_annotated)
     }
 
     /// Reads a page of the tenant's holds.

@@ -2,6 +2,7 @@
 
 use futures::{Stream, TryStreamExt, stream};
 use ledger::{AccountId, HoldId, ReleasedOperation as Operation};
+use tonic::metadata::MetadataValue;
 use tonic::{Response, Status};
 use wire::convert::{
     ChargeId, EnvelopeId, OfferId, account_name, charge_name, envelope_name, hold_name, offer_name,
@@ -78,8 +79,7 @@ impl Client {
                 client.inner().get_account(request).await
             })
             .await?;
-        let account = Account::read(&answer).ok_or(Error::Unreadable("account"))?;
-        Ok(Annotated::new(account, answer.memo, answer.metadata))
+        Account::read_annotated(answer).ok_or(Error::Unreadable("account"))
     }
 
     /// Reads a hold.
@@ -236,7 +236,8 @@ impl Client {
     {
         let mut attempts = Attempts::new(self.timeout());
         loop {
-            let request = timed(question.clone(), attempts.left());
+            let mut request = timed(question.clone(), attempts.left());
+            request.metadata_mut().insert(wire::assets::HEADER, MetadataValue::from_static("1"));
             let error = match ask(self.clone(), request).await {
                 Ok(answer) => return Ok(answer.into_inner()),
                 Err(status) => Error::of_status(&status),

@@ -194,6 +194,18 @@ impl Request {
         self
     }
 
+    /// Opens an account that may go below zero, in place of a wallet. Has no effect on other requests.
+    #[must_use]
+    pub fn with_overdraft(mut self, kind: crate::OverdraftKind) -> Self {
+        if let Command::OpenAccount(open) = &mut self.command {
+            open.set_kind(match kind {
+                crate::OverdraftKind::Overdraft => v1::AccountKind::Overdraft,
+                crate::OverdraftKind::External => v1::AccountKind::External,
+            });
+        }
+        self
+    }
+
     /// Says whether a new account is a protected wallet, in place of the tenant's default. Has no effect on other
     /// requests.
     #[must_use]

@@ -30,7 +30,9 @@ pub struct Freeze {
     pub scope: FreezeScope,
 }
 
-/// An account. Balances are in minor units, and can be negative for system accounts.
+/// An account. Balances are in minor units, and can be negative unless it is a wallet.
+///
+/// Overdraft and external accounts have the `kind` of a wallet; see [`crate::Annotated::overdraft`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Account {
     /// The id.
@@ -43,7 +45,7 @@ pub struct Account {
     pub posted: i64,
     /// The amount reserved by active holds.
     pub held: i64,
-    /// The available balance: posted less held.
+    /// The available balance: posted less held, plus any overdraft limit.
     pub available: i64,
     /// Starts at 1 and increases with each change.
     pub version: u64,
@@ -125,7 +127,9 @@ impl Account {
         let id = account_id("name", &account.name).ok()?;
         let kind = match account.kind() {
             v1::AccountKind::Unspecified => return None,
-            v1::AccountKind::Wallet => AccountKind::Wallet,
+            v1::AccountKind::Wallet | v1::AccountKind::Overdraft | v1::AccountKind::External => {
+                AccountKind::Wallet
+            }
             v1::AccountKind::Opening => AccountKind::Opening,
             v1::AccountKind::DueTo => AccountKind::DueTo(AccountKind::peer_of(id)),
             v1::AccountKind::DueFrom => AccountKind::DueFrom(AccountKind::peer_of(id)),

@@ -201,6 +201,9 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         Command::Make { order, terms, .. } => {
             products::recipients(*order, Input::Terms(terms), |told| pays_shard(shard(&told)));
         }
+        // Every shard that has earned something is told of a payout.
+        Command::PayIncome { .. } => (0..place.0.count()).for_each(pays_shard),
+        Command::SetLimit { .. } => away.push((Channel { to: place.0.meta(), from: place.1 }, 1)),
         // Who paid from another shard gets his money back there.
         Command::Reverse { transfer, .. } => pays_shard(transfer.shard),
         // A merchant's freeze goes to the shards of its buckets, and a closed account's to all.

@@ -9,7 +9,8 @@ use bytes::Bytes;
 use consensus::{ReadError, Replica};
 use ledger::{
     Account, AccountId, Annotated, Answer, ChildScan, ColdName, ColdValue, CutImage, EventFilter,
-    EventId, EventPlace, Hold, HoldId, Ledger, Order, OrderId, ScopedKey, TenantId, Time, codec,
+    EventId, EventPlace, Hold, HoldId, Ledger, LimitedAccount, Order, OrderId, ScopedKey, TenantId,
+    Time, codec,
 };
 use wire::convert::{Annotations, EventPage, Page, batch_page_size, get_cursor};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
@@ -130,7 +131,8 @@ fn clock(replica: &Replica, question: ClockQuestion) -> Result<ReplyAnswer, Fail
 
 fn account(replica: &Replica, question: &AccountQuestion) -> Result<Option<ReplyAnswer>, Failure> {
     let id = AccountId::from_u128(read_u128(&question.account)?);
-    let account = find_account(replica, id, TenantId(question.tenant));
+    let account = replica.with_ledger(|ledger| Some(ledger.with_limit(ledger.account(&id)?)));
+    let account = account.filter(|it| it.account.tenant == TenantId(question.tenant));
     Ok(account.map(|account| ReplyAnswer::Account(account_bytes(&account))))
 }
 
@@ -361,7 +363,9 @@ fn cut_rows(
         CutRows::Unspecified => None,
         CutRows::Accounts => {
             let page = image.accounts_after(after.map(AccountId::from_u128), limit);
-            Some(page.iter().map(account_bytes).collect())
+            Some(
+                page.into_iter().map(|account| account_bytes(&image.with_limit(account))).collect(),
+            )
         }
         CutRows::Holds => {
             let page = image.holds_after(after.map(HoldId::from_u128), limit);
@@ -370,7 +374,7 @@ fn cut_rows(
     }
 }
 
-fn account_bytes(account: &Account) -> Bytes {
+fn account_bytes(account: &LimitedAccount) -> Bytes {
     let mut bytes = Vec::with_capacity(128);
     codec::put_hot(account, &mut bytes);
     bytes.into()

@@ -197,6 +197,8 @@ impl Effects {
             | Command::Allow(_)
             | Command::Attached(_)
             | Command::SetMetadata { .. }
+            | Command::SetLimit { .. }
+            | Command::PayIncome { .. }
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => return,
         };
@@ -266,6 +268,8 @@ impl Effects {
             | Command::Allow(_)
             | Command::Attached(_)
             | Command::SetMetadata { .. }
+            | Command::SetLimit { .. }
+            | Command::PayIncome { .. }
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => {}
         }

@@ -50,6 +50,7 @@ pub mod tenant_endpoint;
 #[cfg(test)]
 mod tests;
 mod transfers;
+mod treasury;
 mod unclaimed;
 mod wallets;
 
@@ -98,7 +99,8 @@ pub use payments::{CODE, NewPayment, collected_charge, given_up, new_payment};
 pub use payroll::{new_payroll, payroll_key, payroll_name};
 pub use read_all::{all_accounts, all_channels, all_holds, all_summary, wanted_currency};
 pub use reads::{
-    account, account_id, hold, hold_id, named_account, page_size, position, posting, scoped_key,
+    account, account_id, hold, hold_id, limited_account, named_account, page_size, position,
+    posting, scoped_key,
 };
 pub use refunds::{
     NewRefund, RefundId, RefundIdError, refund, refund_id, refund_name, refund_number,
@@ -120,5 +122,6 @@ pub use statement::{Page, WantedPostings, get_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection, suspense_case};
 pub use transfers::{LegView, TransferView, transfer_id, transfer_state};
+pub use treasury::{assets, overdraft_caps};
 pub use unclaimed::{unclaimed, unclaimed_id};
 pub use wallets::{NewAuthorization, NewStanding, protection, unprotect_wallet};

@@ -10,6 +10,7 @@
 //!
 //! Nothing here does IO, and nothing here knows who sends.
 
+pub mod assets;
 pub mod audit_log;
 pub mod card_banks;
 pub mod catalogue;

@@ -239,7 +239,8 @@ fn sums(parts: &BTreeMap<u16, Cut>) -> Vec<Sum> {
                     AccountKind::BankIn(_) | AccountKind::Reserve(_) | AccountKind::FundingReserve
                 )
             })),
-            fees: of(|kind| kind == AccountKind::Fees),
+            fees: of(|kind| kind == AccountKind::Fees)
+                .saturating_sub(of(|kind| kind == AccountKind::IncomePaid)),
             credit: (credit != 0).then_some(credit),
             opening: of(|kind| kind == AccountKind::Opening),
         }

@@ -2,13 +2,14 @@
 
 use clap::{Subcommand, ValueEnum};
 use client::{
-    AccountId, Authority, Client, CustomerRequest, FreezeScope, Identity, MetadataUpdate, Request,
+    AccountId, Authority, Client, CustomerRequest, FreezeScope, Identity, MetadataUpdate,
+    OverdraftKind, Request,
 };
 use ledger::IdError;
 
 use super::annotation::{AnnotationArgs, AnnotationView, MetadataArgs};
 use super::balance::freshness;
-use super::context::{CliContext, Sent, read_currency, read_money};
+use super::context::{CliContext, Sent, read_bound, read_currency, read_money};
 use super::views::{AccountView, Done};
 use app::Invocation;
 use app::exit::Failure;
@@ -26,6 +27,7 @@ enum Command {
     Open(Open),
     Show(Show),
     SetMetadata(SetMetadata),
+    Limit(Limit),
     Freeze(Freeze),
     Unfreeze(Unfreeze),
     Close(Close),
@@ -37,9 +39,15 @@ enum Command {
     after_help = "Example:\n  paycore account open --currency CNY --opening 100.00 --alias acc_chen"
 )]
 struct Open {
-    /// ISO 4217 currency code; cannot be changed later
+    /// ISO 4217 currency code, or an asset such as PTS/0; cannot be changed later
     #[arg(long, value_name = "CODE")]
     currency: String,
+    /// Open an account that may go below zero [default: a wallet]
+    #[arg(long, value_enum)]
+    kind: Option<Kind>,
+    /// How far it may go below zero, such as 500.00 [default: 0, or 10^15 minor units for an asset's external account]
+    #[arg(long, value_name = "AMOUNT", requires = "kind")]
+    limit: Option<String>,
     /// Opening balance, such as 100.00
     #[arg(long, value_name = "AMOUNT")]
     opening: Option<String>,
@@ -114,6 +122,22 @@ struct SetMetadata {
     reach: Connection,
 }
 
+/// Set how far an overdraft or external account may go below zero
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore account limit acc_trade 500.00")]
+struct Limit {
+    /// Account alias or id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The limit in the account's currency, such as 500.00, or 0
+    #[arg(value_name = "AMOUNT")]
+    amount: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
 /// Freeze an account
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore account freeze acc_lin --scope debit --authority risk")]
@@ -163,6 +187,14 @@ struct Close {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
+enum Kind {
+    /// Its holder may spend more than it has
+    Overdraft,
+    /// It mirrors money outside, such as a bank account or an asset's issuer
+    External,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
 enum Scope {
     /// Outgoing payments
     Debit,
@@ -187,6 +219,7 @@ impl Args {
             Command::Open(args) => &args.reach,
             Command::Show(args) => &args.reach,
             Command::SetMetadata(args) => &args.reach,
+            Command::Limit(args) => &args.reach,
             Command::Freeze(args) => &args.reach,
             Command::Unfreeze(args) => &args.reach,
             Command::Close(args) => &args.reach,
@@ -201,6 +234,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Open(args) => open(args, &context),
         Command::Show(args) => show(args, &context),
         Command::SetMetadata(args) => set_metadata(args, &context),
+        Command::Limit(args) => set_limit(args, &context),
         Command::Freeze(Freeze { account, scope, authority, key, .. }) => {
             let request = Request::freeze_account(
                 context.account(account)?,
@@ -225,6 +259,13 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
     let mut request = args.annotation.add_to(Request::open_account(currency))?;
     if let Some(opening) = &args.opening {
         request = request.with_opening(read_money(opening, currency.code())?.amount);
+    }
+    let limit = args.limit.as_deref().map(|limit| read_bound(limit, currency)).transpose()?;
+    if let Some(kind) = args.kind {
+        request = request.with_overdraft(match kind {
+            Kind::Overdraft => OverdraftKind::Overdraft,
+            Kind::External => OverdraftKind::External,
+        });
     }
     if let Some(owner) = &args.owner {
         request = request.with_owner(owner);
@@ -256,12 +297,38 @@ fn open(args: &Open, context: &CliContext<'_>) -> Result<(), Failure> {
             Some(identity) => Box::pin(identify(args, identity, &sent, context)).await,
             None => Ok(()),
         };
+        let limited = match limit.zip(sent.posted.account.or(args.id)) {
+            Some((limit, account)) => Box::pin(first_limit(account, limit, &sent)).await,
+            None => Ok(()),
+        };
         let mut done = Done::new("opened", &sent);
         if let (Some(alias), Ok(Some(scope))) = (&args.alias, &named) {
             done = done.with_alias(alias, *scope);
         }
         context.screen().show(&done)?;
-        identified.and(named.map(drop))
+        identified.and(limited).and(named.map(drop))
+    })
+}
+
+/// A second request under the key of the first, so that the command can be repeated.
+async fn first_limit(account: AccountId, limit: i64, opened: &Sent) -> Result<(), Failure> {
+    let set = opened.client.set_overdraft_limit(account, limit, &opened.key).await;
+    set.map(drop).map_err(|error| {
+        let hint = format!(
+            "the account is open; set its limit with `paycore account limit {account} AMOUNT`"
+        );
+        Failure::from(error).with_hint(hint)
+    })
+}
+
+fn set_limit(args: &Limit, context: &CliContext<'_>) -> Result<(), Failure> {
+    let account = context.account(&args.account)?;
+    let read = app::block_on(async {
+        Ok(context.connect().await?.account(account, freshness(false)).await?)
+    })?;
+    let limit = read_bound(&args.amount, read.currency)?;
+    context.change(&args.key, |client: Client, key| async move {
+        client.set_overdraft_limit(account, limit, &key).await
     })
 }
 
@@ -307,7 +374,7 @@ fn show(args: &Show, context: &CliContext<'_>) -> Result<(), Failure> {
     app::block_on(async {
         let account =
             context.connect().await?.annotated_account(id, freshness(args.stale_ok)).await?;
-        let view = AccountView::new(&account, context.alias_of(id));
+        let view = AccountView::with_limit(&account, context.alias_of(id));
         context.screen().show(&AnnotationView::of(&account).below(view))
     })
 }

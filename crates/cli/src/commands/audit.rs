@@ -102,6 +102,13 @@ async fn audit(client: &Client, context: &CliContext<'_>) -> Result<(), Failure>
     let audit = Audit::read(&books).ok_or(client::Error::Unreadable("audit"))?;
     let mut found = Found::new(&audit, began.elapsed());
     for ((shown, sum), sent) in found.sums.iter_mut().zip(&audit.sums).zip(&books.sums) {
+        let amount = |minor| Amount::new(minor, sum.currency);
+        shown.overdrawn = (sent.overdrawn_minor > 0).then(|| amount(sent.overdrawn_minor));
+        shown.income = sent.income.map(|income| Income {
+            collected: amount(income.collected_minor),
+            paid_out: amount(income.paid_out_minor),
+            payable: amount(income.payable_minor),
+        });
         shown.credit = sent.credit.map(|credit| CreditBooks::new(&credit, sum.currency));
     }
     let shown = context.screen().stream(&found);
@@ -137,6 +144,17 @@ struct Sum {
     uncovered: Option<Amount>,
     #[serde(skip_serializing_if = "Option::is_none")]
     credit: Option<CreditBooks>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    overdrawn: Option<Amount>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    income: Option<Income>,
+}
+
+#[derive(Debug, Serialize)]
+struct Income {
+    collected: Amount,
+    paid_out: Amount,
+    payable: Amount,
 }
 
 impl Found {
@@ -165,6 +183,8 @@ impl Sum {
             reserve: amount(sum.reserve),
             uncovered: (sum.uncovered() > 0).then(|| amount(sum.uncovered())),
             credit: None,
+            overdrawn: None,
+            income: None,
         }
     }
 }
@@ -183,6 +203,12 @@ impl Show for Found {
                 "\n  customers {customers} · under way {under_way} · suspense {suspense} · in orders {orders} · at banks {banks} · fees {fees} · opening {opening} · settled into the reserve {reserve}"
             ));
             text.extend(sum.credit.as_ref().map(CreditBooks::text));
+            if let Some(Income { collected, paid_out, payable }) = &sum.income {
+                text.push_str(&format!("\n  operator's income: collected {collected} · paid out {paid_out} · payable {payable}"));
+            }
+            if let Some(overdrawn) = &sum.overdrawn {
+                text.push_str(&format!("\n  {overdrawn} created by overdraft and external accounts, outside the reserve"));
+            }
             if let Some(uncovered) = &sum.uncovered {
                 text.push_str(&format!("\n  {uncovered} of what customers are owed is not covered until suspense is collected or the day's loans are funded"));
             }

@@ -340,13 +340,23 @@ pub(super) fn read_money(amount: &str, currency: &str) -> Result<Money, Failure>
     })
 }
 
+/// A limit or a cap in minor units. Unlike an amount, it may be 0.
+pub(super) fn read_bound(amount: &str, currency: Currency) -> Result<i64, Failure> {
+    if amount.starts_with('0') && amount.replacen('.', "", 1).bytes().all(|digit| digit == b'0') {
+        return Ok(0);
+    }
+    Ok(read_money(amount, currency.code())?.amount.minor().cast_signed())
+}
+
 /// A currency that a person wrote, in either case.
 ///
 /// # Errors
 /// When ISO 4217 does not know it.
 pub(super) fn read_currency(code: &str) -> Result<Currency, Failure> {
     Currency::from_code(&code.to_ascii_uppercase()).map_err(|rejection| {
-        Failure::coded(rejection.code(), format!("`{code}` is not a known currency"))
+        Failure::coded(rejection.code(), format!("`{code}` is not a known currency")).with_hint(
+            "use an ISO 4217 code such as CNY, or an asset with its scale, such as PTS/0",
+        )
     })
 }
 

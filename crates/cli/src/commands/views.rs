@@ -223,6 +223,8 @@ pub(super) struct AccountView {
     balance: Amount,
     held: Amount,
     available: Amount,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    overdraft_limit: Option<Amount>,
     active_holds: u32,
     freezes: Vec<FreezeView>,
     version: u64,
@@ -268,6 +270,7 @@ impl AccountView {
             balance: amount(account.posted),
             held: amount(account.held),
             available: amount(account.available),
+            overdraft_limit: None,
             active_holds: account.active_holds,
             freezes: account.freezes.iter().map(FreezeView::new).collect(),
             version: account.version,
@@ -275,6 +278,15 @@ impl AccountView {
             position: account.position.index,
             log_time: time(account.position.time),
         }
+    }
+
+    /// [`Self::new`], with the kind and limit of an account that may go below zero.
+    pub(super) fn with_limit(account: &client::Annotated<Account>, alias: Option<&str>) -> Self {
+        let view = Self::new(account, alias);
+        let Some(overdraft) = account.overdraft() else { return view };
+        let is_external = overdraft.kind == client::OverdraftKind::External;
+        let overdraft_limit = Some(Amount::new(overdraft.limit, account.currency));
+        Self { kind: if is_external { "external" } else { "overdraft" }, overdraft_limit, ..view }
     }
 
     pub(super) const fn kind(&self) -> &'static str {
@@ -304,6 +316,7 @@ impl Show for AccountView {
         lines.push(format!("kind       {}, {}", self.kind, self.state));
         lines.push(format!("balance    {}", self.balance));
         lines.push(format!("held       {} by {} holds", self.held, self.active_holds));
+        lines.extend(self.overdraft_limit.map(|limit| format!("limit      {limit}")));
         lines.push(format!("available  {}", paint.bold(&self.available.to_string())));
         let frozen = |freeze: &FreezeView| {
             paint.warn(&format!("frozen     {} by {}", freeze.scope, freeze.authority))

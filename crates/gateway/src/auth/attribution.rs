@@ -44,5 +44,7 @@ pub(crate) const fn is_privileged(command: &Command) -> bool {
             | Command::Freeze { .. }
             | Command::Unfreeze { .. }
             | Command::OperatorFreeze { .. }
+            | Command::SetLimit { .. }
+            | Command::PayIncome { .. }
     )
 }

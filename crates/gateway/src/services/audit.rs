@@ -10,11 +10,13 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use ledger::{AccountId, CUT_MS_MAX, Command, Cut, Request as Asked, TenantId};
 use runtime::{Instant, sleep};
 use tonic::{Request, Response, Status};
+use wire::assets::retain_readable;
 use wire::convert::{Intent, audit, wanted_currency};
 use wire::proto::v1;
 use wire::proto::v1::admin_server::Admin;
 use wire::{Failure, status};
 
+use crate::admission::reads_assets;
 use crate::api::{Api, refused};
 use crate::deadline;
 use crate::services::read_all::{Pieces, Walk};
@@ -31,10 +33,9 @@ impl Admin for Api {
         call: Request<v1::AuditRequest>,
     ) -> Result<Response<v1::AuditResponse>, Status> {
         self.check_operator(&call)?;
-        let deadline = cut_deadline(deadline::of_call(call.metadata()));
-        let cut = self.begin_cut(deadline, |books, cut| Command::Cut { books, cut }).await?;
-        let parts = self.gather_cut(cut, deadline).await?;
-        let found = audit(cut, &parts);
+        let (cut, parts) = self.cut_totals(deadline::of_call(call.metadata())).await?;
+        let mut found = audit(cut, &parts);
+        retain_readable(&mut found.sums, reads_assets(&call));
         if !found.discrepancies.is_empty() {
             tracing::error!(cut, found = found.discrepancies.len(), "the books do not add up");
         }
@@ -54,7 +55,7 @@ impl Admin for Api {
         let cut = self.begin_cut(until_cut, |books, cut| Command::WholeCut { books, cut }).await?;
         let parts = self.gather_cut(cut, until_cut).await?;
         let (reads, shards) = (Arc::clone(&self.reads), self.router.shards());
-        let walk = Walk::new((reads, shards), (cut, parts), wanted, deadline);
+        let walk = Walk::new((reads, shards), (cut, parts), wanted, reads_assets(&call), deadline);
         Ok(Response::new(walk.pieces(turn)))
     }
 
@@ -88,6 +89,16 @@ impl Api {
     /// Whether an operator asks.
     fn check_operator<T>(&self, call: &Request<T>) -> Result<(), Status> {
         self.authenticate(call)?.check_operates().map_err(refused)
+    }
+
+    /// The number of a new cut, and each shard's totals in it.
+    pub(super) async fn cut_totals(
+        &self,
+        deadline: Instant,
+    ) -> Result<(u64, BTreeMap<u16, Cut>), Status> {
+        let deadline = cut_deadline(deadline);
+        let cut = self.begin_cut(deadline, |books, cut| Command::Cut { books, cut }).await?;
+        Ok((cut, self.gather_cut(cut, deadline).await?))
     }
 
     /// Begins a cut on the first shard. Its number is the time: greater than that of any cut before it.

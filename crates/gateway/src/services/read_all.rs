@@ -10,7 +10,9 @@ use std::sync::Arc;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use ledger::codec::get_hot;
-use ledger::{Account, AccountId, Currency, Cut, Discrepancy, Hold, HoldId, Recount, Shards};
+use ledger::{
+    AccountId, Currency, Cut, Discrepancy, Hold, HoldId, LimitedAccount, Recount, Shards,
+};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::{all_accounts, all_channels, all_holds, all_summary};
@@ -47,6 +49,7 @@ pub(crate) struct Walk {
     parts: BTreeMap<u16, Cut>,
     recounts: BTreeMap<u16, Recount>,
     wanted: Option<Currency>,
+    reads_assets: bool,
     deadline: Instant,
     place: Place,
     /// Accounts and holds that were sent.
@@ -59,11 +62,12 @@ impl Walk {
         (reads, shards): (Arc<Reads>, Shards),
         (cut, parts): (u64, BTreeMap<u16, Cut>),
         wanted: Option<Currency>,
+        reads_assets: bool,
         deadline: Instant,
     ) -> Self {
         let recounts = parts.keys().map(|shard| (*shard, Recount::default())).collect();
         let (place, sent) = (Place::Accounts(0, None), (0, 0));
-        Self { reads, shards, cut, parts, recounts, wanted, deadline, place, sent }
+        Self { reads, shards, cut, parts, recounts, wanted, reads_assets, deadline, place, sent }
     }
 
     /// Everything, piece by piece. The caller's turn is over with the stream.
@@ -83,7 +87,7 @@ impl Walk {
                 Place::Holds(shard, after) => self.holds(shard, after).await?,
                 Place::Channels => {
                     self.place = Place::Summary;
-                    Some(all_channels(&self.parts, self.wanted))
+                    Some(all_channels(&self.parts, |currency| self.wants(currency)))
                 }
                 Place::Summary => {
                     self.place = Place::End;
@@ -105,16 +109,16 @@ impl Walk {
     ) -> Result<Option<Piece>, Status> {
         let after = after.map(AccountId::to_u128);
         let (rows, more) = self.page(shard, CutRows::Accounts, after).await?;
-        let rows: Vec<Account> = read(rows.iter().map(|row| get_hot(row).ok()).collect())?;
+        let rows: Vec<LimitedAccount> = read(rows.iter().map(|row| get_hot(row).ok()).collect())?;
         let recount = self.recounts.entry(shard).or_default();
-        rows.iter().for_each(|account| recount.account(account));
+        rows.iter().for_each(|row| recount.account(&row.account));
         self.place = match (more, rows.last(), self.next_shard(shard)) {
-            (true, Some(last), _) => Place::Accounts(shard, Some(last.id)),
+            (true, Some(last), _) => Place::Accounts(shard, Some(last.account.id)),
             (_, _, Some(next)) => Place::Accounts(next, None),
             (_, _, None) => Place::Holds(0, None),
         };
-        let rows: Vec<Account> =
-            rows.into_iter().filter(|account| self.wants(account.currency)).collect();
+        let rows: Vec<LimitedAccount> =
+            rows.into_iter().filter(|row| self.wants(row.account.currency)).collect();
         self.sent.0 = self.sent.0.saturating_add(count(rows.len()));
         let Some(part) = self.parts.get(&shard).filter(|_| !rows.is_empty()) else {
             return Ok(None);
@@ -170,7 +174,10 @@ impl Walk {
             Some(recount.compare(*shard, part))
         });
         let found: Vec<Discrepancy> = compared.flatten().collect();
-        let summary = all_summary(self.cut, &self.parts, self.sent, &found);
+        let mut summary = all_summary(self.cut, &self.parts, self.sent, &found);
+        if let Some(audit) = &mut summary.audit {
+            wire::assets::retain_readable(&mut audit.sums, self.reads_assets);
+        }
         let found = summary.audit.as_ref().map_or(0, |audit| audit.discrepancies.len());
         if found > 0 {
             tracing::error!(cut = self.cut, found, "the books do not add up");
@@ -179,7 +186,7 @@ impl Walk {
     }
 
     fn wants(&self, currency: Currency) -> bool {
-        self.wanted.is_none_or(|wanted| wanted == currency)
+        self.wanted.map_or(self.reads_assets || !currency.is_asset(), |wanted| wanted == currency)
     }
 
     fn next_shard(&self, shard: u16) -> Option<u16> {

@@ -39,7 +39,7 @@ pub(super) struct Money {
     pub(super) amount: i64,
     /// ISO 4217 currency code in upper case.
     #[serde(default)]
-    #[schema(required = true, pattern = "^[A-Z]{3}$", example = "CNY")]
+    #[schema(required = true, pattern = "^[A-Z]{3}(/[0-9])?$", example = "CNY")]
     pub(super) currency: String,
 }
 
@@ -55,6 +55,10 @@ impl From<Money> for v1::Money {
 pub(super) enum OpenKind {
     /// Customer funds. Credits increase the balance, which is never negative.
     Wallet,
+    /// An account that may go below zero, as far as its limit.
+    Overdraft,
+    /// The same, for the mirror of money outside, such as a bank account or an asset's issuer.
+    External,
 }
 
 /// What the freeze blocks.
@@ -102,9 +106,9 @@ pub(super) struct OpenAccount {
     /// owner are co-located. Send the same value with every retry. Cannot be combined with `account`.
     #[serde(default)]
     owner: String,
-    /// ISO 4217 currency code in upper case. Cannot be changed later.
+    /// ISO 4217 currency code in upper case, or a tenant's own asset, such as `PTS/0`. Cannot be changed later.
     #[serde(default)]
-    #[schema(required = true, pattern = "^[A-Z]{3}$", example = "CNY")]
+    #[schema(required = true, pattern = "^[A-Z]{3}(/[0-9])?$", example = "CNY")]
     currency_code: String,
     /// Defaults to `wallet`.
     #[serde(default)]
@@ -135,6 +139,8 @@ impl Wanted for OpenAccount {
     fn message(self, key: String, _: String) -> Self::Message {
         let kind = match self.kind {
             Some(OpenKind::Wallet) => v1::AccountKind::Wallet,
+            Some(OpenKind::Overdraft) => v1::AccountKind::Overdraft,
+            Some(OpenKind::External) => v1::AccountKind::External,
             None => v1::AccountKind::Unspecified,
         };
         v1::OpenAccountRequest {
@@ -286,7 +292,7 @@ pub(super) struct MultiTransfer {
     initiator_account: String,
     /// ISO 4217 currency code. All accounts must have this currency.
     #[serde(default)]
-    #[schema(required = true, pattern = "^[A-Z]{3}$", example = "CNY")]
+    #[schema(required = true, pattern = "^[A-Z]{3}(/[0-9])?$", example = "CNY")]
     currency_code: String,
     /// 1 to 64 legs. All debited accounts must be co-located (opened with the same `owner`).
     #[serde(default)]

@@ -3,7 +3,7 @@
 //! The functions here compute new values and write nothing: [`crate::history::journal`] alone writes accounts.
 //!
 //! Invariants:
-//! - `available = posted − held ≥ 0` for every bounded account, at every log index (I4).
+//! - `available = posted − held ≥ 0` for every wallet, at every log index (I4). [`crate::treasury`] has the accounts with a limit.
 //! - A closed account has neither balance nor holds, and never opens again (I12). Only its freezes change.
 
 mod encoding;
@@ -99,6 +99,18 @@ growing_enum! {
         FundingReserve,
         /// Refunds and repayments that no credit line has applied yet, less payouts that none has booked yet.
         CreditClearing,
+        /// A tenant's account that may go below zero, as far as its limit.
+        Overdraft,
+        /// The same, for the mirror of money outside: a bank account, or the issuer of an asset.
+        External,
+        /// What those two kinds are below zero. Only a cut has this total, and no account is of this kind.
+        Overdrawn,
+        /// A shard's part of the income that was paid out.
+        DistributedIncome,
+        /// The other side of that.
+        IncomePayable,
+        /// All payouts of income. Only the first shard has it.
+        IncomePaid,
     }
 }
 
@@ -136,6 +148,12 @@ impl AccountKind {
             Self::OwnFunds => "own_funds",
             Self::FundingReserve => "funding_reserve",
             Self::CreditClearing => "credit_clearing",
+            Self::Overdraft => "overdraft",
+            Self::External => "external",
+            Self::Overdrawn => "overdrawn",
+            Self::DistributedIncome => "distributed_income",
+            Self::IncomePayable => "income_payable",
+            Self::IncomePaid => "income_paid",
         }
     }
 
@@ -161,6 +179,9 @@ impl AccountKind {
             | Self::PenaltyIncome
             | Self::LenderFunding
             | Self::OwnFunds
+            | Self::Overdraft
+            | Self::External
+            | Self::IncomePayable
             | Self::CreditClearing => Side::Credit,
             Self::Opening
             | Self::DueFrom(_)
@@ -171,20 +192,29 @@ impl AccountKind {
             | Self::InterestReceivable
             | Self::FeeReceivable
             | Self::Expense
+            | Self::Overdrawn
+            | Self::DistributedIncome
+            | Self::IncomePaid
             | Self::FundingReserve => Side::Debit,
         }
     }
 
-    /// Whether it may never go below zero.
+    /// Whether its balance has bounds: zero or its limit below, and [`BALANCE_MAX`] above.
     #[must_use]
     pub const fn is_bounded(self) -> bool {
-        matches!(self, Self::Wallet)
+        !self.is_system()
+    }
+
+    /// Whether it can have an overdraft limit.
+    #[must_use]
+    pub const fn has_limit(self) -> bool {
+        matches!(self, Self::Overdraft | Self::External)
     }
 
     /// Whether the shard owns it: made by the ledger on first use, never opened, frozen or closed by a request.
     #[must_use]
     pub const fn is_system(self) -> bool {
-        !matches!(self, Self::Wallet)
+        !matches!(self, Self::Wallet | Self::Overdraft | Self::External)
     }
 
     /// The control accounts that stand for a product in order ids. The others serve only [`crate::SubKind`]s.
@@ -247,6 +277,12 @@ impl AccountKind {
             | Self::LenderFunding
             | Self::OwnFunds
             | Self::FundingReserve
+            | Self::Overdraft
+            | Self::External
+            | Self::Overdrawn
+            | Self::DistributedIncome
+            | Self::IncomePayable
+            | Self::IncomePaid
             | Self::CreditClearing => None,
         }
     }
@@ -256,7 +292,7 @@ impl AccountKind {
     #[must_use]
     pub fn system_id(self, currency: Currency, slot: Slot) -> AccountId {
         let (kind, peer) = match self {
-            Self::Wallet => (0_u128, 0),
+            Self::Wallet | Self::Overdraft | Self::External => (0_u128, 0),
             Self::Opening => (1, 0),
             Self::DueTo(peer) => (2, peer),
             Self::DueFrom(peer) => (3, peer),
@@ -285,6 +321,10 @@ impl AccountKind {
             Self::OwnFunds => (26, 0),
             Self::FundingReserve => (27, 0),
             Self::CreditClearing => (28, 0),
+            Self::Overdrawn => (40, 0),
+            Self::DistributedIncome => (41, 0),
+            Self::IncomePayable => (42, 0),
+            Self::IncomePaid => (43, 0),
         };
         let marked = SYSTEM_MARK << SYSTEM_MARK_SHIFT | 0b10 << 62;
         let currency = u128::from(currency.number());
@@ -448,7 +488,7 @@ impl Freezes {
 pub struct Account {
     /// Its id.
     pub id: AccountId,
-    /// The sum of its journals on its normal side, in minor units. Unbounded kinds may be below zero.
+    /// The sum of its journals on its normal side, in minor units. Only a wallet's is never below zero.
     pub posted: i128,
     /// The sum of its active holds, in minor units.
     pub held: u64,
@@ -501,13 +541,13 @@ impl Account {
         }
     }
 
-    /// What it can pay now: posted less held, at least 0. An unbounded account shows its balance.
+    /// What it can pay without an overdraft: posted less held, at least 0.
     #[must_use]
     pub fn available(&self) -> u64 {
         u64::try_from(self.posted.saturating_sub(i128::from(self.held))).unwrap_or(0)
     }
 
-    /// The account after paying.
+    /// The account after paying from its own money.
     ///
     /// # Errors
     /// Closed, frozen, or not enough available.
@@ -517,12 +557,19 @@ impl Account {
     )]
     #[inline(always)]
     pub fn after_debit(&self, amount: Amount) -> Result<Self, Rejection> {
+        self.check_debit(amount)?;
+        self.moved(Side::Debit, amount)
+    }
+
+    /// Rejects a debit or a hold of a closed or frozen account, and then one for more than is available.
+    #[allow(clippy::inline_always, reason = "as for `Self::after_debit`")]
+    #[inline(always)]
+    pub(crate) fn check_debit(&self, amount: Amount) -> Result<(), Rejection> {
         self.check_open()?;
         if self.freezes.stops_debit() {
             return Err(Rejection::AccountFrozen);
         }
-        self.check_available(amount)?;
-        self.moved(Side::Debit, amount)
+        self.check_available(amount)
     }
 
     /// The account after being paid.
@@ -543,11 +590,12 @@ impl Account {
     /// # Errors
     /// As [`Self::after_debit`], or too many holds.
     pub fn after_hold(&self, amount: Amount) -> Result<Self, Rejection> {
-        self.check_open()?;
-        if self.freezes.stops_debit() {
-            return Err(Rejection::AccountFrozen);
-        }
-        self.check_available(amount)?;
+        self.check_debit(amount)?;
+        self.with_hold(amount)
+    }
+
+    /// The account with one more hold, whatever is available.
+    pub(crate) fn with_hold(&self, amount: Amount) -> Result<Self, Rejection> {
         if self.holds >= crate::accounts::hold::HOLDS_PER_ACCOUNT_MAX {
             return Err(Rejection::TooManyHolds);
         }
@@ -619,7 +667,7 @@ impl Account {
         let minor = i128::from(amount.minor());
         let signed = if side == self.kind.side() { minor } else { minor.wrapping_neg() };
         let posted = self.posted.checked_add(signed).ok_or(Rejection::BalanceLimit)?;
-        if self.kind.is_bounded() && posted > BALANCE_MAX {
+        if posted > BALANCE_MAX && self.kind.is_bounded() {
             return Err(Rejection::BalanceLimit);
         }
         Ok(Self { posted, ..self.changed() })
@@ -627,7 +675,7 @@ impl Account {
 
     fn check_available(&self, amount: Amount) -> Result<(), Rejection> {
         let (available, requested) = (self.available(), amount.minor());
-        if self.kind.is_bounded() && available < requested {
+        if available < requested && self.kind.is_bounded() {
             return Err(Rejection::Insufficient { available, requested });
         }
         Ok(())

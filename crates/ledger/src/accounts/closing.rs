@@ -63,6 +63,7 @@ impl Ledger {
     pub(crate) fn finish_close(&mut self, account: &Account) {
         self.list_account(&account.id);
         self.send_freeze_at_close(account.id);
+        self.end_limit(account);
         let product = self.products.product(SubKind::CreditLine.into());
         let Some(find) = product.and_then(|product| product.of_account()) else { return };
         for id in find(&self.directory, account.tenant, account.id) {

@@ -5,7 +5,7 @@
 //!
 //! ```text
 //! Dr funding reserve, Cr lender funding   until that equals the principal
-//! Dr funding reserve, Cr own funds        until those equal the write-offs that collected income does not cover
+//! Dr funding reserve, Cr own funds        until those equal the write-offs that collected, undistributed income does not cover
 //! ```
 //!
 //! After repayments and recoveries, the legs run the other way. Between two such journals, credit
@@ -36,7 +36,8 @@ impl Funding {
     #[must_use]
     pub fn due(totals: &Totals, currency: Currency) -> Self {
         let net = |kinds: &[AccountKind]| net_debit(totals, currency, kinds);
-        let loss = net(&RESULT).saturating_add(net(&[AccountKind::Fees])).max(0);
+        let distributed = net(&[AccountKind::DistributedIncome]);
+        let loss = distributed.saturating_sub(collected_income(totals, currency)).max(0);
         Self { lender: net(&LENT), own: loss.saturating_add(net(&[AccountKind::OwnFunds])) }
     }
 }
@@ -53,6 +54,13 @@ const RESULT: [AccountKind; 5] = [
     AccountKind::InterestReceivable,
     AccountKind::FeeReceivable,
 ];
+
+/// All income from fees and interest, less what is still receivable or was written off. Payouts do not change it.
+#[must_use]
+pub fn collected_income(totals: &Totals, currency: Currency) -> i128 {
+    let nets = [&RESULT[..], &[AccountKind::Fees]].map(|kinds| net_debit(totals, currency, kinds));
+    nets.into_iter().fold(0, i128::saturating_sub)
+}
 
 /// Credit's part of a trial balance: funding and income, less receivables and write-offs.
 #[must_use]
@@ -79,7 +87,8 @@ impl Ledger {
         if !self.is_new_day(self.now) {
             return Vec::new();
         }
-        let lent = self.totals.keys().filter(|(_, kind)| LENT.contains(kind));
+        let is_funded = |kind| LENT.contains(kind) || *kind == AccountKind::DistributedIncome;
+        let lent = self.totals.keys().filter(|(_, kind)| is_funded(kind));
         let currencies: BTreeSet<Currency> = lent.map(|(currency, _)| *currency).collect();
         currencies.into_iter().map(|it| (it, Funding::due(&self.totals, it))).collect()
     }

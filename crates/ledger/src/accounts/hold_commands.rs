@@ -35,7 +35,7 @@ impl Ledger {
         if payer.currency != *currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        let origin = self.origin(tenant, None);
+        let origin = self.origin_in(tenant, None, *currency);
         if self.is_here(credit) {
             let payee = self.payee(credit)?;
             self.check_visible(origin, &payee)?;
@@ -46,7 +46,7 @@ impl Ledger {
         } else if AccountKind::reserves(*credit) {
             return Err(Rejection::AccountNotFound);
         }
-        let payer = payer.after_hold(*amount)?;
+        let payer = self.reserved(&payer, *amount)?;
         let revocable = Some((DebitId::Hold(*hold), self.now.plus_ms(*timeout_ms)));
         let held = Debit { revocable, ..Debit::new(*credit, *amount) };
         self.approve_debit(&payer, held, Approval::Needed)?;
@@ -114,7 +114,7 @@ impl Ledger {
             return Ok(None);
         }
         let Hold { debit, credit, currency, .. } = hold;
-        let origin = hold.agreed_at.and_then(|at| self.origin(tenant, Some(at)));
+        let origin = hold.agreed_at.and_then(|at| self.origin_in(tenant, Some(at), currency));
         let away = vec![RemoteLeg { leg: 0, debit, credit, amount }];
         Ok(Some(Dispatch {
             currency,

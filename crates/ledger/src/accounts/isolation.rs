@@ -6,6 +6,7 @@
 //!
 //! Invariants:
 //! - A payee that the payer may not pay gives exactly the result of one that does not exist.
+//! - An asset never leaves its tenant, whatever is permitted.
 //! - Refunds, returns and reversals are never refused because of a tenant.
 
 use bincode::{Decode, Encode};
@@ -13,6 +14,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::account::Account;
 use crate::directory::{Directory, LEVEL_2, Name, Record};
 use crate::ledger::Ledger;
+use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, Time};
 use crate::model::rejection::Rejection;
 
@@ -48,6 +50,19 @@ impl Ledger {
             .then_some(Origin { tenant, agreed_at })
     }
 
+    /// [`Self::origin`] for a payment that may be in an asset, which always has one.
+    #[inline]
+    pub(crate) fn origin_in(
+        &self,
+        tenant: TenantId,
+        agreed_at: Option<Time>,
+        currency: Currency,
+    ) -> Option<Origin> {
+        let of_asset =
+            || currency.is_asset().then_some(Origin { tenant, agreed_at: Time(u64::MAX) });
+        self.origin(tenant, agreed_at).or_else(of_asset)
+    }
+
     #[inline]
     pub(crate) fn may_pay(&self, origin: Option<Origin>, payee: TenantId) -> bool {
         origin.is_none_or(|origin| origin.tenant == payee || self.directory.allows(origin, payee))
@@ -60,7 +75,11 @@ impl Ledger {
         origin: Option<Origin>,
         payee: &Account,
     ) -> Result<(), Rejection> {
-        if self.may_pay(origin, payee.tenant) { Ok(()) } else { Err(Rejection::AccountNotFound) }
+        let is_visible = origin.is_none_or(|origin| {
+            origin.tenant == payee.tenant
+                || (!payee.currency.is_asset() && self.directory.allows(origin, payee.tenant))
+        });
+        if is_visible { Ok(()) } else { Err(Rejection::AccountNotFound) }
     }
 
     /// Rejects an isolated tenant's payout early if this shard knows that it would end up unclaimed.

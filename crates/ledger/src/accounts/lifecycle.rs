@@ -27,8 +27,13 @@ impl Ledger {
         if self.accounts.contains(&id) {
             return Err(Rejection::AccountExists);
         }
-        let protected = protected.unwrap_or_else(|| self.directory.protects_by_default(tenant));
-        let account = Account { protected, ..Account::new(id, tenant, currency, kind, self.now) };
+        let mut account = Account::new(id, tenant, currency, kind, self.now);
+        if account.is_wallet() {
+            account.protected =
+                protected.unwrap_or_else(|| self.directory.protects_by_default(tenant));
+        } else {
+            self.admit_account(&account, (opening, protected))?;
+        }
         let Some(amount) = opening else {
             self.write_account(account, None);
             self.list_account(&id);

@@ -97,7 +97,7 @@ impl Ledger {
         }
         let payee = self.payee(&credit)?;
         let currency = payee.currency;
-        let debited = payee.after_debit(amount)?;
+        let debited = self.debited(&payee, amount)?;
         let leg = self.remote_leg(debited, &self.due_to(&payer, currency), amount, payer)?;
         self.approve_legs(position, &[leg], Approval::Needed)?;
 
@@ -121,7 +121,7 @@ impl Ledger {
         let mut posted = Vec::with_capacity(legs.len());
         for leg in legs.iter().rev() {
             self.owned(&leg.credit, tenant)?;
-            let payee = draft.account(&leg.credit)?.after_debit(leg.amount)?;
+            let payee = self.debited(&draft.account(&leg.credit)?, leg.amount)?;
             let debit = draft.put(payee);
             let payer = draft.account(&leg.debit)?;
             payer.check_open()?;

@@ -25,7 +25,7 @@ impl Ledger {
             return Err(Rejection::SameAccount);
         }
         let payer = self.owned(&debit, tenant)?;
-        let origin = self.origin(tenant, agreed_at);
+        let origin = self.origin_in(tenant, agreed_at, currency);
         if !self.is_here(&credit) {
             return self
                 .transfer_remote(position, currency, (payer, origin, approval), (credit, amount))
@@ -41,7 +41,7 @@ impl Ledger {
         if payer.currency != currency || payee.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        let debit = payer.after_debit(amount)?;
+        let debit = self.debited(&payer, amount)?;
         let credit = payee.after_credit(amount)?;
         let legs = [PostedLeg::new(debit, credit, amount)];
         self.approve_legs(position, &legs, approval)?;
@@ -61,7 +61,7 @@ impl Ledger {
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        let debit = payer.after_debit(amount)?;
+        let debit = self.debited(&payer, amount)?;
         let legs = [self.remote_leg(debit, &self.due_to(&credit, currency), amount, credit)?];
         self.approve_legs(position, &legs, approval)?;
 
@@ -100,7 +100,7 @@ impl Ledger {
         if legs.len() > LEGS_MAX || !same_slot {
             return Err(Rejection::LegsTooFar);
         }
-        let origin = self.origin(tenant, None);
+        let origin = self.origin_in(tenant, None, currency);
         let mut draft = Draft { ledger: self, accounts: Vec::new() };
         let mut posted = Vec::with_capacity(legs.len());
         let mut away = Vec::new();
@@ -114,7 +114,7 @@ impl Ledger {
                 if payer.currency != currency {
                     return Err(Rejection::CurrencyMismatch);
                 }
-                let debited = draft.put(payer.after_debit(*amount)?);
+                let debited = draft.put(self.debited(&payer, *amount)?);
                 let peer = draft.ledger.shard_of(credit);
                 let due = draft.system(AccountKind::DueTo(peer), currency);
                 let sent = draft.ledger.remote_leg(debited, &due, *amount, *credit)?;
@@ -128,7 +128,7 @@ impl Ledger {
             if payer.currency != currency || payee.currency != currency {
                 return Err(Rejection::CurrencyMismatch);
             }
-            let debit = draft.put(payer.after_debit(*amount)?);
+            let debit = draft.put(self.debited(&payer, *amount)?);
             let credit = draft.put(payee.after_credit(*amount)?);
             posted.push(PostedLeg::new(debit, credit, *amount));
         }

@@ -40,6 +40,7 @@ use crate::orders::execution::Financing;
 use crate::orders::mailbox::OrderMessage;
 #[cfg(feature = "planted")]
 use crate::plant::Plant;
+use crate::treasury::message::TreasuryMessage;
 
 /// Payments and notices on a channel that may be unsettled at once. The shard's leader proposes no more for that peer beyond this
 /// (`PEER_BEHIND`); what is in the log already is applied all the same.
@@ -219,12 +220,21 @@ pub enum Message {
     Annotation(Box<(Annotated, StoredAnnotation)>),
     /// A message for an order on the receiving shard. It is settled like a notice.
     Order(Box<OrderMessage>),
+    /// Something about overdraft caps or distributed income. Never sent below level 3.
+    Treasury(Box<TreasuryMessage>),
 }
 
 impl Message {
     /// Whether it carries no money but counts towards [`UNSETTLED_MAX`].
     const fn is_notice(&self) -> bool {
-        matches!(self, Self::Notice(_) | Self::Freeze(_) | Self::Annotation(_) | Self::Order(_))
+        matches!(
+            self,
+            Self::Notice(_)
+                | Self::Freeze(_)
+                | Self::Annotation(_)
+                | Self::Order(_)
+                | Self::Treasury(_)
+        )
     }
 
     const fn is_for_order(&self) -> bool {
@@ -309,6 +319,7 @@ impl Channel {
             | Message::WholeMarker(_)
             | Message::Freeze(_)
             | Message::FreezeConfirmed(_)
+            | Message::Treasury(_)
             | Message::Annotation(_)
             | Message::Order(_)
             | Message::Notice(_) => None,
@@ -461,6 +472,7 @@ impl Channel {
                 | Message::StateMarker { .. }
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
+                | Message::Treasury(_)
                 | Message::Annotation(_)
                 | Message::Order(_)
                 | Message::Notice(_) => None,
@@ -483,6 +495,7 @@ impl Channel {
                 | Message::StateMarker { .. }
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
+                | Message::Treasury(_)
                 | Message::Annotation(_)
                 | Message::Order(_)
                 | Message::Notice(_) => true,

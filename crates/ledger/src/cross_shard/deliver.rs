@@ -80,6 +80,7 @@ impl Ledger {
                 self.mailbox.0.push_back((**message).clone());
                 self.output.unanswered.push((from, *number, None));
             }
+            Message::Treasury(message) => self.take_treasury(position, from, message),
             Message::Freeze(freeze) => self.take_freeze(from, freeze),
             Message::FreezeConfirmed(request) => {
                 if let Some(done) = self.channels.freeze_confirmed(request, from) {
@@ -203,6 +204,9 @@ impl Ledger {
                 let kind = match (order, payment.financing) {
                     (_, Some(_)) => AccountKind::CreditClearing,
                     (Some(_), None) => AccountKind::Unclaimed,
+                    (None, None) if AccountKind::IncomePaid.has_system_id(debit) => {
+                        AccountKind::IncomePaid
+                    }
                     (None, None) => AccountKind::Suspense,
                 };
                 let waits = draft.system(kind, currency);

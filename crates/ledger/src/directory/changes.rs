@@ -44,10 +44,11 @@ impl Ledger {
         record: &Record,
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
-        if !self.is_meta() || !name.takes(record) {
+        let is_too_new = name.is_treasury() && self.directory.level() < LEVEL_3;
+        if !self.is_meta() || !name.takes(record) || is_too_new {
             return Err(Rejection::InvalidCommand);
         }
-        let is_own = matches!(name, Name::Alias(owner, _) | Name::ProtectedByDefault(owner) if *owner == tenant);
+        let is_own = matches!(name, Name::Alias(owner, _) | Name::Asset(owner, _) | Name::ProtectedByDefault(owner) if *owner == tenant);
         if tenant != TenantId(0) && !is_own {
             return Err(Rejection::InvalidCommand);
         }
@@ -80,13 +81,18 @@ impl Ledger {
         let is_taken = self.directory.get(name).is_some() && *record != Record::Gone;
         match name {
             // Nodes and shards speak for themselves.
-            Name::Node(_) | Name::Shard(_) => Err(Rejection::InvalidCommand),
+            Name::Node(_) | Name::Shard(_) | Name::OverdraftUsed(..) => {
+                Err(Rejection::InvalidCommand)
+            }
+            Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
+            Name::OverdraftCap(tenant, of) => self.directory.check_cap((*tenant, *of), record),
             Name::ProtectedByDefault(_) if self.directory.level() < LEVEL_2 => {
                 Err(Rejection::InvalidCommand)
             }
             Name::Tenant(_)
             | Name::AllTenants
             | Name::ProtectedByDefault(_)
+            | Name::MerchantFee(..)
             | Name::TenantPair(..) => Ok(()),
             // Whoever wants another account or key under a name first takes the old one away.
             Name::ApiKey(_) | Name::Alias(..) => {

@@ -2,6 +2,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::model::amount::{AMOUNT_MAX, Currency};
 use crate::model::id::{AccountId, TenantId, Time};
 
 /// Bytes of a table's, tenant's, key's or alias's name at the most.
@@ -15,6 +16,9 @@ pub const ADDRESS_BYTES_MAX: usize = 260;
 
 /// Members of one group that are written down at the most.
 pub const MEMBERS_MAX: usize = 32;
+
+/// A rate of one whole, in parts per million.
+const PPM_MAX: u64 = 1_000_000;
 
 /// Under which name something is known. Encoded: variants are only ever added at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -39,6 +43,14 @@ pub enum Name {
     TenantPair(TenantId, TenantId),
     /// Whether a tenant's new accounts are protected wallets. The tenant sets it.
     ProtectedByDefault(TenantId),
+    /// A tenant's own asset. The tenant creates it, for ever.
+    Asset(TenantId, Currency),
+    /// The most that a tenant's overdraft limits in a real currency may add up to, in minor units.
+    OverdraftCap(TenantId, Currency),
+    /// How much of that cap the shards have reserved. No command writes it.
+    OverdraftUsed(TenantId, Currency),
+    /// A merchant's own fee rate, in parts per million.
+    MerchantFee(TenantId, AccountId),
 }
 
 /// What is known under a name. Encoded: variants are only ever added at the end (A10).
@@ -66,6 +78,8 @@ pub enum Record {
     AllowedUntil(Time),
     /// A setting that is on or off.
     Switch(bool),
+    /// An amount or a rate, as its name says.
+    Number(u64),
 }
 
 /// A node, as it reports itself.
@@ -134,7 +148,11 @@ impl Name {
                 | (Self::Alias(..), Record::Alias(_))
                 | (Self::AllTenants | Self::TenantPair(..), Record::Allowed | Record::Gone)
                 | (Self::ProtectedByDefault(_), Record::Switch(_))
+                | (Self::Asset(..), Record::Allowed)
+                | (Self::MerchantFee(..), Record::Gone)
                 | (Self::Level, Record::Level(_)) => true,
+                (Self::OverdraftCap(..), Record::Number(cap)) => *cap <= AMOUNT_MAX,
+                (Self::MerchantFee(..), Record::Number(ppm)) => *ppm <= PPM_MAX,
                 (Self::Node(_), Record::Node(node)) => {
                     (1..=ADDRESS_BYTES_MAX).contains(&node.address.len()) && node.level_max > 0
                 }
@@ -148,13 +166,31 @@ impl Name {
             }
     }
 
+    /// Whether it belongs to [`crate::treasury`], and so needs feature level 3.
+    pub(crate) const fn is_treasury(&self) -> bool {
+        matches!(
+            self,
+            Self::Asset(..)
+                | Self::OverdraftCap(..)
+                | Self::OverdraftUsed(..)
+                | Self::MerchantFee(..)
+        )
+    }
+
     fn is_sound(&self) -> bool {
         match self {
             Self::Node(_)
             | Self::Shard(_)
             | Self::Level
             | Self::AllTenants
+            | Self::MerchantFee(..)
             | Self::ProtectedByDefault(_) => true,
+            Self::Asset(_, asset) => {
+                asset.is_asset() && Currency::from_code(asset.letters()).is_err()
+            }
+            Self::OverdraftCap(_, currency) | Self::OverdraftUsed(_, currency) => {
+                !currency.is_asset()
+            }
             Self::TenantPair(low, high) => low < high,
             Self::Tenant(tenant) => *tenant != TenantId(0),
             Self::ApiKey(name) | Self::Alias(_, name) | Self::Table(name, _) => is_name(name),
@@ -171,8 +207,14 @@ impl Name {
             | Self::Level
             | Self::AllTenants
             | Self::ProtectedByDefault(_)
+            | Self::Asset(..)
+            | Self::MerchantFee(..)
             | Self::TenantPair(..) => true,
-            Self::Tenant(_) | Self::ApiKey(_) | Self::Alias(..) => false,
+            Self::Tenant(_)
+            | Self::ApiKey(_)
+            | Self::OverdraftCap(..)
+            | Self::OverdraftUsed(..)
+            | Self::Alias(..) => false,
         }
     }
 }

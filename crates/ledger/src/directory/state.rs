@@ -92,6 +92,17 @@ impl Directory {
         self.records.get(name).map(|(_, record)| record).filter(|record| **record != Record::Gone)
     }
 
+    /// The [`Record::Number`] under a name.
+    #[must_use]
+    pub fn number(&self, name: &Name) -> Option<u64> {
+        if let Record::Number(number) = self.get(name)? { Some(*number) } else { None }
+    }
+
+    /// The names from one on, in order.
+    pub(crate) fn names_from(&self, first: Name) -> impl Iterator<Item = &Name> {
+        self.records.range(first..).map(|(name, _)| name)
+    }
+
     /// What has changed after a version, the oldest change first, each name once. A name that stands for nothing any more
     /// is among them.
     pub fn changes(&self, after: u64) -> impl Iterator<Item = (u64, &Name, &Record)> {

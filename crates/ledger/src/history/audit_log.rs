@@ -58,11 +58,13 @@ pub enum AuditAction {
     Credit,
     /// The operator made any other write for a tenant.
     OperatorWrite,
+    /// An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
+    Treasury,
 }
 
 impl AuditAction {
     /// Every action.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::OpeningBalance,
         Self::Freeze,
         Self::PasswordReset,
@@ -77,6 +79,7 @@ impl AuditAction {
         Self::Service,
         Self::Credit,
         Self::OperatorWrite,
+        Self::Treasury,
     ];
 
     /// Its public name, which is sealed and so never changes.
@@ -97,6 +100,7 @@ impl AuditAction {
             Self::Credit => "credit",
             Self::Service => "service",
             Self::OperatorWrite => "operator_write",
+            Self::Treasury => "treasury",
         }
     }
 
@@ -125,7 +129,7 @@ pub struct Privileged {
 }
 
 /// Who asked for an action, and why.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Attribution {
     /// The credential that the server authenticated. Empty if it is not known.
     pub actor: String,
@@ -187,7 +191,10 @@ impl Ledger {
             }
             let by = by.or(attached.map(|it| &it.by)).cloned().unwrap_or_default();
             self.record(&AuditRecord { tenant, what, by });
-        } else if let Some(attached) = attached {
+        } else if let Some(attached) = attached
+            // A change of a limit writes its own record, when it takes effect.
+            && !matches!(request.command.bare(), Command::SetLimit { .. })
+        {
             self.record_operator_write(position, request.command.bare(), attached.clone(), fetched);
         }
     }
@@ -253,7 +260,7 @@ impl Ledger {
         Ok(())
     }
 
-    fn record(&mut self, record: &AuditRecord) {
+    pub(crate) fn record(&mut self, record: &AuditRecord) {
         let mut bytes = Vec::with_capacity(128);
         codec::put_cold(record, &mut bytes);
         self.chain.last_record = Some(self.add_child(record.what.action.parent(), &bytes));

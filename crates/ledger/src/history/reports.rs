@@ -143,7 +143,7 @@ impl Ledger {
         self.output.reported.push((*tenant, *to));
     }
 
-    fn report_here(&mut self, order: OrderId, Report { to, what, .. }: Report) {
+    pub(crate) fn report_here(&mut self, order: OrderId, Report { to, what, .. }: Report) {
         if !self.is_event_in_force(&what) {
             return;
         }

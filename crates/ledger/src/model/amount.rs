@@ -12,8 +12,8 @@ use bincode::error::{DecodeError, EncodeError};
 use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive;
 
-use crate::model::currencies;
 use crate::model::rejection::ReleasedRejection;
+use crate::model::{asset, currencies};
 
 /// The largest amount a request may name, in minor units: ten trillion yuan. It leaves room for nine thousand of them
 /// in an `i64`, so that no sum of one batch can overflow.
@@ -70,7 +70,7 @@ impl<C> bincode::Decode<C> for Amount {
 
 bincode::impl_borrow_decode!(Amount);
 
-/// A currency by its ISO 4217 number (CNY is 156). Only numbers the standard knows, with a defined minor unit.
+/// An ISO 4217 currency with a defined minor unit, by its number (CNY is 156), or a tenant's own asset.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Currency(u16);
 
@@ -78,15 +78,19 @@ impl Currency {
     /// The renminbi yuan, the currency of the worked examples.
     pub const CNY: Self = Self(156);
 
-    /// Reads a three-letter code such as `CNY`, in capitals.
+    /// Sorts before every currency, and is none.
+    pub(crate) const MIN: Self = Self(0);
+
+    /// Reads a code in capitals: a currency's, such as `CNY`, or an asset's with its scale, such as `PTS/0`.
     ///
     /// # Errors
     /// [`ReleasedRejection::UnknownCurrency`] when ISO 4217 has no such code, or it has no minor unit (gold, test codes).
     pub fn from_code(code: &str) -> Result<Self, ReleasedRejection> {
-        currencies::number_of(code).map(Self).ok_or(ReleasedRejection::UnknownCurrency)
+        let number = currencies::number_of(code).or_else(|| asset::number_of(code));
+        number.map(Self).ok_or(ReleasedRejection::UnknownCurrency)
     }
 
-    /// Reads the ISO 4217 number.
+    /// Reads a [`Self::number`].
     ///
     /// # Errors
     /// [`ReleasedRejection::UnknownCurrency`] as for [`Self::from_code`].
@@ -95,18 +99,30 @@ impl Currency {
         if number == Self::CNY.0 {
             return Ok(Self::CNY);
         }
-        currencies::by_number(number)
-            .map(|_| Self(number))
-            .ok_or(ReleasedRejection::UnknownCurrency)
+        let is_known =
+            currencies::by_number(number).is_some() || (asset::FIRST..asset::END).contains(&number);
+        is_known.then_some(Self(number)).ok_or(ReleasedRejection::UnknownCurrency)
     }
 
-    /// The ISO 4217 number.
+    /// Whether it is a tenant's own asset, such as points.
+    #[must_use]
+    pub const fn is_asset(self) -> bool {
+        self.0 >= asset::FIRST
+    }
+
+    /// The code without an asset's scale.
+    #[must_use]
+    pub fn letters(self) -> &'static str {
+        self.code().split_once('/').map_or_else(|| self.code(), |(letters, _)| letters)
+    }
+
+    /// The ISO 4217 number. Assets have numbers from 1,000 on.
     #[must_use]
     pub const fn number(self) -> u16 {
         self.0
     }
 
-    /// The three-letter code.
+    /// The code, such as `CNY` or `PTS/0`.
     #[must_use]
     pub fn code(self) -> &'static str {
         self.known().0
@@ -138,7 +154,8 @@ impl Currency {
     }
 
     fn known(self) -> (&'static str, u32) {
-        currencies::by_number(self.0).expect("checked when the currency was read")
+        let known = currencies::by_number(self.0).or_else(|| asset::by_number(self.0));
+        known.expect("checked when the currency was read")
     }
 }
 

@@ -36,6 +36,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::model::key::{Key, Operation, ScopedKey};
 use crate::orders::product::{Input, Products};
+use crate::treasury::income::IncomePayout;
 
 /// Requests in one batch at the most: where the price of a log entry has become small, and its delay has not yet.
 pub const BATCH_REQUESTS_MAX: usize = 2_048;
@@ -277,6 +278,20 @@ pub enum Command {
         /// What to write.
         entry: Box<AuditEntry>,
     },
+    /// Sets how far an overdraft or external account may go below zero. Needs feature level 3.
+    SetLimit {
+        /// The account.
+        account: AccountId,
+        /// The limit in minor units, up to [`crate::AMOUNT_MAX`].
+        limit: u64,
+    },
+    /// Pays out income from fees and interest, for the operator alone. Needs feature level 3.
+    PayIncome {
+        /// Any id in a slot of the first shard, and no account.
+        books: AccountId,
+        /// What to pay.
+        payout: Box<IncomePayout>,
+    },
     /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
     #[cfg(next_level)]
     Extend {
@@ -327,7 +342,9 @@ impl Command {
             Self::Freeze { .. } | Self::OperatorFreeze { scope: Some(_), .. } => Operation::Freeze,
             Self::Unfreeze { .. } | Self::OperatorFreeze { scope: None, .. } => Operation::Unfreeze,
             Self::Close { .. } => Operation::Close,
-            Self::Transfer { .. } | Self::MultiTransfer { .. } => Operation::Transfer,
+            Self::Transfer { .. } | Self::MultiTransfer { .. } | Self::PayIncome { .. } => {
+                Operation::Transfer
+            }
             Self::Hold { .. } => Operation::Hold,
             Self::Post { .. } => Operation::Post,
             Self::Void { .. } => Operation::Void,
@@ -338,7 +355,7 @@ impl Command {
             Self::Direct { .. } | Self::Audit { .. } => Operation::Direct,
             Self::Report { .. } | Self::Backfill { .. } => Operation::Report,
             Self::Make { .. } => Operation::Make,
-            Self::Act { .. } | Self::SetMetadata { .. } => Operation::Act,
+            Self::Act { .. } | Self::SetMetadata { .. } | Self::SetLimit { .. } => Operation::Act,
             Self::Deny { operation, .. } => *operation,
             Self::Allow(allowed) => allowed.operation,
             Self::Attached(attached) => attached.operation,
@@ -378,6 +395,8 @@ impl Command {
             | Self::Allow(_)
             | Self::Defer(_)
             | Self::SetMetadata { .. }
+            | Self::SetLimit { .. }
+            | Self::PayIncome { .. }
             | Self::OperatorFreeze { .. } => false,
             Self::Attached(attached) => attached.command.is_internal(),
             // Nobody is asked about anything else.
@@ -393,6 +412,18 @@ impl Command {
     #[must_use]
     pub fn level(&self, products: &dyn Products) -> u32 {
         match self {
+            Self::SetLimit { .. } | Self::PayIncome { .. } => LEVEL_3,
+            Self::Direct { name, .. } if name.is_treasury() => LEVEL_3,
+            Self::Open { kind, .. } if kind.has_limit() => LEVEL_3,
+            Self::Open { currency, .. }
+            | Self::Transfer { currency, .. }
+            | Self::MultiTransfer { currency, .. }
+            | Self::Hold { currency, .. }
+            | Self::Make { currency, .. }
+                if currency.is_asset() =>
+            {
+                LEVEL_3
+            }
             Self::Make { order, terms, .. } => products.level(*order, Input::Terms(terms)),
             Self::Act { order, action } => products.level(*order, Input::Action(action)),
             Self::Allow(allowed) => allowed.command.level(products),
@@ -464,6 +495,8 @@ impl Command {
             | Self::Deny { .. }
             | Self::Defer(_)
             | Self::SetMetadata { .. }
+            | Self::SetLimit { .. }
+            | Self::PayIncome { .. }
             | Self::OperatorFreeze { .. } => false,
             Self::Allow(allowed) => allowed.command.asks_tables(),
             Self::Attached(attached) => attached.command.asks_tables(),
@@ -486,6 +519,7 @@ impl Command {
             | Self::Unfreeze { account, .. }
             | Self::OperatorFreeze { account, .. }
             | Self::SetMetadata { account }
+            | Self::SetLimit { account, .. }
             | Self::Close { account } => account.to_u128(),
             Self::Transfer { debit, .. } | Self::Hold { debit, .. } => debit.to_u128(),
             Self::MultiTransfer { initiator, .. } => initiator.to_u128(),
@@ -505,6 +539,7 @@ impl Command {
             | Self::Report { books, .. }
             | Self::Backfill { books, .. }
             | Self::Audit { books, .. }
+            | Self::PayIncome { books, .. }
             | Self::WholeCut { books, .. }
             | Self::StateCut { books, .. } => books.to_u128(),
         }
@@ -836,6 +871,11 @@ fn command_fingerprint(command: &Command, encoded: &[u8]) -> u128 {
     }
     if let Command::Allow(_) = command {
         return hash::fingerprint(encoded.get(allowed::HEAD_BYTES..).unwrap_or(&[]));
+    }
+    if let Command::PayIncome { payout, .. } = command {
+        let mut bytes = Vec::new();
+        codec::put_hot(&(payout.payee, payout.amount, payout.currency), &mut bytes);
+        return hash::fingerprint(&bytes);
     }
     if let Some(plain) = command.plain_freeze() {
         let mut bytes = Vec::new();

@@ -8,6 +8,7 @@
 
 pub(crate) mod amount;
 pub(crate) mod annotation;
+mod asset;
 pub mod batch;
 pub(crate) mod blockers;
 mod currencies;

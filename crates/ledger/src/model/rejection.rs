@@ -728,5 +728,50 @@ generate::rejections! {
         #[error("the operator blacklisted this customer, so only the operator decides the appeal")]
         #[action("Ask the operator to decide the appeal, with a new idempotency key.")]
         OperatorDecides,
+        #[code("NOT_A_WALLET", 420, PRECONDITION)]
+        #[error("only a wallet in a real currency can be protected or have cards, credit, a score or a sweep")]
+        #[action("Use a wallet instead of an overdraft account, an external account or an account in an asset.")]
+        NotAWallet,
+        #[code("LIMIT_NOT_ALLOWED", 421, PRECONDITION)]
+        #[error("a wallet cannot go below zero")]
+        #[action("Open an account of the kind overdraft or external, and set its limit.")]
+        LimitNotAllowed,
+        #[code("LIMIT_IN_USE", 422, PRECONDITION)]
+        #[error("{used} minor units of the limit or cap are in use")]
+        #[action("Ask for at least that much. Or first repay the overdraft, or lower the limits under the cap.")]
+        LimitInUse {
+            /// What is in use, in minor units.
+            used: u64,
+        },
+        #[code("OVERDRAFT_CAP_EXCEEDED", 423, PRECONDITION)]
+        #[error("the limit would rise by {requested}, and {available} of the tenant's overdraft cap is left, in minor units")]
+        #[action("Lower another account's limit, or ask the operator for a higher cap. Then use a new idempotency key.")]
+        OverdraftCapExceeded {
+            /// What is left of the cap, in minor units.
+            available: u64,
+            /// By how much the limit would rise, in minor units.
+            requested: u64,
+        },
+        #[code("ASSET_NOT_FOUND", 424, NOT_FOUND)]
+        #[error("the tenant has no asset with this code and scale")]
+        #[action("Create the asset first, then use a new idempotency key.")]
+        AssetNotFound,
+        #[code("ASSET_NOT_SUPPORTED", 425, PRECONDITION)]
+        #[error("an asset cannot be used in a product or as an opening balance")]
+        #[action("Use transfers, holds or transactions. Issue the asset from an external account.")]
+        AssetNotSupported,
+        #[code("TOO_MANY_ASSETS", 426, PRECONDITION)]
+        #[error("a tenant has at most 16 assets, and a cluster 1,024")]
+        #[action("Use one of the existing assets.")]
+        TooManyAssets,
+        #[code("INCOME_EXCEEDED", 427, PRECONDITION)]
+        #[error("the payout of {requested} is above the collected income of {available} that is left, in minor units")]
+        #[action("Pay out less, with a new idempotency key.")]
+        IncomeExceeded {
+            /// The income that has not been paid out, in minor units.
+            available: u64,
+            /// The payout, in minor units.
+            requested: u64,
+        },
     }
 }

@@ -128,6 +128,7 @@ impl Standing {
                 | Message::Heard { .. }
                 | Message::Freeze(_)
                 | Message::FreezeConfirmed(_)
+                | Message::Treasury(_)
                 | Message::Annotation(_)
                 | Message::Order(_)
                 | Message::Notice(_) => None,
@@ -148,6 +149,7 @@ impl Standing {
             | Message::Heard { .. }
             | Message::Freeze(_)
             | Message::FreezeConfirmed(_)
+            | Message::Treasury(_)
             | Message::Annotation(_)
             | Message::Order(_)
             | Message::Notice(_) => None,

@@ -20,6 +20,7 @@ use crate::ledger::StoredAccount;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, HoldId, Time};
 use crate::snapshot::cuts::{Cut, Discrepancy};
+use crate::treasury::overdraft::{LimitedAccount, Limits};
 
 /// How long an image is kept, in log time: as long as a call that reads it may take. Its cut may go before: who reads an
 /// image has the sums by then.
@@ -32,6 +33,7 @@ pub struct CutImage {
     at: Time,
     accounts: Vec<Arc<Page<StoredAccount>>>,
     holds: Vec<Arc<Page<Hold>>>,
+    limits: Limits,
     order: OnceLock<Order>,
 }
 
@@ -49,8 +51,9 @@ impl CutImage {
         (number, at): (u64, Time),
         accounts: Vec<Arc<Page<StoredAccount>>>,
         holds: Vec<Arc<Page<Hold>>>,
+        limits: Limits,
     ) -> Self {
-        Self { number, at, accounts, holds, order: OnceLock::new() }
+        Self { number, at, accounts, holds, limits, order: OnceLock::new() }
     }
 
     /// The cut's number.
@@ -78,6 +81,12 @@ impl CutImage {
             released.iter().fold(account, |account, minor| account.after_release(*minor, true))
         })
         .collect()
+    }
+
+    /// One of its accounts, with the limit that it had.
+    #[must_use]
+    pub fn with_limit(&self, account: Account) -> LimitedAccount {
+        LimitedAccount { account, limit: self.limits.of(&account.id) }
     }
 
     /// The active holds after an id, in the order of their ids; fewer than `limit` are the last.
@@ -132,6 +141,7 @@ impl Recount {
     pub fn account(&mut self, account: &Account) {
         let total = self.totals.entry((account.currency, account.kind)).or_default();
         *total = total.saturating_add(account.posted);
+        account.reclassify(&mut self.totals);
         let held = self.held.entry(account.currency).or_default();
         held.accounts = held.accounts.saturating_add(account.held.into());
     }

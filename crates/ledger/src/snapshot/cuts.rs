@@ -52,7 +52,8 @@ pub struct Cut {
     pub at: Time,
     /// The log index of the batch in which it was made.
     pub index: u64,
-    /// The sum of all balances of a kind, per currency, each on its normal side.
+    /// The sum of all balances of a kind, per currency, each on its normal side. Negative balances of tenants' accounts
+    /// are under [`AccountKind::Overdrawn`], except in the parts of a backup.
     pub totals: BTreeMap<(Currency, AccountKind), i128>,
     /// Payments that were on their way from a peer.
     pub arriving: Sums,

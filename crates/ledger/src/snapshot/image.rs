@@ -33,6 +33,7 @@ use crate::orders::order::Order;
 use crate::orders::sent::SentOrder;
 use crate::query::lists::{LiveEntry, Migration};
 use crate::snapshot::cuts::Cuts;
+use crate::treasury::overdraft::Limits;
 
 mod accounts;
 mod lists;
@@ -61,6 +62,9 @@ const PAGE_ACCOUNT_PAGES: usize = 16;
 /// Messages, or waiting requests, in one page.
 const PAGE_MESSAGES: usize = 128;
 
+/// Overdraft limits in one page: about 24 KiB.
+const PAGE_LIMITS: usize = 1_024;
+
 /// Orders in one page: with the longest bodies it takes three quarters of a mebibyte.
 const PAGE_ORDERS: usize = 32;
 
@@ -78,6 +82,7 @@ pub struct Image {
     holds: Vec<Arc<Page<Hold>>>,
     live_index: Vec<Arc<Page<LiveEntry>>>,
     migration: Migration,
+    limits: Limits,
     orders: Vec<Arc<Page<StoredOrder>>>,
     dormant_orders: u64,
     deadlines: Deadlines,
@@ -120,6 +125,7 @@ impl Ledger {
             holds: self.holds.image(),
             live_index: self.live_index.image(),
             migration: self.migration.clone(),
+            limits: self.limits.clone(),
             orders: self.orders.image(),
             dormant_orders: self.dormant_orders,
             deadlines: self.deadlines.clone(),
@@ -232,6 +238,7 @@ impl Image {
             .chain(self.order_pages())
             .chain(self.mailbox_pages())
             .chain(self.sent_pages())
+            .chain(self.limit_pages())
             .chain(waiting)
             .chain(debt.map(|debt| (page_name(b'x', 0), page_bytes(debt))))
             .chain(self.dormancy_pages())
@@ -253,6 +260,14 @@ impl Image {
         (0_u32..).map_while(move |number| {
             let page: Vec<_> = messages.by_ref().take(PAGE_MESSAGES).collect();
             (!page.is_empty()).then(|| (page_name(b'q', number), page_bytes(&page)))
+        })
+    }
+
+    fn limit_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let mut limits = self.limits.iter();
+        (0_u32..).map_while(move |number| {
+            let page: Vec<_> = limits.by_ref().take(PAGE_LIMITS).collect();
+            (!page.is_empty()).then(|| (page_name(b'v', number), page_bytes(&page)))
         })
     }
 
@@ -481,6 +496,11 @@ impl Restore {
             Some(b'm') => {
                 let freezes: Vec<((AccountId, TenantId), FreezeScope)> = read_page(value)?;
                 Arc::make_mut(&mut self.ledger.bucket_freezes).extend(freezes);
+            }
+            Some(b'v') => {
+                for (account, limit) in read_page::<Vec<_>>(value)? {
+                    self.ledger.limits.put(account, limit);
+                }
             }
             Some(b'y') => self.ledger.dormant_orders = read_page(value)?,
             Some(b'z') => {

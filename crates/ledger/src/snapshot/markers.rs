@@ -51,7 +51,7 @@ impl Ledger {
         }
         let peers = cuts::peers(self.books.shard, end);
         let waits_for = peers.iter().filter(|peer| Some(*peer) != brought_by).collect();
-        let cut = Cut::new((self.now, self.index), self.totals.clone(), waits_for);
+        let cut = Cut::new((self.now, self.index), self.reclassified_totals(), waits_for);
         self.cuts.begin(number, cut);
         for peer in peers.iter() {
             let marker = match extent {
@@ -80,7 +80,8 @@ impl Ledger {
             return;
         }
         let (accounts, holds) = (self.accounts.image(), self.holds.image());
-        self.cut_image = Some(Arc::new(CutImage::new((number, self.now), accounts, holds)));
+        self.cut_image =
+            Some(Arc::new(CutImage::new((number, self.now), accounts, holds, self.limits.clone())));
     }
 
     /// Lets go of an image that has been there long enough.

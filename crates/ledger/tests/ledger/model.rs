@@ -14,6 +14,7 @@
 
 mod naive;
 mod steps;
+mod treasury;
 
 use std::collections::BTreeMap;
 

@@ -231,6 +231,7 @@ fn name(command: &Command) -> &'static str {
             Record::Allowed => "direct-allowed",
             Record::AllowedUntil(_) => "direct-allowed-until",
             Record::Switch(_) => "direct-switch",
+            Record::Number(_) => "direct-number",
         },
         Command::WholeCut { .. } => "whole-cut",
         Command::StateCut { .. } => "state-cut",
@@ -244,6 +245,9 @@ fn name(command: &Command) -> &'static str {
         Command::Deliver { message: Some((_, Message::Annotation(_))), .. } => "deliver-annotation",
         Command::Deliver { message: Some((_, Message::Order(_))), .. } => "deliver-order-message",
         Command::Defer(_) => "defer",
+        Command::SetLimit { .. } => "set-limit",
+        Command::PayIncome { .. } => "pay-income",
+        Command::Deliver { message: Some((_, Message::Treasury(_))), .. } => "deliver-treasury",
         Command::OperatorFreeze { .. } => "operator-freeze",
         #[cfg(next_level)]
         Command::Extend { .. } => "extend",

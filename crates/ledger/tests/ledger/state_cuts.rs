@@ -307,6 +307,12 @@ impl Run {
                     | AccountKind::LenderFunding
                     | AccountKind::OwnFunds
                     | AccountKind::CreditClearing
+                    | AccountKind::Overdraft
+                    | AccountKind::External
+                    | AccountKind::Overdrawn
+                    | AccountKind::DistributedIncome
+                    | AccountKind::IncomePayable
+                    | AccountKind::IncomePaid
                     | AccountKind::FundingReserve
                     | AccountKind::Endpoint => {}
                 }

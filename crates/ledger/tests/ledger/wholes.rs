@@ -158,6 +158,12 @@ fn customers(account: &Account) -> i128 {
         | AccountKind::LenderFunding
         | AccountKind::OwnFunds
         | AccountKind::CreditClearing
+        | AccountKind::Overdraft
+        | AccountKind::External
+        | AccountKind::Overdrawn
+        | AccountKind::DistributedIncome
+        | AccountKind::IncomePayable
+        | AccountKind::IncomePaid
         | AccountKind::FundingReserve
         | AccountKind::Endpoint => 0,
     }

@@ -6,7 +6,7 @@ use clap::Command;
 
 const GROUPS: &[(&str, &[&str])] = &[
     ("Getting started", &["demo", "config", "completions", "man", "reference"]),
-    ("Accounts", &["account", "alias", "balance", "statement", "bill", "list"]),
+    ("Accounts", &["account", "alias", "asset", "balance", "statement", "bill", "list"]),
     (
         "Transfers",
         &["transfer", "multi-transfer", "get-transfer", "hold", "reverse", "lookup", "import"],
@@ -29,7 +29,10 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Credit", &["credit"]),
     ("Events", &["event", "feed", "webhook"]),
     ("Merchant onboarding", &["service", "sandbox"]),
-    ("Administration", &["tenants", "keys", "tables", "unclaimed", "audit", "read-all"]),
+    (
+        "Administration",
+        &["tenants", "keys", "tables", "treasury", "unclaimed", "audit", "read-all"],
+    ),
     ("Cluster", &["node", "gateway", "cluster", "directory", "clock", "log"]),
     ("Testing", &["bench", "verify", "bank-sim", "wechatpay"]),
 ];

@@ -62,6 +62,7 @@ mod tenants;
 mod tls;
 mod traces;
 mod transfers;
+mod treasury;
 mod wallets;
 mod watched;
 mod webhooks;

@@ -18,8 +18,8 @@
 use ledger::lists::Listing;
 use ledger::{
     AccountId, AccountKind, Amount, Clearing, Currency, Effect, Family, FreezeScope, Input, Links,
-    Movement, Order, OrderId, Parent, Payout, Present, Product, Purpose, Rejection, Step, Time,
-    Trigger, codec,
+    Movement, Order, OrderId, Parent, Payout, Present, Product, Purpose, Rejection, Step, TenantId,
+    Time, Trigger, codec,
 };
 
 use super::body::{Body, State};
@@ -48,7 +48,7 @@ impl Product for Charges {
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
         match trigger {
-            Trigger::Made { terms, seed: _ } => make(order.id, terms, present),
+            Trigger::Made { terms, seed: _ } => make(order, terms, present),
             Trigger::Paid { payer, amount, purpose } => match purpose {
                 Purpose::Payment | Purpose::Financed { .. } => {
                     pay(order, (payer, amount), purpose, present)
@@ -137,7 +137,7 @@ impl Product for Charges {
         (currency, terms): (Currency, &[u8]),
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        let (body, asked) = (Body::of(order), read_terms(terms, present)?);
+        let (body, asked) = (Body::of(order), read_terms(order.tenant, terms, present)?);
         if asked.out_trade_no().is_empty() || asked.out_trade_no() != body.out_trade_no() {
             return Err(Rejection::OrderExists);
         }
@@ -158,7 +158,7 @@ impl Product for Charges {
 }
 
 /// The new charge that encoded terms describe, with the rates in force.
-fn read_terms(terms: &[u8], present: Present<'_>) -> Result<Body, Rejection> {
+fn read_terms(tenant: TenantId, terms: &[u8], present: Present<'_>) -> Result<Body, Rejection> {
     let (mut terms, Appended((out_trade_no, ttl_ms))): FullTerms =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     let ttl_ms = ttl_ms.get().copied();
@@ -171,11 +171,12 @@ fn read_terms(terms: &[u8], present: Present<'_>) -> Result<Body, Rejection> {
         // A charge that is not shared stays so.
         terms.share_cap = if terms.share_cap == Rate::ZERO { Rate::ZERO } else { share_cap };
     }
+    terms.fee = tables::own_fee(present.directory, tenant, terms.merchant).unwrap_or(terms.fee);
     Ok(Body::new(terms, out_trade_no, ttl_ms, present))
 }
 
-fn make(id: OrderId, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
-    let body = read_terms(terms, present)?;
+fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
+    let (id, body) = (order.id, read_terms(order.tenant, terms, present)?);
     let Terms { merchant, amount, .. } = body.terms;
     if AccountKind::reserves(merchant) || OrderId::of_payee(merchant).is_some() {
         return Err(Rejection::AccountNotFound);

@@ -27,6 +27,7 @@ mod schedules;
 mod scores;
 mod senders;
 mod service_orders;
+mod treasury;
 mod unclaimed;
 mod wallets;
 mod worked_examples;

@@ -42,9 +42,15 @@ fn sum(currency: Currency, parts: &BTreeMap<u16, Cut>) -> v1::AuditSum {
     };
     let under_way = parts.values().flat_map(|part| part.arriving.iter().chain(&part.returning));
     let under_way = under_way.filter(|((_, of), _)| *of == currency).map(|(_, sum)| *sum);
+    let overdrawn_minor = of(|kind| kind == AccountKind::Overdrawn);
+    let paid_out_minor = of(|kind| kind == AccountKind::IncomePaid);
+    let collected_minor =
+        minor(parts.values().map(|part| ledger::collected_income(&part.totals, currency)));
+    let payable_minor = collected_minor.saturating_sub(paid_out_minor);
+    let income = v1::IncomeSum { collected_minor, paid_out_minor, payable_minor };
     v1::AuditSum {
         currency_code: currency.code().to_owned(),
-        customers_minor: of(|kind| !kind.is_system()),
+        customers_minor: of(|kind| !kind.is_system()).saturating_sub(overdrawn_minor),
         under_way_minor: minor(under_way),
         suspense_minor: of(|kind| kind == AccountKind::Suspense)
             .saturating_sub(of(|kind| kind == AccountKind::Late)),
@@ -61,14 +67,18 @@ fn sum(currency: Currency, parts: &BTreeMap<u16, Cut>) -> v1::AuditSum {
         reserve_minor: of(|kind| {
             matches!(kind, AccountKind::Reserve(_) | AccountKind::FundingReserve)
         }),
-        fees_minor: of(|kind| kind == AccountKind::Fees),
+        fees_minor: of(|kind| kind == AccountKind::Fees).saturating_sub(paid_out_minor),
+        overdrawn_minor,
+        income: (income != v1::IncomeSum::default()).then_some(income),
         credit: credit_sum(currency, parts),
     }
 }
 
 fn credit_sum(currency: Currency, parts: &BTreeMap<u16, Cut>) -> Option<v1::CreditSum> {
     let totals = |kind| parts.values().filter_map(move |part| part.totals.get(&(currency, kind)));
-    totals(AccountKind::PrincipalReceivable).chain(totals(AccountKind::CreditClearing)).next()?;
+    let signs =
+        [AccountKind::PrincipalReceivable, AccountKind::CreditClearing, AccountKind::OwnFunds];
+    signs.into_iter().flat_map(totals).next()?;
     let of = |kind| minor(totals(kind).copied());
     let due = parts.values().map(|part| Funding::due(&part.totals, currency));
     Some(v1::CreditSum {

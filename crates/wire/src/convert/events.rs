@@ -177,6 +177,9 @@ fn with_details(
             let amount = amount.and_then(|amount| money(amount.minor()));
             v1::Event { subject: judged(about, account), amount, ..shown }
         }
+        EventKind::LimitSet { limit } => {
+            v1::Event { subject: account_name(account), amount: money(limit), ..shown }
+        }
         EventKind::CustomerChanged
         | EventKind::PasswordChanged
         | EventKind::PasswordLocked
@@ -243,6 +246,7 @@ fn word(event_kind: &EventKind) -> String {
         EventKind::AccountUnfrozen { .. } => "account.unfrozen",
         EventKind::Closure(event) => super::closures::event_word(event),
         EventKind::AccountClosed => "account.closed",
+        EventKind::LimitSet { .. } => "account.limit_set",
         EventKind::AccountUpdated { .. } => "account.updated",
         EventKind::EnvelopeClosed { .. } => "envelope.closed",
         EventKind::OfferClosed { .. } => "offer.closed",

@@ -7,6 +7,9 @@ use ledger::{AccountId, AccountKind, JournalKind, OrderId, OrderKind, Posting};
 
 use crate::proto::v1;
 
+const INCOME: [AccountKind; 3] =
+    [AccountKind::IncomePaid, AccountKind::DistributedIncome, AccountKind::IncomePayable];
+
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PostingKind {
     /// A kind that every client can read.
@@ -31,11 +34,15 @@ impl PostingKind {
 
     /// The kind of a statement's line. On a control account, the counterparty can be a wallet instead of the order.
     pub(super) fn of_posting(posting: &Posting) -> Self {
-        let names_order = OrderId::of_payee(posting.counter).is_some();
+        let names_order = OrderId::of_payee(posting.counter).is_some()
+            || AccountKind::IncomePaid.has_system_id(posting.counter);
         Self::of(posting.kind, if names_order { posting.counter } else { posting.key.account })
     }
 
     fn of_order(counter: AccountId) -> Self {
+        if INCOME.iter().any(|kind| kind.has_system_id(counter)) {
+            return Self::added("income_payout");
+        }
         let product = OrderId::credited_by(counter).and_then(OrderId::product);
         // No order is named, or one of a product that the nodes have and this gateway does not.
         let Some(control) = product.map(OrderKind::control).or_else(|| control_kind(counter))
@@ -72,6 +79,12 @@ impl PostingKind {
             | AccountKind::LenderFunding
             | AccountKind::OwnFunds
             | AccountKind::CreditClearing
+            | AccountKind::Overdraft
+            | AccountKind::External
+            | AccountKind::Overdrawn
+            | AccountKind::DistributedIncome
+            | AccountKind::IncomePayable
+            | AccountKind::IncomePaid
             | AccountKind::FundingReserve => v1::JournalKind::Unclaimed,
         })
     }

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{Account, Currency, Cut, Discrepancy, Hold};
+use ledger::{Currency, Cut, Discrepancy, Hold, LimitedAccount};
 
 use super::audit::{audited, minor};
 use super::invalid;
-use super::reads::{account, hold, position};
+use super::reads::{hold, limited_account, position};
 use super::refusal::Refusal;
 use crate::proto::v1;
 use crate::proto::v1::read_all_response::Piece;
@@ -28,10 +28,10 @@ pub fn wanted_currency(asked: &v1::ReadAllRequest) -> Result<Option<Currency>, R
 ///
 /// # Errors
 /// [`Refusal::BalanceUnrepresentable`].
-pub fn all_accounts(shard: u16, part: &Cut, accounts: &[Account]) -> Result<Piece, Refusal> {
-    let show = |of: &Account| {
-        let shown = account(of, position(part.index, part.at))?;
-        Ok(v1::TenantAccount { tenant: of.tenant.0, account: Some(shown) })
+pub fn all_accounts(shard: u16, part: &Cut, accounts: &[LimitedAccount]) -> Result<Piece, Refusal> {
+    let show = |of: &LimitedAccount| {
+        let shown = limited_account(of, position(part.index, part.at))?;
+        Ok(v1::TenantAccount { tenant: of.account.tenant.0, account: Some(shown) })
     };
     let accounts = accounts.iter().map(show).collect::<Result<_, Refusal>>()?;
     Ok(Piece::Accounts(v1::ReadAllAccounts { shard: shard.into(), accounts }))
@@ -50,9 +50,9 @@ pub fn all_holds(shard: u16, part: &Cut, holds: &[Hold]) -> Result<Piece, Refusa
     Ok(Piece::Holds(v1::ReadAllHolds { shard: shard.into(), holds }))
 }
 
-/// Shows the money that was on its way, in the currency that is wanted.
+/// Shows the money that was on its way, in the currencies that are wanted.
 #[must_use]
-pub fn all_channels(parts: &BTreeMap<u16, Cut>, wanted: Option<Currency>) -> Piece {
+pub fn all_channels(parts: &BTreeMap<u16, Cut>, is_wanted: impl Fn(Currency) -> bool) -> Piece {
     // From whom, to whom, in what: what had not arrived, and what was on its way back.
     let mut channels: BTreeMap<(u16, u16, Currency), [i128; 2]> = BTreeMap::new();
     for (shard, part) in parts {
@@ -65,8 +65,7 @@ pub fn all_channels(parts: &BTreeMap<u16, Cut>, wanted: Option<Currency>) -> Pie
             *returning = returning.saturating_add(*sum);
         }
     }
-    let is_wanted = |currency: &Currency| wanted.is_none_or(|wanted| wanted == *currency);
-    let channels = channels.iter().filter(|((_, _, currency), _)| is_wanted(currency));
+    let channels = channels.iter().filter(|((_, _, currency), _)| is_wanted(*currency));
     let channels = channels.map(|((from, to, currency), [arriving, returning])| v1::ChannelMoney {
         from_shard: (*from).into(),
         to_shard: (*to).into(),

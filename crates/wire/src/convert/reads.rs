@@ -2,7 +2,7 @@
 
 use ledger::{
     Account, AccountId, AccountKind, Authority, Currency, FreezeScope, Hold, HoldId, HoldState,
-    Operation, OrderId, Posting, ScopedKey, TenantId, Time,
+    LimitedAccount, Operation, OrderId, Posting, ScopedKey, TenantId, Time,
 };
 
 use super::answers::timestamp;
@@ -195,16 +195,35 @@ pub fn account(account: &Account, position: v1::Position) -> Result<v1::Account,
     })
 }
 
+/// [`account`] with its overdraft limit, if it can have one.
+///
+/// # Errors
+/// [`Refusal::BalanceUnrepresentable`].
+pub fn limited_account(
+    limited: &LimitedAccount,
+    position: v1::Position,
+) -> Result<v1::Account, Refusal> {
+    let mut shown = account(&limited.account, position)?;
+    if limited.account.kind.has_limit() {
+        shown.available = Some(money(limited.account.currency, limited.spendable().into())?);
+        shown.overdraft_limit = Some(money(limited.account.currency, limited.limit.into())?);
+    }
+    Ok(shown)
+}
+
 /// Released clients reject a kind that they do not know, so a newer kind is sent as the nearest one on the same side.
 const fn listed_kind(kind: AccountKind) -> v1::AccountKind {
     match kind {
-        AccountKind::Wallet => v1::AccountKind::Wallet,
+        AccountKind::Wallet | AccountKind::Overdraft | AccountKind::External => {
+            v1::AccountKind::Wallet
+        }
         AccountKind::Opening => v1::AccountKind::Opening,
         AccountKind::DueTo(_) => v1::AccountKind::DueTo,
         AccountKind::DueFrom(_) => v1::AccountKind::DueFrom,
         AccountKind::Suspense
         | AccountKind::LenderFunding
         | AccountKind::OwnFunds
+        | AccountKind::IncomePayable
         | AccountKind::CreditClearing => v1::AccountKind::Suspense,
         AccountKind::Envelope => v1::AccountKind::Envelope,
         AccountKind::Unclaimed => v1::AccountKind::Unclaimed,
@@ -215,6 +234,9 @@ const fn listed_kind(kind: AccountKind) -> v1::AccountKind {
         | AccountKind::PrincipalReceivable
         | AccountKind::InterestReceivable
         | AccountKind::FeeReceivable
+        | AccountKind::Overdrawn
+        | AccountKind::DistributedIncome
+        | AccountKind::IncomePaid
         | AccountKind::Expense => v1::AccountKind::Late,
         AccountKind::Charge | AccountKind::CreditLine | AccountKind::ServiceOrder => {
             v1::AccountKind::Charge

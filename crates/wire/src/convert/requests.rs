@@ -252,6 +252,8 @@ impl ToIntent for v1::OpenAccountRequest {
 fn read_kind(fields: &mut Fields<'_>, kind: i32) -> Option<AccountKind> {
     match v1::AccountKind::try_from(kind) {
         Ok(v1::AccountKind::Unspecified | v1::AccountKind::Wallet) => Some(AccountKind::Wallet),
+        Ok(v1::AccountKind::Overdraft) => Some(AccountKind::Overdraft),
+        Ok(v1::AccountKind::External) => Some(AccountKind::External),
         Ok(
             v1::AccountKind::Opening
             | v1::AccountKind::DueTo
@@ -271,7 +273,13 @@ fn read_kind(fields: &mut Fields<'_>, kind: i32) -> Option<AccountKind> {
             | v1::AccountKind::Reserve,
         )
         | Err(_) => {
-            fields.wrong("kind", invalid::choice(kind, "wallet; the others are system accounts"));
+            fields.wrong(
+                "kind",
+                invalid::choice(
+                    kind,
+                    "wallet, overdraft or external; the others are system accounts",
+                ),
+            );
             None
         }
     }

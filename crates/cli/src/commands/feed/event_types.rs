@@ -5,7 +5,10 @@ use products::endpoint::Types;
 
 /// Subjects, and the changes that each of them has.
 const TYPES: &[(&str, &str)] = &[
-    ("account", "opened debited credited updated frozen unfrozen closed protected unprotected"),
+    (
+        "account",
+        "opened debited credited updated frozen unfrozen closed protected unprotected limit_set",
+    ),
     ("authorization", "created used revoked"),
     ("card", "bound changed unbound owes owes_shared autopay_missed plan_missed"),
     ("charge", "created paid closed refunded shared share_returned settled"),

@@ -42,6 +42,10 @@ impl Ledger {
                 let money = money(*amount, *currency);
                 AuditAction::Suspense.on(debit.to_string(), format!("debited {money} to collect"))
             }
+            Command::PayIncome { payout, .. } => {
+                let detail = format!("sent {} of income", money(payout.amount, payout.currency));
+                AuditAction::Treasury.on(payout.payee.to_string(), detail)
+            }
             _ => return None,
         };
         Some((*tenant, what))
@@ -92,7 +96,7 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         (tenant, AuditAction::Tenant.on(format!("tenants/{}", tenant.0), detail))
     };
     Some(match name {
-        Name::Node(_) | Name::Shard(_) | Name::Alias(..) => return None,
+        Name::Node(_) | Name::Shard(_) | Name::Alias(..) | Name::OverdraftUsed(..) => return None,
         Name::ApiKey(name) => {
             let (tenant, detail) = api_key(record);
             (tenant, AuditAction::ApiKey.on(format!("keys/{name}"), detail))
@@ -109,6 +113,25 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
         Name::ProtectedByDefault(tenant) => {
             let switch = if *record == Record::Switch(true) { "on" } else { "off" };
             of_tenant(*tenant, format!("protection of new wallets switched {switch}"))
+        }
+        Name::Asset(tenant, asset) => (
+            *tenant,
+            AuditAction::Treasury
+                .on(format!("assets/{}", asset.letters()), format!("created as {asset}")),
+        ),
+        Name::OverdraftCap(tenant, currency) => {
+            let Record::Number(cap) = *record else { return None };
+            let detail =
+                format!("overdraft cap set to {} {currency}", currency.display(cap.into()));
+            (*tenant, AuditAction::Treasury.on(format!("tenants/{}", tenant.0), detail))
+        }
+        Name::MerchantFee(tenant, merchant) => {
+            let detail = if let Record::Number(ppm) = record {
+                format!("fee rate set to {ppm} ppm")
+            } else {
+                "own fee rate removed".to_owned()
+            };
+            (*tenant, AuditAction::Treasury.on(merchant.to_string(), detail))
         }
         Name::AllTenants => {
             let detail = format!("payments between all tenants {permission}");

@@ -13,6 +13,7 @@ use crate::model::rejection::Rejection;
 use crate::orders::order::Order;
 use crate::orders::product::{Input, Present, Products, Trigger};
 use crate::orders::step::{Effect, Step};
+use crate::treasury::assets;
 
 impl Ledger {
     /// Sets the products whose orders this ledger keeps.
@@ -82,6 +83,7 @@ impl Ledger {
         if !is_products || !self.is_here(&id.payee()) {
             return Err(Rejection::InvalidCommand);
         }
+        assets::check_order(id, currency)?;
         let children = &self.read_children(id, Input::Terms(terms), fetched);
         let present = Present { position, children, ..self.present() };
         let terms = self.terms_in_force(id, terms);

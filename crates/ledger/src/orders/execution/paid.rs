@@ -29,7 +29,7 @@ impl Ledger {
         }
         let (order, step) =
             self.paid((id, credit), (payer.id, None), (amount, currency), origin)?;
-        let debit = payer.after_debit(amount)?;
+        let debit = self.debited(&payer, amount)?;
         self.approve_debit(&payer, Debit::new(credit, amount), approval)?;
 
         self.keep_payer(payer.id, id);

@@ -54,6 +54,10 @@ impl Ledger {
             if owner.currency != order.currency {
                 return Err(Rejection::CurrencyMismatch);
             }
+            let is_for_wallets = !matches!(effect, Effect::RequireOwner(_));
+            if !owner.may_own(order) || (is_for_wallets && !owner.is_wallet()) {
+                return Err(Rejection::NotAWallet);
+            }
         }
         Ok(step)
     }

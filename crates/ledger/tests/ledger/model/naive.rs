@@ -194,14 +194,7 @@ impl State {
             Command::Reverse { credit, transfer: undone } => {
                 self.reverse(transfer, tenant, (*credit, *undone))
             }
-            Command::ForgetKeys { books, before } => {
-                let too_young = before.plus_ms(RETENTION_MS) > self.now;
-                if tenant != TenantId(0) || self.is_foreign(*books) || too_young {
-                    return Err(Rejection::InvalidCommand);
-                }
-                self.cut_off = self.cut_off.max(Time(before.0 / DAY_MS * DAY_MS));
-                Ok(())
-            }
+            Command::ForgetKeys { books, before } => self.forget(tenant, *books, *before),
             Command::Deliver { .. }
             | Command::Cut { .. }
             | Command::Audit { .. }
@@ -216,11 +209,27 @@ impl State {
             | Command::Allow(_)
             | Command::Attached(_)
             | Command::SetMetadata { .. }
+            | Command::SetLimit { .. }
+            | Command::PayIncome { .. }
             | Command::OperatorFreeze { .. }
             | Command::Defer(_) => unreachable!("other test modules cover these"),
             #[cfg(next_level)]
             Command::Extend { .. } => unreachable!("`next_level.rs` has this"),
         }
+    }
+
+    fn forget(
+        &mut self,
+        tenant: TenantId,
+        books: AccountId,
+        before: Time,
+    ) -> Result<(), Rejection> {
+        let too_young = before.plus_ms(RETENTION_MS) > self.now;
+        if tenant != TenantId(0) || self.is_foreign(books) || too_young {
+            return Err(Rejection::InvalidCommand);
+        }
+        self.cut_off = self.cut_off.max(Time(before.0 / DAY_MS * DAY_MS));
+        Ok(())
     }
 
     fn is_foreign(&self, id: AccountId) -> bool {

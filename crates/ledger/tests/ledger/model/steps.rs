@@ -372,6 +372,8 @@ fn change(command: &mut Command) {
         | Command::Allow(_)
         | Command::Attached(_)
         | Command::SetMetadata { .. }
+        | Command::SetLimit { .. }
+        | Command::PayIncome { .. }
         | Command::OperatorFreeze { .. }
         | Command::Defer(_) => {}
         #[cfg(next_level)]

@@ -12,10 +12,13 @@ use super::demo::Demo;
 use super::page::{self, Block, Page, assert_none};
 use crate::support::sample;
 
-/// The pages that run before those of `docs/products`.
+/// The pages that run before those of `docs/products` and `docs/recipes`.
 const PAGES: &[&str] = &[
     "README.md",
     "docs/accounts.md",
+    "docs/overdrafts.md",
+    "docs/assets.md",
+    "docs/income.md",
     "docs/idempotency.md",
     "docs/consistency.md",
     "docs/http.md",
@@ -48,7 +51,8 @@ fn the_curl_examples_run() {
 fn run_pages(has_curl: bool) {
     let mut shared = Demo::start("");
     let mut problems = Vec::new();
-    for page in PAGES.iter().copied().map(Page::read).chain(page::below("docs/products")) {
+    let below = ["docs/products", "docs/recipes"].into_iter().flat_map(page::below);
+    for page in PAGES.iter().copied().map(Page::read).chain(below) {
         let (_, mut blocks) = page.split();
         blocks.retain(|block| block.info == "sh");
         assert!(!blocks.is_empty(), "{} has no example", page.name);

@@ -29,8 +29,10 @@ impl Reader<'_> {
         }
         let position = self.position();
         let accounts = ids.filter_map(|_, id| {
-            let account = self.replica.with_ledger(|it| it.account(&AccountId::from_u128(id)))?;
-            let row = convert::account(&account, position).ok()?;
+            let id = AccountId::from_u128(id);
+            let limited = self.replica.with_ledger(|it| Some(it.with_limit(it.account(&id)?)))?;
+            let (account, row) =
+                (limited.account, convert::limited_account(&limited, position).ok()?);
             let is_wanted =
                 account.tenant == self.list.selection.tenant && self.has_state(row.state);
             is_wanted.then_some((Annotated::Account(account.id), row))

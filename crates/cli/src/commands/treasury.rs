@@ -1,0 +1,153 @@
+//! `paycore treasury`: overdraft caps, merchants' fee rates, and payouts of income.
+
+use app::Invocation;
+use app::exit::Failure;
+use app::options::{Connection, KeyArg};
+use clap::Subcommand;
+use client::{Client, OverdraftCap, TenantId};
+use serde_json::json;
+
+use super::api_view::View;
+use super::context::{CliContext, read_bound, read_currency, read_money};
+use super::views::Amount;
+
+/// Grant overdraft caps, set merchants' fee rates, and pay out income
+///
+/// Every change needs an admin key. `paycore audit` shows the income that can be paid out.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Cap(Cap),
+    /// List the tenant's overdraft caps, and how much of each is in use
+    #[command(after_help = "Example:\n  paycore treasury caps")]
+    Caps {
+        #[command(flatten)]
+        reach: Connection,
+    },
+    Fee(Fee),
+    Payout(Payout),
+}
+
+/// Set the most that a tenant's overdraft limits may add up to
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore treasury cap 7 50000.00 --currency CNY")]
+struct Cap {
+    /// The tenant's number; 0 is the operator
+    #[arg(value_name = "TENANT")]
+    number: u32,
+    /// The cap, such as 50000.00, or 0
+    #[arg(value_name = "AMOUNT")]
+    amount: String,
+    /// ISO 4217 currency code
+    #[arg(long, value_name = "CODE")]
+    currency: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+/// Show, set or remove a merchant's own fee rate
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore treasury fee acc_shop --ppm 3800")]
+struct Fee {
+    /// The merchant's account alias or id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// The rate for new charges, in parts per million: 3800 is 0.38%
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(..=1_000_000))]
+    ppm: Option<u32>,
+    /// Return to the rate of the `charges` table
+    #[arg(long, conflicts_with = "ppm")]
+    remove: bool,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+/// Pay collected fees and interest into an account
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore treasury payout acc_operator 120.00 --currency CNY")]
+struct Payout {
+    /// Account alias or id
+    #[arg(value_name = "ACCOUNT")]
+    account: String,
+    /// Amount, such as 120.00
+    #[arg(value_name = "AMOUNT")]
+    amount: String,
+    /// ISO 4217 currency code
+    #[arg(long, value_name = "CODE")]
+    currency: String,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Connection {
+        let (Command::Cap(Cap { reach, .. })
+        | Command::Caps { reach }
+        | Command::Fee(Fee { reach, .. })
+        | Command::Payout(Payout { reach, .. })) = &self.command;
+        reach
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(around)?;
+    match &args.command {
+        Command::Cap(Cap { number, amount, currency, key, .. }) => {
+            let currency = read_currency(currency)?;
+            let cap = read_bound(amount, currency)?;
+            context.change(key, |client: Client, key| async move {
+                client.set_overdraft_cap(TenantId(*number), currency, cap, &key).await
+            })
+        }
+        Command::Caps { .. } => app::block_on(async {
+            context.screen().show(&caps(&context.connect().await?.overdraft_caps().await?))
+        }),
+        Command::Fee(args) => fee(args, &context),
+        Command::Payout(Payout { account, amount, currency, key, .. }) => {
+            let (payee, money) = (context.account(account)?, read_money(amount, currency)?);
+            context.change(key, |client: Client, key| async move {
+                client.pay_out_income(payee, money, &key).await
+            })
+        }
+    }
+}
+
+fn caps(caps: &[OverdraftCap]) -> View {
+    let amounts =
+        caps.iter().map(|it| [it.cap, it.used].map(|minor| Amount::new(minor, it.currency)));
+    let (rows, lines): (Vec<_>, Vec<_>) = amounts
+        .map(|[cap, used]| (json!({ "cap": cap, "used": used }), format!("{used} of {cap} in use")))
+        .unzip();
+    let text = if lines.is_empty() { "no overdraft caps".to_owned() } else { lines.join("\n") };
+    View { json: json!({ "caps": rows }), text }
+}
+
+fn fee(args: &Fee, context: &CliContext<'_>) -> Result<(), Failure> {
+    let merchant = context.account(&args.account)?;
+    if args.ppm.is_some() || args.remove {
+        return context.change(&args.key, |client: Client, key| async move {
+            client.set_merchant_fee(merchant, args.ppm, &key).await
+        });
+    }
+    app::block_on(async {
+        let ppm = context.connect().await?.merchant_fee(merchant).await?;
+        let text = ppm.map_or_else(
+            || "the rate of the `charges` table applies".to_owned(),
+            |ppm| format!("{ppm} ppm"),
+        );
+        context.screen().show(&View { json: json!({ "fee_ppm": ppm }), text })
+    })
+}

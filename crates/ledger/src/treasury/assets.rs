@@ -1,0 +1,55 @@
+//! A tenant's own assets, such as points.
+//!
+//! An asset is a [`Currency`] that its tenant has registered in the directory. Two tenants may use
+//! one code, and still have two assets.
+//!
+//! Invariants:
+//! - An asset is paid only between accounts of its tenant, and has no opening balances. So these accounts sum to zero.
+//! - No order holds an asset, so none reaches a bank.
+
+use crate::accounts::account::AccountKind;
+use crate::directory::{Directory, Name};
+use crate::model::amount::Currency;
+use crate::model::id::{OrderId, TenantId};
+use crate::model::order_kind::{OrderKind, SubKind};
+use crate::model::rejection::Rejection;
+
+/// Assets of one tenant at the most, so that none takes the others' room.
+const ASSETS_OF_TENANT_MAX: usize = 16;
+
+/// Assets of a cluster at the most. Each adds running totals to every shard, audit and day of the books.
+const ASSETS_MAX: usize = 1_024;
+
+impl Directory {
+    /// All assets, in the order of their tenants.
+    pub fn assets(&self) -> impl Iterator<Item = (TenantId, Currency)> {
+        self.names_from(Name::Asset(TenantId(0), Currency::MIN)).map_while(|name| {
+            if let Name::Asset(tenant, asset) = *name { Some((tenant, asset)) } else { None }
+        })
+    }
+
+    /// A tenant's assets differ in their letters, and not only in their scale.
+    pub(crate) fn check_new_asset(
+        &self,
+        tenant: TenantId,
+        asset: Currency,
+    ) -> Result<(), Rejection> {
+        let own = || self.assets().filter(|(owner, _)| *owner == tenant);
+        if own().any(|(_, known)| known.letters() == asset.letters()) {
+            return Err(Rejection::NameTaken);
+        }
+        if own().count() >= ASSETS_OF_TENANT_MAX || self.assets().count() >= ASSETS_MAX {
+            return Err(Rejection::TooManyAssets);
+        }
+        Ok(())
+    }
+}
+
+/// Of all orders, only those that never hold money may be in an asset.
+pub(crate) fn check_order(id: OrderId, currency: Currency) -> Result<(), Rejection> {
+    let holds_no_money = matches!(
+        id.product(),
+        Some(OrderKind::Main(AccountKind::Endpoint) | OrderKind::Sub(SubKind::Bookmark))
+    );
+    if currency.is_asset() && !holds_no_money { Err(Rejection::AssetNotSupported) } else { Ok(()) }
+}
