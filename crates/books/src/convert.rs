@@ -42,6 +42,7 @@ impl Leg {
             credit: posting(leg.credit),
             counterparty: leg.counterparty.map(Text),
             part_of: leg.part_of.map(Text),
+            value_date: leg.value_date.map(Text),
         }
     }
 
@@ -63,6 +64,7 @@ impl Leg {
                 .map_err(|_| format!("\"{:.20}\" is not a currency", self.currency))?,
             counterparty: self.counterparty.map(|account| account.0),
             part_of: self.part_of.map(|transfer| transfer.0),
+            value_date: self.value_date.map(|date| date.0),
         })
     }
 }

@@ -6,7 +6,7 @@
 //! ```
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, TransferId};
+use ledger::{AccountId, TransferId, ValueDate};
 use products::BusinessDate;
 use serde::{Deserialize, Serialize};
 
@@ -114,6 +114,8 @@ pub(crate) struct Leg {
     pub(crate) counterparty: Option<Text<AccountId>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) part_of: Option<Text<TransferId>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) value_date: Option<Text<ValueDate>>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

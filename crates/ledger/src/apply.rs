@@ -100,6 +100,7 @@ impl Ledger {
         self.index = index;
         let orders_digest = self.orders.digest();
         let wake_budget = self.wake_budget(batch);
+        let last_step_at = self.now;
         // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
         #[cfg(feature = "planted")]
@@ -112,6 +113,9 @@ impl Ledger {
         self.cuts.pass(self.now);
         self.expire_cut_image();
         self.begin_blocks();
+        if !self.unindexed.is_empty() {
+            self.index_dated_postings(last_step_at, fetched);
+        }
         let filed = self.wake_orders(batch, wake_budget, fetched);
         Ok(OpenStep {
             requests: batch.requests().len(),
@@ -167,6 +171,9 @@ impl Ledger {
     ) {
         self.missing_dormant(batch, &mut ask);
         self.missing_for_messages(&mut ask);
+        if !self.unindexed.is_empty() {
+            self.missing_nodes(&mut ask);
+        }
         for request in batch.requests() {
             let scoped = request.scoped_key();
             let is_missing = !matches!(scoped.operation, Operation::Deliver | Operation::Report)
@@ -202,6 +209,9 @@ impl Ledger {
                 }
                 Command::Reverse { credit, transfer } => {
                     self.missing_transfer(*credit, *transfer, &mut ask);
+                    if request.command.value_date().is_some() {
+                        self.missing_value_date(*transfer, &mut ask);
+                    }
                 }
                 Command::Open { .. }
                 | Command::Freeze { .. }
@@ -359,7 +369,12 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         let annotating = self.begin_annotation(position, request, fetched);
-        let executed = self.execute(position, request, fetched);
+        let executed = match request.command.value_date() {
+            None => self.execute(position, request, fetched),
+            Some(date) => {
+                self.execute_dated(request, date, |it| it.execute(position, request, fetched))
+            }
+        };
         if let Some(annotating) = annotating {
             self.end_annotation(&annotating, request, &executed);
         }

@@ -36,6 +36,7 @@ use crate::snapshot::cut_image::CutImage;
 use crate::snapshot::cuts::{Cut, Cuts};
 use crate::snapshot::image::Image;
 use crate::treasury::overdraft::Limits;
+use crate::value_dates::adjustments::Unindexed;
 
 /// Sums in minor units by currency and kind of account, each on its normal side.
 pub type Totals = BTreeMap<(Currency, AccountKind), i128>;
@@ -91,6 +92,8 @@ pub struct Ledger {
     pub(crate) bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
     pub(crate) recent: Recent,
     pub(crate) blocks: BlockWriter,
+    /// The dated postings of the last step.
+    pub(crate) unindexed: BTreeMap<PostingKey, Unindexed>,
     pub(crate) backfill: Option<Backfill>,
     pub(crate) totals: Totals,
     pub(crate) total_changes: TotalChanges,
@@ -140,6 +143,7 @@ impl Ledger {
             bucket_freezes: Arc::default(),
             recent: Recent::new(),
             blocks: BlockWriter::default(),
+            unindexed: BTreeMap::new(),
             backfill: None,
             totals: BTreeMap::new(),
             total_changes: TotalChanges::default(),
@@ -256,6 +260,7 @@ impl Ledger {
     pub(crate) fn rest_digest(&self) -> u128 {
         let facts = hash::part(&(self.now, &self.retention)).wrapping_add(self.chain.digest());
         let facts = facts.wrapping_add(self.backfill.as_ref().map_or(0, hash::part));
+        let facts = self.unindexed.iter().map(|it| hash::part(&it)).fold(facts, u128::wrapping_add);
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let dormant = self.deadlines.digest().wrapping_add(self.dormant_orders.into());
         let (recent, orders) = (self.recent.digest(), self.orders.digest().wrapping_add(dormant));

@@ -38,6 +38,7 @@
 //! | `history` | Immutable records, from memory to the volumes |
 //! | `snapshot` | Images of one shard, and consistent cuts of all |
 //! | [`directory`] | Cluster metadata and the feature level |
+//! | [`value_dates`] | Back-dated postings, closed periods, and balances by value date |
 //! | `query` | Reads, and the indexes behind lists |
 
 #![warn(
@@ -62,6 +63,7 @@ pub mod plant;
 mod query;
 mod snapshot;
 mod treasury;
+pub mod value_dates;
 
 pub use history::{days, runs};
 pub use model::batch;
@@ -125,6 +127,7 @@ pub use model::rejection::{Rejection, ReleasedRejection};
 pub use model::service_order_state::ServiceOrderState;
 pub use model::service_stage::ServiceStage;
 pub use model::slots::{SHARDS_MAX, SLOTS, Shards, Slot};
+pub use model::value_date::{ValueDate, ValueDateError};
 pub use orders::execution::{FinancedPayment, Financing};
 pub use orders::mailbox::{MESSAGE_BYTES_MAX, MESSAGES_MAX, OrderMessage};
 pub use orders::movement::{Clearing, Draw, Movement, Payout};

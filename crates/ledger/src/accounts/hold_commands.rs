@@ -124,6 +124,7 @@ impl Ledger {
             reverses: None,
             spent_by: None,
             financing: None,
+            value_date: None,
             origin,
         }))
     }

@@ -58,6 +58,7 @@ impl Ledger {
         if undo.at.plus_ms(RETENTION_MS) <= self.now {
             return Err(Rejection::TransferTooOld);
         }
+        self.check_reversal_date(transfer, undo.at, fetched)?;
         for leg in &undo.legs {
             self.touch_account(leg.credit);
         }
@@ -95,6 +96,7 @@ impl Ledger {
         if at.plus_ms(RETENTION_MS) <= self.now {
             return Err(Rejection::TransferTooOld);
         }
+        self.check_reversal_date(transfer, at, fetched)?;
         let payee = self.payee(&credit)?;
         let currency = payee.currency;
         let debited = self.debited(&payee, amount)?;
@@ -112,6 +114,7 @@ impl Ledger {
             reverses,
             spent_by: None,
             financing: None,
+            value_date: None,
             origin: None,
         })
     }

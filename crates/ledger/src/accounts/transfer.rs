@@ -81,6 +81,7 @@ impl Ledger {
             reverses: None,
             spent_by: None,
             financing: None,
+            value_date: None,
             origin,
         })
     }
@@ -147,6 +148,7 @@ impl Ledger {
             reverses: None,
             spent_by: None,
             financing: None,
+            value_date: None,
             origin,
         }))
     }

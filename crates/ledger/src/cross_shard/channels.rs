@@ -36,6 +36,7 @@ use crate::model::extended::extended;
 use crate::model::id::{AccountId, OrderId, Time, TransferId};
 use crate::model::key::ScopedKey;
 use crate::model::rejection::ReleasedRejection;
+use crate::model::value_date::ValueDate;
 use crate::orders::execution::Financing;
 use crate::orders::mailbox::OrderMessage;
 #[cfg(feature = "planted")]
@@ -155,9 +156,11 @@ pub struct Payment {
     pub origin: Option<Origin>,
     /// The borrower, if a credit line pays. Never set at level 1.
     pub financing: Option<Financing>,
+    /// Its value date, which applies to the accounts of the origin's tenant. Never set below level 3.
+    pub value_date: Option<ValueDate>,
 }
 
-extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing });
+extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing + value_date });
 
 impl Payment {
     /// Whether it is an order's payout: then no key waits for what becomes of it.

@@ -9,7 +9,7 @@ use crate::cross_shard::channels::{
     Message, MessageOrdering, Payment, Pending, REFUSED_MAX, Refusal,
 };
 use crate::history::cold::{Incoming, KeptOutcome};
-use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
+use crate::history::journal::{BlockMode, Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::amount::Amount;
 use crate::model::id::{OrderId, TenantId, TransferId};
@@ -142,7 +142,7 @@ impl Ledger {
         }];
         let mut journal = Journal::new(kind, &legs);
         journal.reverses = reverses;
-        self.write(position, &journal);
+        self.write_dated(position, &journal, payment.dated());
         if payment.is_whole && kind.is_reversible() {
             let at = self.now;
             self.recent.keep_incoming(transfer, Incoming { debit, credit, amount, kind, at });
@@ -216,7 +216,10 @@ impl Ledger {
             let remote = Some(Remote { account: credit, transfer: Some(transfer) });
             legs.push(PostedLeg { debit: due, credit: payee, amount, remote });
         }
-        self.write(position, &Journal::new(JournalKind::Return, &legs));
+        // A returned payment counts on its own value date, so that it leaves no trace in any day's balance.
+        let dates = returned.iter().map(|(payment, _)| payment.dated()).collect();
+        let journal = Journal::new(JournalKind::Return, &legs);
+        self.write_with(position, &journal, BlockMode::DatedLegs(dates));
         for (Payment { debit, credit, kind, transfer, leg, amount, .. }, _) in returned {
             self.release_debit(*debit, DebitId::Leg(*transfer, *leg), amount.minor());
             if let Some(order) = OrderId::of_payee(*credit).filter(|_| *kind == JournalKind::Order)

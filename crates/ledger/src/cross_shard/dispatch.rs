@@ -9,6 +9,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, TransferId};
 use crate::model::key::ScopedKey;
 use crate::model::rejection::Rejection;
+use crate::model::value_date::ValueDate;
 use crate::orders::execution::Financing;
 
 /// Payments of one request to other shards, each with the leg that it is. Their money has left its payers when this is
@@ -28,12 +29,13 @@ pub(crate) struct Dispatch {
     pub(crate) origin: Option<Origin>,
     /// The borrower, if a credit line pays.
     pub(crate) financing: Option<Financing>,
+    pub(crate) value_date: Option<ValueDate>,
 }
 
 impl Dispatch {
     #[inline]
     pub(super) const fn payment(&self, transfer: TransferId, away: &RemoteLeg) -> Payment {
-        let Self { currency, kind, legs, reverses, origin, financing, .. } = *self;
+        let Self { currency, kind, legs, reverses, origin, financing, value_date, .. } = *self;
         let RemoteLeg { leg, debit, credit, amount } = *away;
         Payment {
             transfer,
@@ -47,6 +49,7 @@ impl Dispatch {
             reverses,
             origin,
             financing,
+            value_date,
         }
     }
 
@@ -61,6 +64,7 @@ impl Dispatch {
             reverses: None,
             spent_by: None,
             financing: None,
+            value_date: None,
             origin: None,
         }
     }

@@ -48,7 +48,7 @@ impl Ledger {
         if !self.is_meta() || !name.takes(record) || is_too_new {
             return Err(Rejection::InvalidCommand);
         }
-        let is_own = matches!(name, Name::Alias(owner, _) | Name::Asset(owner, _) | Name::ProtectedByDefault(owner) if *owner == tenant);
+        let is_own = matches!(name, Name::Alias(owner, _) | Name::Asset(owner, _) | Name::ProtectedByDefault(owner) | Name::ClosedThrough(owner) if *owner == tenant);
         if tenant != TenantId(0) && !is_own {
             return Err(Rejection::InvalidCommand);
         }
@@ -114,6 +114,7 @@ impl Ledger {
                     Ok(())
                 }
             }
+            Name::ClosedThrough(_) => self.check_period_end(record),
             Name::Level => self.check_raise(record),
         }
     }

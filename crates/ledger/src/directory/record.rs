@@ -4,6 +4,7 @@ use bincode::{Decode, Encode};
 
 use crate::model::amount::{AMOUNT_MAX, Currency};
 use crate::model::id::{AccountId, TenantId, Time};
+use crate::model::value_date::ValueDate;
 
 /// Bytes of a table's, tenant's, key's or alias's name at the most.
 pub const NAME_BYTES_MAX: usize = 64;
@@ -51,6 +52,8 @@ pub enum Name {
     OverdraftUsed(TenantId, Currency),
     /// A merchant's own fee rate, in parts per million.
     MerchantFee(TenantId, AccountId),
+    /// The last day that a tenant has closed to back-dating. The tenant sets it.
+    ClosedThrough(TenantId),
 }
 
 /// What is known under a name. Encoded: variants are only ever added at the end (A10).
@@ -80,6 +83,8 @@ pub enum Record {
     Switch(bool),
     /// An amount or a rate, as its name says.
     Number(u64),
+    /// A calendar day.
+    Date(ValueDate),
 }
 
 /// A node, as it reports itself.
@@ -150,6 +155,7 @@ impl Name {
                 | (Self::ProtectedByDefault(_), Record::Switch(_))
                 | (Self::Asset(..), Record::Allowed)
                 | (Self::MerchantFee(..), Record::Gone)
+                | (Self::ClosedThrough(_), Record::Date(_))
                 | (Self::Level, Record::Level(_)) => true,
                 (Self::OverdraftCap(..), Record::Number(cap)) => *cap <= AMOUNT_MAX,
                 (Self::MerchantFee(..), Record::Number(ppm)) => *ppm <= PPM_MAX,
@@ -184,6 +190,7 @@ impl Name {
             | Self::Level
             | Self::AllTenants
             | Self::MerchantFee(..)
+            | Self::ClosedThrough(_)
             | Self::ProtectedByDefault(_) => true,
             Self::Asset(_, asset) => {
                 asset.is_asset() && Currency::from_code(asset.letters()).is_err()
@@ -206,6 +213,7 @@ impl Name {
             | Self::Table(..)
             | Self::Level
             | Self::AllTenants
+            | Self::ClosedThrough(_)
             | Self::ProtectedByDefault(_)
             | Self::Asset(..)
             | Self::MerchantFee(..)

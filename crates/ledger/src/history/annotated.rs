@@ -77,7 +77,7 @@ impl Annotated {
     }
 }
 
-fn packed(TransferId { shard, index, position }: TransferId) -> u128 {
+pub(crate) fn packed(TransferId { shard, index, position }: TransferId) -> u128 {
     u128::from(shard) << 80 | u128::from(index) << 16 | u128::from(position)
 }
 

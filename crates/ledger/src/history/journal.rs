@@ -14,8 +14,8 @@ use std::num::NonZeroU32;
 
 use bincode::{Decode, Encode};
 
-pub(crate) use self::blocks::BlockWriter;
 pub use self::blocks::JournalBlock;
+pub(crate) use self::blocks::{BlockMode, BlockWriter};
 pub use self::booked::{BookedJournal, BookedLeg, BookedSide};
 pub use self::settlement::{RefusedLeg, ReturnedLeg};
 use crate::accounts::account::{Account, AccountKind};

@@ -431,6 +431,8 @@ impl Command {
                 attached.command.level(products).max(attached.attachments.level())
             }
             Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => LEVEL_3,
+            Self::Direct { name: Name::ClosedThrough(_), .. }
+            | Self::Direct { record: Record::Date(_), .. } => LEVEL_3,
             Self::OperatorFreeze { .. }
             | Self::Backfill { .. }
             | Self::Audit { .. }

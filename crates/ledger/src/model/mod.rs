@@ -25,3 +25,4 @@ pub(crate) mod released;
 pub(crate) mod service_order_state;
 pub(crate) mod service_stage;
 pub(crate) mod slots;
+pub(crate) mod value_date;

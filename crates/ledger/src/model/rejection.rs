@@ -20,6 +20,7 @@ use crate::model::id::Time;
 use crate::model::limit::Limit;
 use crate::model::service_order_state::ServiceOrderState;
 use crate::model::service_stage::ServiceStage;
+use crate::model::value_date::ValueDate;
 
 generate::rejections! {
     /// A deterministic "no". Each variant says what its reader can do about it.
@@ -772,6 +773,42 @@ generate::rejections! {
             available: u64,
             /// The payout, in minor units.
             requested: u64,
+        },
+        #[code("VALUE_DATE_IN_FUTURE", 470, PRECONDITION)]
+        #[error("value_date: {date} is after today, which is {today} in UTC+8")]
+        #[action("Use today or an earlier date, with a new idempotency key.")]
+        ValueDateInFuture {
+            /// The date that was sent.
+            date: ValueDate,
+            /// Today's date in UTC+8.
+            today: ValueDate,
+        },
+        #[code("PERIOD_CLOSED", 471, PRECONDITION)]
+        #[error("value_date: {date} is in a closed period; the books are closed through {closed_through}")]
+        #[action("Use a later value date, or reopen the period. Then use a new idempotency key.")]
+        PeriodClosed {
+            /// The date that was sent.
+            date: ValueDate,
+            /// The last closed day.
+            closed_through: ValueDate,
+        },
+        #[code("VALUE_DATE_TOO_EARLY", 472, PRECONDITION)]
+        #[error("value_date: {date} is before {original}, the value date of what it reverses")]
+        #[action("Use the original's value date or a later one, with a new idempotency key.")]
+        ValueDateTooEarly {
+            /// The date that was sent.
+            date: ValueDate,
+            /// The original's value date.
+            original: ValueDate,
+        },
+        #[code("PERIOD_NOT_OVER", 473, PRECONDITION)]
+        #[error("closed_through: {date} has not ended; today is {today} in UTC+8")]
+        #[action("Close the books through yesterday or an earlier date, with a new idempotency key.")]
+        PeriodNotOver {
+            /// The date that was sent.
+            date: ValueDate,
+            /// Today's date in UTC+8.
+            today: ValueDate,
         },
     }
 }

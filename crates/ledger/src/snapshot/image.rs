@@ -20,7 +20,7 @@ use crate::history::backfill::Backfill;
 use crate::history::cold::Corrupt;
 use crate::history::days::Chain;
 use crate::history::frozen::History;
-use crate::history::journal::LinePlace;
+use crate::history::journal::{LinePlace, PostingKey};
 use crate::history::retention::Retention;
 use crate::ledger::{Books, Ledger, StoredAccount, Totals};
 use crate::model::amount::Currency;
@@ -34,6 +34,7 @@ use crate::orders::sent::SentOrder;
 use crate::query::lists::{LiveEntry, Migration};
 use crate::snapshot::cuts::Cuts;
 use crate::treasury::overdraft::Limits;
+use crate::value_dates::adjustments::Unindexed;
 
 mod accounts;
 mod lists;
@@ -94,6 +95,7 @@ pub struct Image {
     cuts: Cuts,
     chain: Chain,
     dormant_debt: Totals,
+    unindexed: Vec<(PostingKey, Unindexed)>,
     backfill: Option<Backfill>,
     directory: Arc<Directory>,
     history: History,
@@ -141,6 +143,7 @@ impl Ledger {
             cuts: self.cuts.clone(),
             chain: self.chain.clone(),
             dormant_debt: self.dormant_debt.clone(),
+            unindexed: self.unindexed.clone().into_iter().collect(),
             backfill: self.backfill.clone(),
             directory: Arc::clone(&self.directory),
             history,
@@ -223,6 +226,9 @@ impl Image {
         let waiting = (0_u32..)
             .zip(self.pending.chunks(PAGE_MESSAGES))
             .map(|(number, waiting)| (page_name(b'w', number), page_bytes(&waiting.to_vec())));
+        let unindexed = (0_u32..)
+            .zip(self.unindexed.chunks(PAGE_MESSAGES))
+            .map(|(number, postings)| (page_name(b'u', number), page_bytes(&postings)));
         let cuts = Some(&self.cuts).filter(|cuts| !cuts.is_empty());
         let cuts = cuts.map(|cuts| (page_name(b'k', 0), page_bytes(cuts)));
         let debt = Some(&self.dormant_debt).filter(|debt| !debt.is_empty());
@@ -238,6 +244,7 @@ impl Image {
             .chain(self.order_pages())
             .chain(self.mailbox_pages())
             .chain(self.sent_pages())
+            .chain(unindexed)
             .chain(self.limit_pages())
             .chain(waiting)
             .chain(debt.map(|debt| (page_name(b'x', 0), page_bytes(debt))))
@@ -502,6 +509,7 @@ impl Restore {
                     self.ledger.limits.put(account, limit);
                 }
             }
+            Some(b'u') => self.ledger.unindexed.extend(read_page::<Vec<(PostingKey, _)>>(value)?),
             Some(b'y') => self.ledger.dormant_orders = read_page(value)?,
             Some(b'z') => {
                 for (start, stack) in read_page::<Vec<_>>(value)? {

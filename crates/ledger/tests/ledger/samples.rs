@@ -173,6 +173,7 @@ fn pay() -> Message {
         leg: 3,
         is_whole: true,
         financing: None,
+        value_date: None,
         origin: None,
         reverses: Some(transfer_id()),
     })
@@ -232,6 +233,7 @@ fn name(command: &Command) -> &'static str {
             Record::AllowedUntil(_) => "direct-allowed-until",
             Record::Switch(_) => "direct-switch",
             Record::Number(_) => "direct-number",
+            Record::Date(_) => "direct-date",
         },
         Command::WholeCut { .. } => "whole-cut",
         Command::StateCut { .. } => "state-cut",
@@ -265,7 +267,11 @@ pub(crate) fn rejections() -> Vec<Rejection> {
     let of_number = |number: u32| {
         let mut bytes = Vec::new();
         ledger::codec::put_cold(&(number, [0_u8; 32]), &mut bytes);
-        let (zeroed, _) = ledger::codec::take_cold::<Rejection>(&bytes).ok()?;
+        let mut ones = Vec::new();
+        // A date cannot be zero.
+        ledger::codec::put_cold(&(number, [1_u8; 32]), &mut ones);
+        let read = |bytes: &[u8]| ledger::codec::take_cold::<Rejection>(bytes).ok();
+        let (zeroed, _) = read(&bytes).or_else(|| read(&ones))?;
         Some(samples.iter().copied().find(|it| it.code() == zeroed.code()).unwrap_or(zeroed))
     };
     (0..).map_while(of_number).collect()

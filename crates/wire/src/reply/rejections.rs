@@ -1,6 +1,8 @@
 //! Rejections as a number and two operands.
 
-use ledger::{Blockers, Limit, Refusal, Rejection, ServiceOrderState, ServiceStage, Time};
+use ledger::{
+    Blockers, Limit, Refusal, Rejection, ServiceOrderState, ServiceStage, Time, ValueDate,
+};
 
 /// What a rejection says besides its name, as it travels.
 trait Operand: Sized {
@@ -34,6 +36,25 @@ impl Operand for Time {
 
     fn from_word(word: u64) -> Self {
         Self(word)
+    }
+}
+
+/// The first date travels as 0, which every operand must accept.
+impl Operand for ValueDate {
+    fn to_word(&self) -> u64 {
+        self.days().saturating_sub(1).into()
+    }
+
+    fn from_word(word: u64) -> Self {
+        Self::from_days(word.saturating_add(1))
+    }
+
+    fn to_text(&self) -> String {
+        self.to_string()
+    }
+
+    fn from_text(text: &str) -> Option<Self> {
+        text.parse().ok()
     }
 }
 

@@ -133,6 +133,10 @@ fn directory_change(name: &Name, record: &Record) -> Option<(TenantId, Privilege
             };
             (*tenant, AuditAction::Treasury.on(merchant.to_string(), detail))
         }
+        Name::ClosedThrough(tenant) => {
+            let Record::Date(date) = record else { return None };
+            of_tenant(*tenant, format!("books closed through {date}"))
+        }
         Name::AllTenants => {
             let detail = format!("payments between all tenants {permission}");
             (CLUSTER, AuditAction::Tenant.on("cluster", detail))

@@ -66,6 +66,7 @@ impl BookedJournal {
             currency: debit.currency,
             counterparty: stands_for(debit, credit).or(stands_for(credit, debit)),
             part_of: debit.part_of,
+            value_date: None,
         });
         let whole = |&Line { at, kind, reverses, .. }| Self {
             id,

@@ -9,9 +9,9 @@
 
 use std::sync::Arc;
 
-use super::Journal;
 use super::booked::put_transfer;
 use super::booked::{BookedJournal, BookedLeg};
+use super::{Journal, JournalKind};
 use crate::codec;
 use crate::codec::Short;
 use crate::directory::LEVEL_2;
@@ -19,6 +19,7 @@ use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequ
 use crate::history::cold::Corrupt;
 use crate::ledger::Ledger;
 use crate::model::id::{TenantId, Time, TransferId};
+use crate::value_dates::booking::Dated;
 
 /// A block is closed at this size, about 64 legs. Four then fit into a block of a volume.
 const BLOCK_BYTES: usize = 3_900;
@@ -127,17 +128,51 @@ struct Mention {
     is_debit: bool,
 }
 
+/// How journals are written just now. Dates share one test with the feature level, so that they cost a plain journal nothing.
+#[derive(Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum BlockMode {
+    /// Without value dates.
+    Plain,
+    /// Not at all: the entry began at level 1. The entry that raises the level is left to the backfill.
+    #[default]
+    Off,
+    /// With one value date on all legs.
+    Dated(Dated),
+    /// With a value date or none for each leg.
+    DatedLegs(Vec<Option<Dated>>),
+}
+
+impl BlockMode {
+    /// The date of each leg. What an order posts in the course of a dated request has none.
+    fn dates(&self, journal: &Journal<'_>) -> Vec<Option<Dated>> {
+        let is_of_order = matches!(journal.kind, JournalKind::Order | JournalKind::Refund);
+        match self {
+            Self::DatedLegs(dates) => dates.clone(),
+            Self::Dated(dated) if !is_of_order => vec![Some(*dated); journal.legs.len()],
+            Self::Dated(_) | Self::Plain | Self::Off => vec![None; journal.legs.len()],
+        }
+    }
+}
+
 /// The buffers of the entry that is being applied. They are empty between entries.
 #[derive(Debug, Default)]
 pub(crate) struct BlockWriter {
-    /// Whether the entry began at level 2. The entry that raises the level is left to the backfill.
-    pub(super) is_on: bool,
+    pub(crate) mode: BlockMode,
     block: Vec<u8>,
     position: u16,
     mentions: Vec<Mention>,
 }
 
 impl BlockWriter {
+    #[inline]
+    fn open_block(&mut self, position: u16, now: Time) {
+        if self.block.is_empty() {
+            self.position = position;
+            codec::put_cold(&now, &mut self.block);
+        }
+    }
+
     #[inline]
     fn mention(&mut self, owner: Option<TenantId>, is_debit: bool) {
         let Some(tenant) = owner else { return };
@@ -151,18 +186,19 @@ impl BlockWriter {
 
 impl Ledger {
     pub(crate) fn begin_blocks(&mut self) {
-        self.blocks.is_on = self.directory.level() >= LEVEL_2;
+        let is_on = self.directory.level() >= LEVEL_2;
+        self.blocks.mode = if is_on { BlockMode::Plain } else { BlockMode::Off };
     }
 
     pub(crate) fn append_to_block(&mut self, position: u16, journal: &Journal<'_>) {
         let writer = &mut self.blocks;
-        if !writer.is_on {
+        if !matches!(writer.mode, BlockMode::Plain) {
+            if !matches!(writer.mode, BlockMode::Off) {
+                self.append_dated(position, journal);
+            }
             return;
         }
-        if writer.block.is_empty() {
-            writer.position = position;
-            codec::put_cold(&self.now, &mut writer.block);
-        }
+        writer.open_block(position, self.now);
         let mut bytes = Short::new();
         bytes.put_cold(position);
         bytes.put([journal.kind as u8]);
@@ -180,6 +216,29 @@ impl Ledger {
         if writer.block.len() >= BLOCK_BYTES {
             self.close_block();
         }
+    }
+
+    #[cold]
+    fn append_dated(&mut self, position: u16, journal: &Journal<'_>) {
+        let (id, writer) = (self.transfer_at(position), &mut self.blocks);
+        let (Journal { kind, reverses, .. }, dates) = (*journal, writer.mode.dates(journal));
+        let mut legs: Vec<BookedLeg> = journal.legs.iter().map(BookedLeg::of).collect();
+        writer.open_block(position, self.now);
+        for (leg, dated) in legs.iter_mut().zip(&dates) {
+            let owners = [leg.debit.owner(), leg.credit.owner()];
+            leg.value_date = dated.filter(|it| owners.contains(&Some(it.tenant))).map(|it| it.date);
+            writer.mention(leg.debit.owner(), true);
+            writer.mention(leg.credit.owner(), false);
+        }
+        codec::put_cold(&(position, kind, reverses, &legs), &mut writer.block);
+        if writer.block.len() >= BLOCK_BYTES {
+            self.close_block();
+        }
+        self.record_dates(
+            journal,
+            &BookedJournal { id, at: self.now, kind, reverses, legs },
+            &dates,
+        );
     }
 
     /// Writes the open block and the pointers: at the end of an entry, and before a state cut within one.

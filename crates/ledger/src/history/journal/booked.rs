@@ -8,7 +8,9 @@ use crate::codec::Short;
 use crate::history::children::Sequence;
 use crate::model::amount::{Amount, Currency};
 use crate::model::event::EventPlace;
+use crate::model::extended::extended;
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
+use crate::model::value_date::ValueDate;
 
 /// The debited or the credited account of a leg.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -34,7 +36,7 @@ impl BookedSide {
 }
 
 /// One debit and one credit of the same amount.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BookedLeg {
     /// The debited account.
     pub debit: BookedSide,
@@ -48,7 +50,11 @@ pub struct BookedLeg {
     pub counterparty: Option<AccountId>,
     /// The transfer that the leg continues: money from another shard, or returned by one.
     pub part_of: Option<TransferId>,
+    /// The day on which it counts, if the request gave one.
+    pub value_date: Option<ValueDate>,
 }
+
+extended!(codec BookedLeg { debit, credit, amount, currency, counterparty; part_of + value_date });
 
 impl BookedLeg {
     #[inline]
@@ -60,10 +66,11 @@ impl BookedLeg {
             currency: leg.debit.currency,
             counterparty: leg.remote.map(|remote| remote.account),
             part_of: leg.remote.and_then(|remote| remote.transfer),
+            value_date: None,
         }
     }
 
-    /// Appends what its derived encoding would, at most 124 bytes.
+    /// Appends what its encoding would, at most 124 bytes. It must have no value date.
     #[inline]
     pub(super) fn put(&self, to: &mut Short) {
         for side in [&self.debit, &self.credit] {

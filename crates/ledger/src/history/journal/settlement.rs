@@ -134,7 +134,7 @@ impl Ledger {
     }
 
     pub(crate) fn mark_returned(&mut self, payment: &Payment) {
-        if !self.blocks.is_on {
+        if self.blocks.mode == super::BlockMode::Off {
             return;
         }
         let mark = ReturnedLeg { payee: payment.credit, amount: payment.amount.minor() };

@@ -3,20 +3,21 @@
 //! Attachments wrap the command, so a request without them keeps its bytes, its size in memory and
 //! its fingerprint. The wrapper is always the outermost layer: `Attached(Allow(command))`.
 //!
-//! Only the annotation and `protected` are part of the fingerprint. A retry may differ in every other attachment.
+//! Only the annotation, `protected` and the value date are part of the fingerprint. A retry may differ in every other attachment.
 
 use bincode::de::Decoder;
 use bincode::de::read::Reader;
 use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 
-use crate::directory::{LEVEL_2, LEVEL_FIRST};
+use crate::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
 use crate::history::audit_log::{Attribution, AuditRecord};
 use crate::model::annotation::Annotation;
 use crate::model::batch::{Command, Request};
 use crate::model::extended::extended;
 use crate::model::id::AccountId;
 use crate::model::key::Operation;
+use crate::model::value_date::ValueDate;
 use crate::{codec, hash};
 
 /// The number of [`Command::Attached`], as a record has it.
@@ -35,9 +36,11 @@ pub struct Attachments {
     pub attribution: Option<Attribution>,
     /// The audit record of a write that the operator makes for a tenant, from feature level 3 on.
     pub operator_write: Option<Box<AuditRecord>>,
+    /// The day on which the request's postings count, from feature level 3 on.
+    pub value_date: Option<ValueDate>,
 }
 
-extended!(codec Attachments { annotation, batch, protected; attribution + operator_write });
+extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date });
 
 impl Attachments {
     /// The feature level that a shard needs for them.
@@ -46,6 +49,9 @@ impl Attachments {
     /// attach them only once the cluster is at level 2, and a shard that has not heard of that ignores them.
     /// Likewise, they attach an operator's write only at level 3, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
+        if self.value_date.is_some() {
+            return LEVEL_3;
+        }
         let others = Self { batch: None, attribution: None, operator_write: None, ..self.clone() };
         if others == Self::default() && *self != others { LEVEL_FIRST } else { LEVEL_2 }
     }
@@ -65,18 +71,21 @@ impl Attached {
         Self { subject: command.subject(), operation: command.operation(), attachments, command }
     }
 
-    /// The fingerprint of the bare command, combined with the annotation and `protected` if either is set.
+    /// The fingerprint of the bare command, combined with the annotation, `protected` and the value date if any is set.
     #[cold]
     pub(super) fn fingerprint(&self) -> u128 {
         let mut bytes = Vec::with_capacity(256);
         codec::put_hot(&self.command, &mut bytes);
         let plain = super::command_fingerprint(&self.command, &bytes);
-        let Attachments { annotation, protected, .. } = &self.attachments;
-        if annotation.is_empty() && protected.is_none() {
+        let Attachments { annotation, protected, value_date, .. } = &self.attachments;
+        if annotation.is_empty() && protected.is_none() && value_date.is_none() {
             return plain;
         }
         bytes.clear();
         codec::put_hot(&(ATTACHED, plain, annotation, protected), &mut bytes);
+        if let Some(date) = value_date {
+            codec::put_hot(date, &mut bytes);
+        }
         hash::fingerprint(&bytes)
     }
 }
@@ -91,6 +100,13 @@ impl Command {
     /// [`Attachments::operator_write`].
     pub(crate) fn operator_write(&self) -> Option<&AuditRecord> {
         self.attachments()?.operator_write.as_deref()
+    }
+
+    /// [`Attachments::value_date`].
+    #[inline]
+    #[must_use]
+    pub fn value_date(&self) -> Option<ValueDate> {
+        self.attachments()?.value_date
     }
 
     /// The command without its attachments, but with its risk verdict.

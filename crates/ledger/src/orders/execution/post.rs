@@ -123,6 +123,7 @@ impl Ledger {
                 is_whole: false,
                 reverses: None,
                 financing: None,
+                value_date: None,
                 origin: self.payout_origin(order, movement),
             };
             self.channels.pay(self.shard_of(&receiver), payment);

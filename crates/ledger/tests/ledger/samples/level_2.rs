@@ -95,6 +95,7 @@ fn attached(command: Command) -> Command {
             protected: Some(true),
             attribution: Some(attribution()),
             operator_write: None,
+            value_date: None,
         };
     });
     request.command

@@ -1,0 +1,245 @@
+//! Checks a value date, and records it with the journals that it applies to.
+
+use bincode::{Decode, Encode};
+
+use crate::accounts::account::{Account, Side};
+use crate::accounts::isolation::Origin;
+use crate::codec;
+use crate::cross_shard::channels::Payment;
+use crate::cross_shard::dispatch::Dispatch;
+use crate::directory::{Directory, LEVEL_3, Name, Record};
+use crate::history::annotated::packed;
+use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
+use crate::history::cold::{ColdName, ColdRecord};
+use crate::history::fetched::Fetched;
+use crate::history::journal::{BlockMode, BookedJournal, Journal, Posting};
+use crate::ledger::Ledger;
+use crate::model::batch::{Command, Request};
+use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
+use crate::model::rejection::Rejection;
+use crate::model::value_date::ValueDate;
+use crate::value_dates::adjustments::Unindexed;
+
+/// A value date, and the tenant to whose accounts it applies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub(crate) struct Dated {
+    pub(crate) tenant: TenantId,
+    pub(crate) date: ValueDate,
+}
+
+impl Dated {
+    fn parent(transfer: TransferId) -> Parent {
+        Parent { family: Family(190), owner: packed(transfer) }
+    }
+
+    /// A payment names its tenant in its origin. One that may go to any tenant counts as agreed
+    /// at the beginning of time, which every permission covers.
+    fn attach_to(self, dispatch: &mut Dispatch) {
+        dispatch.value_date = Some(self.date);
+        dispatch.origin.get_or_insert(Origin { tenant: self.tenant, agreed_at: Time(0) });
+    }
+}
+
+impl Payment {
+    pub(crate) fn dated(&self) -> Option<Dated> {
+        Some(Dated { date: self.value_date?, tenant: self.origin?.tenant })
+    }
+}
+
+/// The value dates of some of an account's postings.
+#[derive(Clone, Debug, Default)]
+pub struct PostingDates(pub Vec<Child>);
+
+impl PostingDates {
+    fn parent(account: AccountId) -> Parent {
+        Parent { family: Family(191), owner: account.to_u128() }
+    }
+
+    /// The scan that finds them for a page of a statement, which is newest first. `None` if the page is empty.
+    #[must_use]
+    pub fn scan(page: &[Posting]) -> Option<ChildScan> {
+        let (newest, oldest) = (page.first()?.sequence(), page.last()?.sequence());
+        let parent = Self::parent(page.first()?.key.account);
+        let limit = u16::try_from(page.len()).unwrap_or(u16::MAX);
+        Some(ChildScan {
+            after: Sequence { number: oldest.number.saturating_sub(1), ..oldest },
+            before: Sequence { number: newest.number.saturating_add(1), ..newest },
+            ..ChildScan::new(parent, Direction::OldestFirst, limit)
+        })
+    }
+
+    /// The date that a posting of the page was given, if any.
+    #[must_use]
+    pub fn of(&self, posting: &Posting) -> Option<ValueDate> {
+        let place =
+            self.0.binary_search_by_key(&posting.sequence(), |child| child.sequence).ok()?;
+        codec::get_cold(&self.0.get(place)?.value).ok()
+    }
+}
+
+/// The parent of an account's dated postings. A child's sequence has the day's number as its time.
+pub(super) fn by_date(account: AccountId) -> Parent {
+    Parent { family: Family(192), owner: account.to_u128() }
+}
+
+/// A posting's place in the order of value dates.
+pub(super) fn dated_sequence(posting: &Posting, date: ValueDate) -> Sequence {
+    Sequence { at: Time(date.days().into()), ..posting.sequence() }
+}
+
+/// What a posting adds to the balance of an account that grows on `side`.
+pub(super) fn signed_amount(posting: &Posting, side: Side) -> i128 {
+    let amount = i128::from(posting.amount);
+    if posting.key.is_credit() == (side == Side::Credit) { amount } else { amount.wrapping_neg() }
+}
+
+impl Directory {
+    /// The last day that a tenant has closed to back-dating.
+    #[must_use]
+    pub fn closed_through(&self, tenant: TenantId) -> Option<ValueDate> {
+        let Record::Date(date) = self.get(&Name::ClosedThrough(tenant))? else { return None };
+        Some(*date)
+    }
+}
+
+impl Ledger {
+    /// Runs once for a request, on the shard that accepts it. Other shards book what that one has accepted.
+    pub(crate) fn check_value_date(&self, Dated { tenant, date }: Dated) -> Result<(), Rejection> {
+        if self.directory.level() < LEVEL_3 {
+            return Err(Rejection::InvalidCommand);
+        }
+        let today = ValueDate::at(self.now);
+        if date > today {
+            return Err(Rejection::ValueDateInFuture { date, today });
+        }
+        match self.directory.closed_through(tenant) {
+            Some(closed_through) if date <= closed_through => {
+                Err(Rejection::PeriodClosed { date, closed_through })
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Only a day that has ended can be closed, because transfers without a date count today.
+    pub(crate) fn check_period_end(&self, record: &Record) -> Result<(), Rejection> {
+        let today = ValueDate::at(self.now);
+        let (Record::Date(date), LEVEL_3..) = (record, self.directory.level()) else {
+            return Err(Rejection::InvalidCommand);
+        };
+        if *date < today { Ok(()) } else { Err(Rejection::PeriodNotOver { date: *date, today }) }
+    }
+
+    /// Asks for the record that [`Self::check_reversal_date`] needs.
+    pub(crate) fn missing_value_date(&self, original: TransferId, ask: &mut impl FnMut(ColdName)) {
+        self.missing_newest(Dated::parent(original), ask);
+    }
+
+    /// A reversal that is being dated must not count before its original, which was booked here at `booked_at`.
+    pub(crate) fn check_reversal_date(
+        &self,
+        original: TransferId,
+        booked_at: Time,
+        fetched: &Fetched,
+    ) -> Result<(), Rejection> {
+        let BlockMode::Dated(Dated { tenant, date }) = self.blocks.mode else { return Ok(()) };
+        let stored = self.newest_child(Dated::parent(original), fetched);
+        let stored = stored.and_then(|bytes| codec::get_cold::<Dated>(bytes).ok());
+        let own = stored.filter(|stored| stored.tenant == tenant);
+        let original = own.map_or(ValueDate::at(booked_at), |own| own.date);
+        if date < original { Err(Rejection::ValueDateTooEarly { date, original }) } else { Ok(()) }
+    }
+
+    /// Executes a request that has a value date.
+    #[cold]
+    pub(crate) fn execute_dated(
+        &mut self,
+        request: &Request,
+        date: ValueDate,
+        execute: impl FnOnce(&mut Self) -> Result<Option<Dispatch>, Rejection>,
+    ) -> Result<Option<Dispatch>, Rejection> {
+        let dated = Dated { tenant: request.tenant, date };
+        if !request.command.bare().takes_value_date() {
+            return Err(Rejection::InvalidCommand);
+        }
+        self.check_value_date(dated)?;
+        let mut dispatch = self.with_dates(BlockMode::Dated(dated), execute)?;
+        if let Some(dispatch) = &mut dispatch {
+            dated.attach_to(dispatch);
+        }
+        Ok(dispatch)
+    }
+
+    /// Writes a journal whose legs may all have one value date.
+    #[inline]
+    pub(crate) fn write_dated(
+        &mut self,
+        position: u16,
+        journal: &Journal<'_>,
+        dated: Option<Dated>,
+    ) {
+        match dated {
+            None => self.write(position, journal),
+            Some(dated) => self.write_with(position, journal, BlockMode::Dated(dated)),
+        }
+    }
+
+    #[cold]
+    pub(crate) fn write_with(&mut self, position: u16, journal: &Journal<'_>, dates: BlockMode) {
+        self.with_dates(dates, |ledger| ledger.write(position, journal));
+    }
+
+    fn with_dates<T>(&mut self, dates: BlockMode, run: impl FnOnce(&mut Self) -> T) -> T {
+        if self.blocks.mode == BlockMode::Off {
+            return run(self);
+        }
+        let before = std::mem::replace(&mut self.blocks.mode, dates);
+        let result = run(self);
+        self.blocks.mode = before;
+        result
+    }
+
+    /// Records the postings of a journal that was just written. `dates` has one item for each leg.
+    pub(crate) fn record_dates(
+        &mut self,
+        journal: &Journal<'_>,
+        booked: &BookedJournal,
+        dates: &[Option<Dated>],
+    ) {
+        let legs = journal.legs.iter().zip(dates);
+        let sides = legs.flat_map(|(leg, dated)| [(&leg.debit, *dated), (&leg.credit, *dated)]);
+        let mut first = None;
+        for ((posting, owner, _), (account, dated)) in booked.postings().zip(sides) {
+            if let Some(dated) = dated.filter(|dated| owner == Some(dated.tenant)) {
+                self.record_posting(&posting, account, dated.date);
+                first.get_or_insert((posting.transfer(self.books.shard), dated));
+            }
+        }
+        if let Some((transfer, dated)) = first.filter(|_| journal.kind.is_reversible()) {
+            let mut bytes = Vec::new();
+            codec::put_cold(&dated, &mut bytes);
+            self.add_child(Dated::parent(transfer), &bytes);
+        }
+    }
+
+    fn record_posting(&mut self, posting: &Posting, account: &Account, date: ValueDate) {
+        let mut bytes = Vec::new();
+        codec::put_cold(&date, &mut bytes);
+        self.put_child(PostingDates::parent(account.id), posting.sequence(), &bytes);
+        let mut record = ColdRecord::default();
+        record.set_posting(posting);
+        self.put_child(by_date(account.id), dated_sequence(posting, date), &record.value);
+        let change = signed_amount(posting, account.kind.side());
+        self.unindexed.insert(posting.key, Unindexed { date, change, version: account.version });
+    }
+}
+
+impl Command {
+    /// Whether a bare command may have a value date. An order keeps its own time, so a payment to one may not.
+    #[must_use]
+    pub fn takes_value_date(&self) -> bool {
+        if let Self::Transfer { credit, .. } = self {
+            return OrderId::of_payee(*credit).is_none();
+        }
+        matches!(self, Self::MultiTransfer { .. } | Self::Reverse { .. })
+    }
+}
