@@ -9,6 +9,7 @@ mod journal;
 mod orders;
 mod reports;
 mod statements;
+mod value_dates;
 
 use std::sync::Arc;
 

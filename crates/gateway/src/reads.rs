@@ -17,6 +17,7 @@ mod scores;
 mod splits;
 mod statements;
 mod transfers;
+mod value_dates;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +37,8 @@ use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
     AccountQuestion, ClockAnswer, ClockQuestion, CutPage, CutPageQuestion, CutQuestion,
     DirectoryPage, DirectoryQuestion, EventsQuestion, HoldQuestion, Leader, OrderQuestion,
-    OutcomeQuestion, PendingBucket, ReadReply, ReadRequest, StatementQuestion, UnclaimedQuestion,
+    OutcomeQuestion, PendingBucket, ReadReply, ReadRequest, StatementPage, StatementQuestion,
+    UnclaimedQuestion,
 };
 use wire::proto::v1;
 use wire::status::Said;
@@ -457,13 +459,13 @@ impl Reads {
         let position = convert::position(reply.index, Time(reply.time_ms));
         let annotations = annotations::of_page(&reply)?;
         match reply.answer {
-            Some(Answer::Statement(page)) => {
-                let mut next = PageToken { account, cursor: page.next.to_vec() };
-                let mut page = read(Page::read(&page, account))?;
+            Some(Answer::Statement(sent)) => {
+                let mut next = PageToken { account, cursor: sent.next.to_vec() };
+                let mut page = read(Page::read(&sent, account))?;
                 if wanted.take_from(&mut page) {
                     next.cursor.clear();
                 }
-                show(&page, &annotations, account, &next, position)
+                show(&page, &sent, &annotations, &next, position)
             }
             None => Err(status::rejection(&Rejection::AccountNotFound, false)),
             Some(_) => read(None),
@@ -694,14 +696,21 @@ fn any(replicas: &[u64]) -> Option<u64> {
 
 fn show(
     page: &Page,
+    sent: &StatementPage,
     annotations: &Annotations,
-    account: AccountId,
     next: &PageToken,
     position: v1::Position,
 ) -> Result<v1::ListPostingsResponse, Status> {
-    debug_assert!(page.postings.iter().all(|posting| posting.key.account == account));
-    let postings =
-        page.postings.iter().map(|posting| annotations.posting(posting, page.shard, page.currency));
+    // A filter may have taken some of the postings that were sent out of the page.
+    let mut sent = sent.postings.iter();
+    let postings = page.postings.iter().map(|posting| {
+        let mut shown = annotations.posting(posting, page.shard, page.currency)?;
+        let place = (posting.key.index, posting.key.position.into(), posting.key.line.into());
+        if let Some(sent) = sent.find(|sent| (sent.index, sent.position, sent.line) == place) {
+            convert::add_value_date(&mut shown, sent, page.currency)?;
+        }
+        Ok(shown)
+    });
     Ok(v1::ListPostingsResponse {
         postings: postings.collect::<Result<_, _>>().map_err(refused)?,
         next_page_token: next.text(),

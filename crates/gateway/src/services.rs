@@ -36,4 +36,5 @@ mod tenant_endpoint;
 mod transfers;
 mod treasury;
 pub(crate) mod turn;
+mod value_dates;
 mod wallets;

@@ -115,7 +115,7 @@ impl Import {
         }
         self.report.end()?;
         let cause = format!(
-            "{}: the identities of {conflicts} rows were paid with another payee or amount; nothing was paid now",
+            "{}: the identities of {conflicts} rows were paid with another payee, amount or date; nothing was paid now",
             self.source
         );
         Err(Failure::new(exit::REJECTED, cause).with_hint("if rows were renumbered, restore their numbers and give unused ones to the new rows; otherwise restore or remove the edited rows"))

@@ -96,6 +96,12 @@ impl Job {
         let source = Source::open(&self.file, FILE_BYTES_MAX)?;
         let report = Report::begin(self.report.as_deref(), &self.file, &self.map, screen)?;
         let periods = self.periods.unwrap_or(map.periods);
+        if periods > 1 && map.has_dates() {
+            return Err(Failure::usage(
+                "a row with a `value_date` cannot be paid in several periods",
+            )
+            .with_hint("write a row for each date"));
+        }
         Ok(Import { job: self, screen, map, source, periods, report, began })
     }
 }

@@ -1,4 +1,4 @@
-//! Catches an `identity` that was added, edited or removed, which gives every paid row a new key.
+//! Catches an `identity` that was added, edited or removed, which gives every paid row a new key. Without one, so does a `value_date`.
 //!
 //! The namespace and the file each have a bookmark with their first `identity`, and one for each that has been accepted.
 
@@ -16,6 +16,7 @@ pub(super) const NO_IDENTITY: &str = "no `identity`";
 fn keyings(run: &Admitted) -> [(String, String); 2] {
     let describe = |name: fn(&ColumnName) -> String| match &run.plan.reading.identity {
         Some(identity) => format!("the identity `{}`", identity.describe(name)),
+        None if run.plan.reading.dates.is_some() => format!("{NO_IDENTITY} and a `value_date`"),
         None => NO_IDENTITY.to_owned(),
     };
     let by_name =
@@ -69,6 +70,6 @@ impl Import {
             "an earlier import of `{}` had {earlier}, but the map has {now}, so paid rows would be paid again; nothing was paid now",
             self.map.namespace
         );
-        self.source.error(one_line(&cause), "restore `payment.identity`; or use --new-identity with a file that has only unpaid rows")
+        self.source.error(one_line(&cause), "restore `payment.identity` and `payment.value_date`; or use --new-identity with a file that has only unpaid rows")
     }
 }

@@ -14,7 +14,7 @@ pub(super) const RETRIES_MAX: usize = 100;
 /// What identifies a row when the map has no `identity`.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Scheme {
-    /// Its payer, payee and amount. Rows that are alike are numbered.
+    /// Its payer, payee, amount and value date. Rows that are alike are numbered.
     Content,
     /// Its line in the file with this digest. Feature level 1 uses this.
     Line([u8; 32]),
@@ -45,7 +45,8 @@ impl Keys {
                 .chain_update(row.payer.to_u128().to_be_bytes())
                 .chain_update(row.payee.to_u128().to_be_bytes())
                 .chain_update(row.amount.minor().to_be_bytes())
-                .chain_update(row.occurrence.to_be_bytes()),
+                .chain_update(row.occurrence.to_be_bytes())
+                .chain_update(wire::convert::value_date_text(row.value_date)),
         };
         hex(hash.chain_update(period.to_be_bytes()))
     }
@@ -131,6 +132,8 @@ mod tests {
             plain_identity: None,
             trimmed: None,
             long_numbers: None,
+            value_date: None,
+            waits: false,
         };
         let named = Row { identity: Some("29401".to_owned()), ..row.clone() };
         for (key, golden) in [

@@ -8,6 +8,7 @@
 //! 3. `accounts` finds the accounts that the rows mean, and `overlap` stops if an earlier import (`run_log`) paid some rows.
 //!    `keying`, `spelling`, `rounding`, `identities`, `moved` and `unrecorded` stop if a paid row may have got a new key.
 //! 4. `run` opens the accounts and makes the `payments`, in batches that `settle` repeats until every outcome is known.
+//!    Rows with `dates` are first put into `replay_order`.
 //! 5. `tally`, `report` and `progress` say what happened.
 //!
 //! Invariants:
@@ -18,6 +19,7 @@
 
 mod accounts;
 pub mod alias_trail;
+mod dates;
 pub mod history;
 mod identities;
 mod job;
@@ -30,6 +32,7 @@ mod payments;
 mod plan;
 mod progress;
 mod released;
+mod replay_order;
 mod report;
 mod resume;
 mod rounding;

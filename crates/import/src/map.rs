@@ -8,6 +8,7 @@ use figment::providers::{Format as _, Toml};
 use ledger::{Amount, Currency};
 use serde::Deserialize;
 
+use super::dates::{DateColumn, DateOrder};
 use super::row::{Party, Reading};
 use super::template::Template;
 use app::config::{Problem, nearest};
@@ -115,6 +116,8 @@ struct PaymentSpec {
     amount: String,
     decimals: Option<u32>,
     identity: Option<String>,
+    value_date: Option<String>,
+    date_order: Option<DateOrder>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -184,6 +187,9 @@ impl Map {
         if !(1..=PERIODS_MAX).contains(&self.periods) {
             return Err(format!("`periods` is {}; use 1 to {PERIODS_MAX}", self.periods));
         }
+        if self.payment.date_order.is_some() && !self.has_dates() {
+            return Err("`payment.date_order` needs a column in `payment.value_date`".to_owned());
+        }
         let currency = self.currency()?;
         self.opening(currency)?;
         self.decimals(currency)?;
@@ -245,6 +251,10 @@ impl Map {
         }
     }
 
+    pub(super) const fn has_dates(&self) -> bool {
+        self.payment.value_date.is_some()
+    }
+
     pub(super) const fn has_identity(&self) -> bool {
         self.payment.identity.is_some()
     }
@@ -259,7 +269,9 @@ impl Map {
         let mut titles: Vec<String> =
             self.columns.values().filter_map(|spec| spec.title.clone()).collect();
         let mut columns_min = 1;
-        for name in used.chain([self.payment.amount.as_str()]) {
+        for name in
+            used.chain([self.payment.amount.as_str()]).chain(self.payment.value_date.as_deref())
+        {
             match (self.columns.get(name), name.parse::<usize>()) {
                 (Some(spec), _) => columns_min = spec.at.unwrap_or(0).max(columns_min),
                 (None, Ok(number)) => columns_min = number.max(columns_min),
@@ -304,7 +316,10 @@ impl Map {
             columns.find(&payment.amount).map_err(|why| format!("`payment.amount`: {why}"))?;
         let identity =
             payment.identity.as_deref().map(|text| template("payment.identity", text, false));
+        let dates = payment.value_date.as_deref().map(|name| columns.find(name)).transpose();
+        let dates = dates.map_err(|why| format!("`payment.value_date`: {why}"))?;
         Ok(Reading {
+            dates: dates.map(|dates| DateColumn { column: dates.name, order: payment.date_order }),
             namespace: self.namespace.clone(),
             currency,
             decimals: self.decimals(currency)?,

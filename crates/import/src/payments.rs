@@ -59,10 +59,10 @@ impl<S: PaymentSink, H: History> Payments<'_, S, H> {
         {
             key = Keys::again(&key, label);
         }
-        let (amount, currency, line) = (row.amount, self.currency, row.line);
+        let (&Row { amount, line, value_date, .. }, currency) = (row, self.currency);
         Ok(Some(Task {
             key,
-            what: TaskKind::Pay { debit, credit, amount, currency, line, period },
+            what: TaskKind::Pay { debit, credit, amount, currency, line, period, value_date },
         }))
     }
 

@@ -130,7 +130,7 @@ impl Plan {
                 let mut row = row?;
                 [row.payer, row.payee] =
                     [row.payer, row.payee].map(|id| existing.get(&id).copied().unwrap_or(id));
-                let content = (row.payer, row.payee, row.amount);
+                let content = (row.payer, row.payee, row.amount, row.value_date);
                 if partitioner.hash_one(content).checked_rem(passes) == Some(pass) {
                     let count = counts.entry(content).or_insert(0_u32);
                     (row.occurrence, *count) = (*count, count.saturating_add(1));
@@ -146,9 +146,10 @@ impl Plan {
     pub(super) fn fingerprint(&mut self) -> Result<String, Failure> {
         let mut hash = Sha256::new();
         for row in self.rows.read()? {
-            let Row { line, payer, payee, amount, identity, .. } = row?;
+            let Row { line, payer, payee, amount, identity, value_date, .. } = row?;
             let identity = identity.unwrap_or_default();
             hash.update(format!("{line} {payer} {payee} {} {identity}\n", amount.minor()));
+            hash.update(wire::convert::value_date_text(value_date));
         }
         Ok(hex(hash))
     }

@@ -1,9 +1,10 @@
 //! Turns one row of the file into one payment.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Currency};
+use ledger::{AccountId, Amount, Currency, ValueDate};
 use spreadsheet::{BadRow, ColumnName, Payment, Record, clean, plain};
 
+use super::dates::DateColumn;
 use super::map::Opening;
 use super::rounding::LongNumbers;
 use super::template::{Spell, Template, account_id};
@@ -17,6 +18,7 @@ pub(super) struct Reading {
     pub(super) opening: Opening,
     pub(super) amount: ColumnName,
     pub(super) identity: Option<Template>,
+    pub(super) dates: Option<DateColumn>,
     pub(super) payer: Party,
     pub(super) payee: Party,
 }
@@ -40,7 +42,7 @@ pub(super) struct Row {
     pub(super) payee: AccountId,
     pub(super) amount: Amount,
     pub(super) identity: Option<String>,
-    /// How many rows above it have the same payer, payee and amount.
+    /// How many rows above it have the same payer, payee, amount and value date.
     pub(super) occurrence: u32,
     /// The identity in its [`plain`] spelling, if that is another one.
     pub(super) plain_identity: Option<String>,
@@ -48,6 +50,9 @@ pub(super) struct Row {
     /// released rules keep.
     pub(super) trimmed: Option<(AccountId, Option<String>)>,
     pub(super) long_numbers: Option<LongNumbers>,
+    pub(super) value_date: Option<ValueDate>,
+    /// Whether it is sent only when all rows before it are settled.
+    pub(super) waits: bool,
 }
 
 impl Reading {
@@ -83,6 +88,8 @@ impl Reading {
             plain_identity,
             trimmed,
             long_numbers: LongNumbers::of(self, record)?,
+            value_date: self.dates.as_ref().map(|dates| dates.read(record)).transpose()?,
+            waits: false,
         })
     }
 

@@ -14,11 +14,11 @@ use super::map::Opening;
 use super::payments::Payments;
 use super::plan::{Origin, opening};
 use super::progress::Progress;
+use super::replay_order;
 use super::report::Report;
 use super::resume::Admitted;
 use super::settle::RetryDeadline;
 use super::sink::{PaymentSink, Task, TaskKind, Verdict};
-use super::spool::chunk;
 use super::tally::{Summary, Tally, is_there};
 use crate::SessionSink;
 use crate::history::{ClusterHistory, History};
@@ -98,6 +98,9 @@ impl Import {
     ) -> Result<Tally, Failure> {
         let Admitted { plan, accounts, keys, scheme } = run;
         let (currency, keys) = (plan.reading.currency, &*keys);
+        if plan.reading.dates.is_some() {
+            plan.rows = replay_order::arrange(&mut plan.rows)?;
+        }
         let tally =
             Tally { accounts_there: accounts.len() as u64, ..Tally::of(plan, self.periods) };
         let mut recorder = Recorder {
@@ -124,7 +127,7 @@ impl Import {
             })
         });
         let open = |batch| accounts::open((sink, history), keys, batch, patience);
-        recorder.drive(tasks, open, progress).await?;
+        recorder.drive(tasks, |_| false, open, progress).await?;
         for (named, account) in derived {
             let opened = recorder.opened.get(named).map(|id| (id, "OPENED"));
             if let Some((id, code)) = opened.or(accounts.get(named).map(|id| (id, "OPENED_BEFORE")))
@@ -146,8 +149,12 @@ impl Import {
             currency,
         };
         let progress = Progress::begin(self.screen, "payments", recorder.tally.payments);
-        let paying =
-            recorder.drive(plan.rows.repeat(self.periods)?, |batch| payments.pay(batch), progress);
+        let paying = recorder.drive(
+            plan.rows.repeat(self.periods)?,
+            |(row, _)| row.waits,
+            |batch| payments.pay(batch),
+            progress,
+        );
         paying.await.map_err(|failure| failure.with_hint("some rows may have been paid; run the same command again, which pays nothing twice"))?;
         Ok(recorder.tally)
     }
@@ -163,19 +170,26 @@ struct Recorder<'a> {
 }
 
 impl Recorder<'_> {
-    /// Sends all items in batches. After a failure or an interruption, it still waits for the batches in flight.
+    /// Sends all items in batches. An item that `waits` is sent once all before it are settled.
+    /// After a failure or an interruption, it still waits for the batches in flight.
     async fn drive<T, F: Future<Output = Result<Vec<(Task, Verdict)>, Failure>>>(
         &mut self,
-        mut items: impl Iterator<Item = Result<T, Failure>>,
+        items: impl Iterator<Item = Result<T, Failure>>,
+        waits: impl Fn(&T) -> bool,
         send: impl Fn(Vec<T>) -> F,
         mut progress: Progress,
     ) -> Result<(), Failure> {
         let (mut flights, mut done, mut result) = (FuturesUnordered::new(), 0_u64, Ok(()));
+        let mut items = items.peekable();
+        let is_free = |item: &Result<T, Failure>| !item.as_ref().is_ok_and(&waits);
         loop {
             while result.is_ok() && flights.len() < FLIGHTS_MAX && self.patience.begins() {
-                match chunk(&mut items, BATCH_LEN) {
-                    Ok(Some(batch)) => flights.push(send(batch)),
-                    Ok(None) => break,
+                let Some(first) = items.next_if(|item| flights.is_empty() || is_free(item)) else {
+                    break;
+                };
+                let rest = std::iter::from_fn(|| items.next_if(is_free));
+                match std::iter::once(first).chain(rest).take(BATCH_LEN).collect() {
+                    Ok(batch) => flights.push(send(batch)),
                     Err(failure) => result = Err(failure),
                 }
             }

@@ -46,8 +46,9 @@ fn request(order: &Task) -> Request {
                 None => open,
             }
         }
-        TaskKind::Pay { debit, credit, amount, currency, .. } => {
-            Request::transfer(debit, credit, Money { amount, currency })
+        TaskKind::Pay { debit, credit, amount, currency, value_date, .. } => {
+            let transfer = Request::transfer(debit, credit, Money { amount, currency });
+            value_date.into_iter().fold(transfer, Request::with_value_date)
         }
     };
     request.with_key(&order.key)
@@ -86,7 +87,8 @@ mod tests {
     fn an_order_is_sent_under_its_own_key() {
         let (debit, credit) = (AccountId::from_u128(1), AccountId::from_u128(2));
         let (amount, currency) = (Amount::from_minor(5).unwrap(), Currency::CNY);
-        let pay = TaskKind::Pay { debit, credit, amount, currency, line: 1, period: 1 };
+        let pay =
+            TaskKind::Pay { debit, credit, amount, currency, line: 1, period: 1, value_date: None };
         let wanted = Request::transfer(debit, credit, Money { amount, currency }).with_key("k");
         assert_eq!(request(&Task { key: "k".to_owned(), what: pay }), wanted);
         let open = TaskKind::Open { named: debit, account: debit, currency, opening: Some(amount) };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ledger::{AccountId, Amount, Currency};
+use ledger::{AccountId, Amount, Currency, ValueDate};
 
 /// Something that is to be done once.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,6 +41,8 @@ pub enum TaskKind {
         line: u64,
         /// For which period, from 1 on.
         period: u32,
+        /// The day on which it counts, if the file says.
+        value_date: Option<ValueDate>,
     },
 }
 

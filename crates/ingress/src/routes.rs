@@ -33,6 +33,7 @@ use wire::proto::v1::security_server::SecurityServer;
 use wire::proto::v1::service_orders_server::ServiceOrdersServer;
 use wire::proto::v1::transfers_server::TransfersServer;
 use wire::proto::v1::treasury_server::TreasuryServer;
+use wire::proto::v1::value_dates_server::ValueDatesServer;
 use wire::proto::v1::wallets_server::WalletsServer;
 
 pub(crate) fn payments(api: &Arc<Api>) -> PaymentsServer<Api> {
@@ -66,6 +67,7 @@ pub(crate) fn others(
         .add_service(WalletsServer::from_arc(api()))
         .add_service(EventsServer::from_arc(api()))
         .add_service(FeedServer::from_arc(api()))
+        .add_service(ValueDatesServer::from_arc(api()))
         .add_service(AnnotationsServer::from_arc(api()))
         .add_service(AuditLogServer::from_arc(api()))
         .add_service(BillsServer::from_arc(api()))

@@ -15,9 +15,9 @@ use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, asset, audit, balance, bill, card, charge, clock, closure, cluster, code,
     config, credit, directory, envelope, event, feed, get_transfer, hold, import, keys, list, log,
-    lookup, multi_transfer, offer, password, pay, payroll, read_all, refund, repayment, reverse,
-    score, service, service_order, statement, tables, tenants, transfer, treasury, unclaimed,
-    wallet, webhook,
+    lookup, multi_transfer, offer, password, pay, payroll, period, read_all, refund, repayment,
+    reverse, score, service, service_order, statement, tables, tenants, transfer, treasury,
+    unclaimed, wallet, webhook,
 };
 
 /// The release, and the feature levels whose data it opens.
@@ -85,6 +85,7 @@ pub(crate) enum Command {
     Sandbox(sandbox::Args),
     Service(service::Args),
     ServiceOrder(service_order::Args),
+    Period(period::Args),
     Statement(statement::Args),
     Tables(tables::Args),
     Tenants(tenants::Args),
@@ -139,6 +140,7 @@ impl Command {
             Self::Reverse(args) => Some(args.reach.flags()),
             Self::ServiceOrder(args) => Some(args.reach().flags()),
             Self::Service(args) => Some(args.reach().flags()),
+            Self::Period(args) => Some(args.reach.flags()),
             Self::Statement(args) => Some(args.reach.flags()),
             Self::Tables(args) => Some(args.reach().flags()),
             Self::Tenants(args) => Some(args.reach().flags()),
@@ -236,6 +238,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Sandbox(args) => sandbox::run(args, around),
         Command::ServiceOrder(args) => service_order::run(args, around),
         Command::Service(args) => service::run(args, around),
+        Command::Period(args) => period::run(args, around),
         Command::Statement(args) => statement::run(args, around),
         Command::Tables(args) => tables::run(args, around),
         Command::Tenants(args) => tenants::run(args, around),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-use ledger::AccountId;
+use ledger::{AccountId, ValueDate};
 use wire::convert::{Metadata, account_name};
 use wire::proto::v1;
 use wire::proto::v1::annotations_client::AnnotationsClient;
@@ -23,6 +23,8 @@ pub struct Annotated<T> {
     pub memo: String,
     /// Its metadata. Empty if another tenant wrote it.
     pub metadata: BTreeMap<String, String>,
+    /// Only postings have one.
+    pub(crate) value_date: Option<ValueDate>,
     /// Only events have one.
     pub(crate) refund: Option<Box<RefundSummary>>,
     pub(crate) credit: Option<Box<v1::CreditEventData>>,
@@ -39,6 +41,7 @@ impl<T> Annotated<T> {
             value,
             memo,
             metadata: metadata.into_iter().collect(),
+            value_date: None,
             refund: None,
             credit: None,
             service_order: None,

@@ -73,6 +73,7 @@ mod tls;
 mod transfers;
 mod treasury;
 mod unclaimed;
+mod value_dates;
 mod views;
 mod wallets;
 
@@ -103,7 +104,7 @@ pub use ledger::{
     AccountId, Amount, Authority, Blocker, Blockers, Currency, EventFilter, EventId, FreezeScope,
     HoldId, HoldState, IdError, Leg, ReleasedAccountKind as AccountKind,
     ReleasedOperation as Operation, ReleasedRejection as Rejection, Side, TenantId, Time,
-    TransferId,
+    TransferId, ValueDate, ValueDateError,
 };
 pub use list_query::{ListPage, ListQuery};
 pub use lists::ListFilter;
@@ -131,6 +132,7 @@ pub use tls::Tls;
 pub use transfers::{Transfer, TransferFilter, TransferLeg, TransferState};
 pub use treasury::{Overdraft, OverdraftCap, OverdraftKind};
 pub use unclaimed::Unclaimed;
+pub use value_dates::{DayBalances, ValuePosting};
 pub use views::{Account, Freeze, Hold, JournalKind, Position, Posting};
 pub use wallets::{
     Authorization, AuthorizedPayment, NewAuthorization, NewStandingAuthorization, Protection,

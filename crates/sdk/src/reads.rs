@@ -145,10 +145,10 @@ impl Client {
                 } else {
                     Some(v1::ListPostingsRequest { page_token: token, ..request })
                 };
-                let postings = page.postings.into_iter().map(|sent| {
-                    let posting = Posting::read(&sent).ok_or(Error::Unreadable("posting"))?;
-                    Ok(Annotated::new(posting, sent.memo, sent.metadata))
-                });
+                let postings = page
+                    .postings
+                    .into_iter()
+                    .map(|sent| Annotated::posting(sent).ok_or(Error::Unreadable("posting")));
                 let postings: Vec<Result<_, Error>> = postings.collect();
                 Ok(Some((stream::iter(postings), next)))
             }

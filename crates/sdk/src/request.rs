@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use ledger::{AccountId, Amount, Authority, Currency, FreezeScope, HoldId, Leg, TransferId};
+use ledger::{
+    AccountId, Amount, Authority, Currency, FreezeScope, HoldId, Leg, TransferId, ValueDate,
+};
 use wire::convert::{
     EnvelopeId, Metadata, OfferId, account_name, envelope_name, hold_name, offer_name,
     transfer_name,
@@ -283,6 +285,20 @@ impl Request {
     pub fn with_batch(mut self, batch: impl Into<String>) -> Self {
         if let Command::Transfer(transfer) = &mut self.command {
             transfer.batch = batch.into();
+        }
+        self
+    }
+
+    /// Sets the day on which a transfer or a reversal counts: today or earlier, in UTC+8. Needs feature level 3. Has no
+    /// effect on other requests.
+    #[must_use]
+    pub fn with_value_date(mut self, date: ValueDate) -> Self {
+        if let Command::Transfer(v1::TransferRequest { value_date, .. })
+        | Command::MultiTransfer(v1::MultiTransferRequest { value_date, .. })
+        | Command::ReverseTransfer(v1::ReverseTransferRequest { value_date, .. }) =
+            &mut self.command
+        {
+            *value_date = date.to_string();
         }
         self
     }

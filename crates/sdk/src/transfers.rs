@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{AccountId, Time, TransferId};
+use ledger::{AccountId, Time, TransferId, ValueDate};
 use wire::convert::{account_name, read_counter, transfer_name};
 use wire::proto::v1;
 use wire::proto::v1::transfers_client::TransfersClient;
@@ -38,6 +38,8 @@ pub struct Transfer {
     pub memo: String,
     /// The metadata of the request. Only the paying tenant sees it.
     pub metadata: BTreeMap<String, String>,
+    /// The value date of the request, if it gave one.
+    pub value_date: Option<ValueDate>,
 }
 
 /// One leg of a [`Transfer`].
@@ -139,6 +141,7 @@ impl Transfer {
             at: time(transfer.create_time.as_ref())?,
             reverses: transfer_id(&transfer.reverses),
             reversed_by: transfer_id(&transfer.reversed_by),
+            value_date: transfer.value_date.parse().ok(),
             memo: transfer.memo.clone(),
             metadata: transfer.metadata.clone().into_iter().collect(),
         })

@@ -2,6 +2,7 @@
 mod transfers;
 
 mod lists;
+mod value_dates;
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ use ledger::{
     EventId, EventPlace, Hold, HoldId, Ledger, LimitedAccount, Order, OrderId, ScopedKey, TenantId,
     Time, codec,
 };
-use wire::convert::{Annotations, EventPage, Page, batch_page_size, get_cursor};
+use wire::convert::{Annotations, EventPage, Page, batch_page_size, get_cursor, put_day};
 use wire::proto::cluster::read_reply::Answer as ReplyAnswer;
 use wire::proto::cluster::read_request::Question;
 use wire::proto::cluster::{
@@ -48,6 +49,9 @@ pub async fn answer(
         Question::Hold(question) => hold(replica, &question).await?,
         Question::Outcome(question) => outcome(replica, &question).await?,
         Question::Statement(question) => statement(replica, &question, &mut mentioned).await?,
+        Question::Dated(question) => {
+            value_dates::answer(replica, &question, &mut mentioned).await?
+        }
         Question::Status(asked) => {
             replica.group().report_unreachable(asked.unreachable_leader);
             Some(replica.group().between_entries(|| status(node_id, leader, replica)).await)
@@ -268,7 +272,12 @@ async fn statement(
         shard: replica.shard(),
         currency: account.currency,
     };
-    Ok(Some(ReplyAnswer::Statement(StatementPage::from(&page))))
+    let dates = replica.posting_dates(&page.postings).await.map_err(failure)?;
+    let mut sent = StatementPage::from(&page);
+    for (line, posting) in sent.postings.iter_mut().zip(&page.postings) {
+        line.value_date = put_day(dates.of(posting));
+    }
+    Ok(Some(ReplyAnswer::Statement(sent)))
 }
 
 async fn statements(

@@ -33,6 +33,8 @@ pub enum BadRow {
     Uncalculated(ColumnName),
     #[error("{column} is `{found}`, not {wanted}")]
     Shape { column: ColumnName, found: String, wanted: &'static str },
+    #[error("{column} is `{found}`, which {why}")]
+    NoDate { column: ColumnName, found: String, why: &'static str },
     #[error(
         "{column} is `{found}`, a number that a spreadsheet may have rounded; format the column as text and enter it again"
     )]
@@ -69,6 +71,7 @@ impl BadRow {
             Self::Empty(_) => "EMPTY_COLUMN",
             Self::Uncalculated(_) => "NOT_CALCULATED",
             Self::Shape { .. } => "ACCOUNT_SHAPE",
+            Self::NoDate { .. } => "NO_DATE",
             Self::Rounded { .. } => "ROUNDED_NUMBER",
             Self::NoAmount { .. } | Self::OtherMark { .. } => "NO_AMOUNT",
             Self::Negative(_) => "NEGATIVE_AMOUNT",
@@ -89,6 +92,7 @@ impl BadRow {
             | Self::Empty(column)
             | Self::Uncalculated(column)
             | Self::Shape { column, .. }
+            | Self::NoDate { column, .. }
             | Self::Rounded { column, .. }
             | Self::NoAmount { column, .. }
             | Self::OtherMark { column, .. }

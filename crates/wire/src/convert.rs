@@ -52,6 +52,7 @@ mod tests;
 mod transfers;
 mod treasury;
 mod unclaimed;
+mod value_dates;
 mod wallets;
 
 pub use annotated::Annotations;
@@ -124,4 +125,5 @@ pub use suspense::{NewClearing, NewCorrection, suspense_case};
 pub use transfers::{LegView, TransferView, transfer_id, transfer_state};
 pub use treasury::{assets, overdraft_caps};
 pub use unclaimed::{unclaimed, unclaimed_id};
+pub use value_dates::{add_value_date, get_day, put_day, value_date, value_date_text};
 pub use wallets::{NewAuthorization, NewStanding, protection, unprotect_wallet};

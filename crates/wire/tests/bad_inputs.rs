@@ -114,6 +114,7 @@ fn asked_of_others() -> [Command; 6] {
             idempotency_key: idempotency_key.clone(),
             name: "transfers/tr_3-1024-17".to_owned(),
             credit_account: PAYEE.to_owned(),
+            ..Default::default()
         }),
         Command::ClaimEnvelope(v1::ClaimEnvelopeRequest {
             idempotency_key: idempotency_key.clone(),

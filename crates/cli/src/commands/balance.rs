@@ -1,6 +1,6 @@
 //! `paycore balance`: what an account has.
 
-use client::{Freshness, Time};
+use client::{Freshness, Time, ValueDate};
 use jiff::Timestamp;
 use serde::Serialize;
 
@@ -21,6 +21,9 @@ pub struct Args {
     /// Show the balance at a past time, such as 2026-12-01T00:00:00+08:00
     #[arg(long, value_name = "TIME", conflicts_with = "stale_ok")]
     at: Option<Timestamp>,
+    /// Show the balances at the end of a day such as 2026-11-30, by value date and as booked
+    #[arg(long, value_name = "DATE", conflicts_with_all = ["at", "stale_ok"])]
+    on: Option<ValueDate>,
     /// Allow a stale read; the result includes its log position
     #[arg(long)]
     stale_ok: bool,
@@ -33,6 +36,17 @@ pub struct Args {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let account = context.account(&args.account)?;
+    if let Some(date) = args.on {
+        return app::block_on(async {
+            let read = context.connect().await?.day_balances(account, date).await?;
+            context.screen().show(&OnDay {
+                account: account.to_string(),
+                date: date.to_string(),
+                value_balance: Amount::new(read.value, read.currency),
+                booked_balance: Amount::new(read.booked, read.currency),
+            })
+        });
+    }
     if let Some(at) = args.at {
         let at = Time(u64::try_from(at.as_millisecond()).unwrap_or(0));
         return app::block_on(async {
@@ -75,6 +89,22 @@ impl Show for Then {
     fn text(&self, paint: Paint) -> String {
         let since = self.since.as_ref().map(|since| format!(" since {since}")).unwrap_or_default();
         format!("balance {}{since}", paint.bold(&self.balance.to_string()))
+    }
+}
+
+/// An account's balances at the end of a day.
+#[derive(Debug, Serialize)]
+struct OnDay {
+    account: String,
+    date: String,
+    value_balance: Amount,
+    booked_balance: Amount,
+}
+
+impl Show for OnDay {
+    fn text(&self, paint: Paint) -> String {
+        let value = paint.bold(&self.value_balance.to_string());
+        format!("by value date {value} · as booked {} · end of {}", self.booked_balance, self.date)
     }
 }
 

@@ -42,6 +42,8 @@ pub(super) struct TransferView {
     exact_kind: Option<String>,
     state: String,
     create_time: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_date: Option<String>,
     legs: Vec<LegView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     reverses: Option<String>,
@@ -71,6 +73,7 @@ impl TransferView {
             exact_kind: transfer.exact_kind.clone(),
             state: word(transfer.state),
             create_time: time(transfer.at),
+            value_date: transfer.value_date.map(|date| date.to_string()),
             legs: transfer.legs.iter().map(|leg| LegView::new(leg, context)).collect(),
             reverses: transfer.reverses.map(|id| id.to_string()),
             reversed_by: transfer.reversed_by.map(|id| id.to_string()),
@@ -110,6 +113,7 @@ impl Show for TransferView {
             format!("state      {}", self.outcome()),
             format!("time       {}", self.create_time),
         ];
+        lines.extend(self.value_date.iter().map(|date| format!("value date {date}")));
         lines.extend(self.legs.iter().map(|leg| format!("leg        {}, {}", leg.text, leg.state)));
         lines.extend(self.annotation.lines());
         lines.join("\n")

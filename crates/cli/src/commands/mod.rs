@@ -39,6 +39,7 @@ pub mod password;
 pub mod pay;
 mod payment_file;
 pub mod payroll;
+pub mod period;
 pub mod read_all;
 pub mod refund;
 pub mod repayment;

@@ -9,6 +9,7 @@ use serde_json::json;
 use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_currency, read_money};
 use super::payment_file::{Expected, FileRow, PaymentFile};
+use super::period::ValueDateArg;
 use super::views::{Done, Line, units};
 use app::Invocation;
 use app::exit::Failure;
@@ -40,6 +41,8 @@ pub struct Args {
     initiator: Option<String>,
     #[command(flatten)]
     annotation: AnnotationArgs,
+    #[command(flatten)]
+    date: ValueDateArg,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
@@ -78,7 +81,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     app::block_on(async {
         let request =
             args.annotation.add_to(Request::multi_transfer(initiator, currency, &legs))?;
-        let sent = context.send(request, Some(currency), &args.key).await?;
+        let sent = context.send(args.date.add_to(request), Some(currency), &args.key).await?;
         let postings = Line::read_back(&context, &sent, currency, &legs).await;
         let sum = legs.iter().fold(0, |sum: i64, leg| sum.saturating_add(units(leg.amount)));
         let done = Done::new("transferred", &sent).with_amount(sum, currency);

@@ -3,6 +3,7 @@
 use client::{Request, TransferId};
 
 use super::context::CliContext;
+use super::period::ValueDateArg;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
@@ -21,6 +22,8 @@ pub struct Args {
     #[arg(value_name = "CREDITED")]
     credited: Option<String>,
     #[command(flatten)]
+    date: ValueDateArg,
+    #[command(flatten)]
     key: KeyArg,
     /// How to connect to the cluster.
     #[command(flatten)]
@@ -35,7 +38,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         None => Request::reverse(args.transfer),
     };
     app::block_on(async {
-        let sent = context.send(request, None, &args.key).await?;
+        let sent = context.send(args.date.add_to(request), None, &args.key).await?;
         context.screen().show(&Done::new("reversed", &sent))
     })
 }

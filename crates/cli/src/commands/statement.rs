@@ -6,9 +6,9 @@ use clap::{ValueEnum, value_parser};
 use client::RepaymentKind;
 use comfy_table::{CellAlignment, ContentArrangement, Table, presets};
 use jiff::Timestamp;
-use ledger::{AccountId, Currency, Time};
+use ledger::{AccountId, Currency, Time, ValueDate};
 use serde::Serialize;
-use wire::convert::account_name;
+use wire::convert::{account_name, value_date_text};
 use wire::limits::PAGE_SIZE_MAX;
 use wire::proto::v1;
 
@@ -46,6 +46,15 @@ pub struct Args {
     /// List only card postings of this kind, including returned money
     #[arg(long, value_enum, value_name = "KIND")]
     repayment_kind: Option<ByCard>,
+    /// Order the postings by value date, and show the balance by value date
+    #[arg(long, conflicts_with_all = ["since", "until", "kind", "repayment_kind", "stale_ok"])]
+    by_value_date: bool,
+    /// First value date to list, such as 2026-11-01
+    #[arg(long, value_name = "DATE", requires = "by_value_date")]
+    from: Option<ValueDate>,
+    /// Last value date to list
+    #[arg(long, value_name = "DATE", requires = "by_value_date")]
+    to: Option<ValueDate>,
     /// Allow a stale read
     #[arg(long)]
     stale_ok: bool,
@@ -100,6 +109,10 @@ impl Args {
         let mut words = format!("paycore statement {} --limit {}", self.account, self.limit);
         for (flag, time) in [("since", self.since), ("until", self.until)] {
             words.extend(time.map(|time| format!(" --{flag} {time}")));
+        }
+        words.extend(self.by_value_date.then_some(" --by-value-date"));
+        for (flag, date) in [("from", self.from), ("to", self.to)] {
+            words.extend(date.map(|date| format!(" --{flag} {date}")));
         }
         let kind = self.kind.and_then(|kind| kind.to_possible_value());
         words.extend(kind.map(|kind| format!(" --kind {}", kind.get_name())));
@@ -167,7 +180,18 @@ async fn page(
         repayment_kind: repayment_kind.into(),
     };
     loop {
-        let page = client.page(request.clone()).await?;
+        let page = if args.by_value_date {
+            let request = v1::ListValuePostingsRequest {
+                parent: request.parent.clone(),
+                page_size: request.page_size,
+                page_token: request.page_token.clone(),
+                from: value_date_text(args.from),
+                to: value_date_text(args.to),
+            };
+            client.value_page(request).await?
+        } else {
+            client.page(request.clone()).await?
+        };
         if !page.postings.is_empty() || page.next_page_token.is_empty() {
             return Ok(page);
         }
@@ -196,6 +220,10 @@ struct Line {
     repayment_kind: Option<&'static str>,
     amount: Amount,
     balance: Amount,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_date: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_balance: Option<Amount>,
     counter_account: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     reverses: Option<String>,
@@ -265,6 +293,8 @@ impl Line {
             repayment_kind: RepaymentKind::read(posting.repayment_kind()).map(word_of_kind),
             amount: amount(posting.amount.as_ref())?,
             balance: amount(posting.balance.as_ref())?,
+            value_date: Some(posting.value_date.clone()).filter(|date| !date.is_empty()),
+            value_balance: amount(posting.value_balance.as_ref()),
             reverses: Some(id(&posting.reverses)).filter(|transfer| !transfer.is_empty()),
             annotation: AnnotationView::new(&posting.memo, &posting.metadata),
             counter: named.unwrap_or_else(|| counter_account.clone()),
@@ -281,7 +311,8 @@ impl Show for Statement {
         let mut table = Table::new();
         table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Disabled);
         let has_memos = self.data.iter().any(|line| line.annotation.brief().is_some());
-        table.set_header([
+        let has_dates = self.data.iter().any(|line| line.value_date.is_some());
+        table.set_header(has_dates.then_some("value date").into_iter().chain([
             "time",
             "transfer",
             "kind",
@@ -290,7 +321,7 @@ impl Show for Statement {
             "balance",
             "other account",
             if has_memos { "memo" } else { "" },
-        ]);
+        ]));
         for line in &self.data {
             let amount = line.amount.to_string();
             let (debit, credit) = if line.side == "debit" {
@@ -302,18 +333,19 @@ impl Show for Statement {
                 Some(transfer) => format!("{} of {transfer}", line.kind),
                 None => reason(line.kind, line.repayment_kind),
             };
-            table.add_row([
+            let date = has_dates.then(|| line.value_date.clone().unwrap_or_default());
+            table.add_row(date.into_iter().chain([
                 line.post_time.clone(),
                 line.transfer.clone(),
                 kind,
                 debit,
                 credit,
-                line.balance.to_string(),
+                line.value_balance.as_ref().unwrap_or(&line.balance).to_string(),
                 line.counter.clone(),
                 line.annotation.brief().unwrap_or_default(),
-            ]);
+            ]));
         }
-        for column in [3, 4, 5] {
+        for column in if has_dates { [4, 5, 6] } else { [3, 4, 5] } {
             if let Some(column) = table.column_mut(column) {
                 column.set_cell_alignment(CellAlignment::Right);
             }

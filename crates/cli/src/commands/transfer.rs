@@ -4,6 +4,7 @@ use client::{Leg, Money, Request};
 
 use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_money};
+use super::period::ValueDateArg;
 use super::views::{Done, Line, units};
 use app::Invocation;
 use app::exit::Failure;
@@ -28,6 +29,8 @@ pub struct Args {
     #[command(flatten)]
     annotation: AnnotationArgs,
     #[command(flatten)]
+    date: ValueDateArg,
+    #[command(flatten)]
     key: KeyArg,
     /// How to connect to the cluster.
     #[command(flatten)]
@@ -42,7 +45,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     app::block_on(async {
         let request = Request::transfer(debit, credit, Money { amount, currency });
         let request = args.annotation.add_to(request)?;
-        let sent = context.send(request, Some(currency), &args.key).await?;
+        let sent = context.send(args.date.add_to(request), Some(currency), &args.key).await?;
         let legs = [Leg { debit, credit, amount }];
         let postings = Line::read_back(&context, &sent, currency, &legs).await;
         let done = Done::new("transferred", &sent).with_amount(units(amount), currency);

@@ -52,12 +52,12 @@ impl Reads {
             let position = convert::position(reply.index, Time(reply.time_ms));
             let mut pages = answer.pages.into_iter();
             for same in places.chunk_by(is_same_account) {
-                let Some(page) = read(pages.next())?.page else { continue };
+                let Some(sent) = read(pages.next())?.page else { continue };
                 for &(account, place) in same {
-                    let next = PageToken { account, cursor: page.next.to_vec() };
-                    let page = read(Page::read(&page, account))?;
+                    let next = PageToken { account, cursor: sent.next.to_vec() };
+                    let page = read(Page::read(&sent, account))?;
                     // With annotations, so many postings would not fit a message.
-                    let shown = show(&page, &Annotations::default(), account, &next, position)?;
+                    let shown = show(&page, &sent, &Annotations::default(), &next, position)?;
                     statements.get_mut(place).expect("every account has its place").page =
                         Some(shown);
                 }

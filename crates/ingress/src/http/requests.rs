@@ -242,6 +242,9 @@ pub(super) struct Transfer {
     /// Unlike `metadata`, it may differ in a retry, and is ignored below feature level 2.
     #[serde(default)]
     batch: String,
+    /// The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3.
+    #[serde(default)]
+    value_date: String,
 }
 
 impl Wanted for Transfer {
@@ -256,6 +259,7 @@ impl Wanted for Transfer {
             memo: self.memo,
             metadata: self.metadata,
             batch: self.batch,
+            value_date: self.value_date,
         }
     }
 }
@@ -304,6 +308,9 @@ pub(super) struct MultiTransfer {
     /// Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them.
     #[serde(default, deserialize_with = "super::metadata::pairs")]
     metadata: HashMap<String, String>,
+    /// The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3.
+    #[serde(default)]
+    value_date: String,
 }
 
 impl Amounts for MultiTransfer {
@@ -332,6 +339,7 @@ impl Wanted for MultiTransfer {
             initiator_account: self.initiator_account,
             currency_code: self.currency_code,
             legs: legs.collect(),
+            value_date: self.value_date,
             memo: self.memo,
             metadata: self.metadata,
         }
@@ -346,14 +354,17 @@ pub(super) struct ReverseTransfer {
     #[serde(default)]
     #[schema(pattern = "^(accounts/)?acc_[0-9A-Za-z_.-]{1,64}$")]
     credit_account: String,
+    /// The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3.
+    #[serde(default)]
+    value_date: String,
 }
 
 impl Wanted for ReverseTransfer {
     type Message = v1::ReverseTransferRequest;
 
     fn message(self, key: String, name: String) -> Self::Message {
-        let credit_account = self.credit_account;
-        v1::ReverseTransferRequest { idempotency_key: key, name, credit_account }
+        let Self { credit_account, value_date } = self;
+        v1::ReverseTransferRequest { idempotency_key: key, name, credit_account, value_date }
     }
 }
 

@@ -125,6 +125,7 @@ fn reverse(key: &str, name: &str, credit_account: &str) -> Command {
         idempotency_key: key.into(),
         name: name.into(),
         credit_account: credit_account.into(),
+        ..Default::default()
     })
 }
 

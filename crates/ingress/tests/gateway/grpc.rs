@@ -78,6 +78,7 @@ async fn every_kind_of_request_reaches_the_ledger() {
         idempotency_key: "r1".into(),
         name: moved.transfer,
         credit_account: wang.clone(),
+        ..Default::default()
     };
     client.reverse_transfer(reverse).await.unwrap();
 

@@ -113,7 +113,8 @@ impl ValueStatement {
         limit: u16,
     ) -> Self {
         let lowest = Sequence::start_of(Time(from.map_or(0, |from| from.days().into())));
-        let (dated, booked, lines) = (Stream::default(), Stream::default(), Vec::new());
+        let dated = Stream { is_at_end: cursor.dated <= lowest, ..Stream::default() };
+        let (booked, lines) = (Stream::default(), Vec::new());
         Self { account, side, lowest, limit, reads: 0, cursor, dated, booked, lines }
     }
 

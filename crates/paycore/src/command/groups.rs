@@ -6,7 +6,7 @@ use clap::Command;
 
 const GROUPS: &[(&str, &[&str])] = &[
     ("Getting started", &["demo", "config", "completions", "man", "reference"]),
-    ("Accounts", &["account", "alias", "asset", "balance", "statement", "bill", "list"]),
+    ("Accounts", &["account", "alias", "asset", "balance", "statement", "period", "bill", "list"]),
     (
         "Transfers",
         &["transfer", "multi-transfer", "get-transfer", "hold", "reverse", "lookup", "import"],

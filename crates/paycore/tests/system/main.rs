@@ -63,6 +63,7 @@ mod tls;
 mod traces;
 mod transfers;
 mod treasury;
+mod value_dates;
 mod wallets;
 mod watched;
 mod webhooks;

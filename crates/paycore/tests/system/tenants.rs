@@ -230,6 +230,7 @@ fn reverse(key: &str, transfer: &str, credit: &str) -> Command {
         idempotency_key: key.into(),
         name: transfer.into(),
         credit_account: credit.into(),
+        ..Default::default()
     })
 }
 

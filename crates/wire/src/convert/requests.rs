@@ -77,6 +77,7 @@ impl ToIntent for v1::TransferRequest {
         let ((debit, credit), (amount, currency)) = fields.done(read)?;
         intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
             .annotated(&self.memo, &self.metadata)?
+            .dated(&self.value_date)?
             .in_batch(&self.batch)
     }
 }
@@ -99,6 +100,7 @@ impl ToIntent for v1::MultiTransferRequest {
         }
         let (initiator, currency) = fields.done(initiator.zip(currency))?;
         intent(key, tenant, Command::MultiTransfer { initiator, currency, legs })
+            .dated(&self.value_date)?
             .annotated(&self.memo, &self.metadata)
     }
 }
@@ -124,7 +126,7 @@ impl ToIntent for v1::ReverseTransferRequest {
             name => fields.account("credit_account", name),
         };
         let (transfer, credit) = fields.done(transfer.zip(credit))?;
-        Ok(intent(key, tenant, Command::Reverse { credit, transfer }))
+        intent(key, tenant, Command::Reverse { credit, transfer }).dated(&self.value_date)
     }
 }
 

@@ -72,6 +72,7 @@ impl From<&Page> for cluster::StatementPage {
             next: last.map(|last| put_cursor(&last.key).into()).unwrap_or_default(),
             shard: page.shard.into(),
             currency: page.currency.number().into(),
+            day_balances: Vec::new(),
         }
     }
 }
@@ -112,6 +113,7 @@ impl From<&Posting> for cluster::Posting {
             kind: kind.into(),
             reverses: posting.reverses.map(put_transfer),
             part_of: posting.part_of.map(put_transfer),
+            ..Self::default()
         }
     }
 }

@@ -298,6 +298,7 @@ fn the_other_requests_are_read() {
         idempotency_key: k,
         name: transfer_name(transfer),
         credit_account: name,
+        ..Default::default()
     };
     assert_eq!(
         reverse.to_intent(TENANT).unwrap().request.command,

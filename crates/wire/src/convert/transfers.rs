@@ -118,6 +118,9 @@ impl TransferView {
             memo,
             metadata,
             order_resource: String::new(),
+            value_date: super::value_date_text(
+                self.legs.first().and_then(|leg| leg.booked.value_date),
+            ),
         })
     }
 }

@@ -194,6 +194,7 @@ impl FakeNode {
                 Some(Told::Outcome(bytes.into()))
             }
             Question::Statement(asked) => statement(&ledger, &asked).map(Told::Statement),
+            Question::Dated(_) => None,
             Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),
             Question::Clock(_) => Some(Told::Clock(wire::proto::cluster::ClockAnswer {
                 now_ms: ledger.now().0,

@@ -1,0 +1,51 @@
+//! Reads by value date, and closed periods.
+
+use ledger::directory::Name;
+use tonic::{Request, Response, Status};
+use wire::convert::value_date_text;
+use wire::proto::v1;
+use wire::proto::v1::value_dates_server::ValueDates;
+
+use crate::api::Api;
+
+#[tonic::async_trait]
+impl ValueDates for Api {
+    async fn get_day_balances(
+        &self,
+        call: Request<v1::GetDayBalancesRequest>,
+    ) -> Result<Response<v1::DayBalances>, Status> {
+        let (grant, caller) = self.authorize_read(&call)?;
+        let balances = self.reads.day_balances(grant.context(), call.get_ref(), caller.deadline);
+        balances.await.map(Response::new)
+    }
+
+    async fn list_value_postings(
+        &self,
+        call: Request<v1::ListValuePostingsRequest>,
+    ) -> Result<Response<v1::ListPostingsResponse>, Status> {
+        let (grant, caller) = self.authorize_read(&call)?;
+        let page = self.reads.value_postings(grant.context(), call.get_ref(), caller.deadline);
+        page.await.map(Response::new)
+    }
+
+    async fn close_period(
+        &self,
+        call: Request<v1::ClosePeriodRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let deadline = caller.deadline;
+        let posted = self.change_directory(grant.read(call.get_ref()), caller).await?;
+        self.await_shards(&Name::ClosedThrough(grant.context().tenant), deadline).await?;
+        Ok(Response::new(posted))
+    }
+
+    async fn get_closed_period(
+        &self,
+        call: Request<v1::GetClosedPeriodRequest>,
+    ) -> Result<Response<v1::ClosedPeriod>, Status> {
+        let (grant, caller) = self.authorize_read(&call)?;
+        self.follower.look(caller.deadline).await?;
+        let date = self.follower.known().closed_through(grant.context().tenant);
+        Ok(Response::new(v1::ClosedPeriod { closed_through: value_date_text(date) }))
+    }
+}
