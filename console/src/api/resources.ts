@@ -37,6 +37,7 @@ export interface Faults { nodes: { node_id: number; condition: Condition }[]; ru
 export interface Freeze { authority: string; scope: string }
 export interface Account extends Annotated {
   state: string; posted: Money; held: Money; available: Money; create_time: string; freezes: Freeze[]; is_protected?: boolean;
+  overdraft_limit?: Money;
 }
 export interface Posting {
   transfer: string; side: 'debit' | 'credit'; amount: Money; balance: Money; counter_account: string; post_time: string;

@@ -12,7 +12,11 @@ const DECIMALS: [number, string][] = [
 /** The largest amount of one request, in minor units. */
 const AMOUNT_MAX = 10n ** 15n;
 
-export const decimalsOf = (currency: string) => DECIMALS.find(([, codes]) => codes.split(' ').includes(currency))?.[0] ?? 2;
+/** A tenant's own asset has its scale in its code: `PTS/0`. */
+export function decimalsOf(currency: string): number {
+  const scale = /\/(\d)$/.exec(currency)?.[1];
+  return scale ? Number(scale) : (DECIMALS.find(([, codes]) => codes.split(' ').includes(currency))?.[0] ?? 2);
+}
 
 /** As the CLI takes it: `-1234.50`. */
 export function decimal({ amount, currency }: Money): string {

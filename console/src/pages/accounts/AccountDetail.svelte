@@ -31,6 +31,7 @@
 <Loaded query={found}>
   {#snippet children(account)}
     <p class="note identity"><code>{idOf(account.name)}</code>{account.memo ? ` · ${account.memo}` : ''}</p>
+    {#if account.overdraft_limit}<p class="note">{t('Overdraft limit', '透支额度')} {money(account.overdraft_limit)}</p>{/if}
     <Stats
       stats={[
         [t('Available', '可用余额'), money(account.available)],
