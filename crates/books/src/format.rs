@@ -102,6 +102,7 @@ enum Kind {
     Return,
     Order,
     Refund,
+    Transaction,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

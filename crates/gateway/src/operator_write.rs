@@ -134,6 +134,10 @@ fn subject(command: &Command) -> String {
         format!("aliases/acc_{alias}")
     } else if let Command::Post { hold, .. } | Command::Void { hold } = command {
         hold.to_string()
+    } else if let Command::Transaction { action, .. } = command
+        && let Some(id) = action.target()
+    {
+        id.to_string()
     } else if let Command::Make { order, .. } | Command::Act { order, .. } = command {
         public_id(order.payee())
     } else {

@@ -22,6 +22,7 @@ use futures::{StreamExt, stream};
 use ledger::codec::get_hot;
 use ledger::{
     AccountId, AccountKind, Amount, Command, Currency, Deferral, Deferred, Leg, OrderId, Request,
+    TransactionAction, TransactionLeg,
 };
 use products::credit::order as credit;
 use products::{customer, merchant};
@@ -117,14 +118,14 @@ impl Part {
     }
 
     /// Each account that a request of many legs debits, with its own legs.
-    fn of_legs(legs: &[Leg], currency: Currency) -> Vec<Self> {
-        let mut payers: BTreeMap<AccountId, (Vec<AccountId>, u64)> = BTreeMap::new();
-        for Leg { debit, credit, amount } in legs {
-            let (payees, minor) = payers.entry(*debit).or_default();
-            payees.push(*credit);
+    fn of_legs(legs: impl Iterator<Item = TransactionLeg>) -> Vec<Self> {
+        let mut payers: BTreeMap<(AccountId, Currency), (Vec<AccountId>, u64)> = BTreeMap::new();
+        for TransactionLeg { debit, credit, amount, currency } in legs {
+            let (payees, minor) = payers.entry((debit, currency)).or_default();
+            payees.push(credit);
             *minor = minor.saturating_add(amount.minor());
         }
-        let part = |(payer, (payees, minor))| Self {
+        let part = |((payer, currency), (payees, minor))| Self {
             by: "transfer",
             payer,
             payees,
@@ -252,7 +253,23 @@ pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
         Command::Hold { debit, credit, amount, currency, .. } => {
             vec![Part::of("hold", *debit, *credit, (*amount, *currency))]
         }
-        Command::MultiTransfer { legs, currency, .. } => Part::of_legs(legs, *currency),
+        Command::MultiTransfer { legs, currency, .. } => {
+            Part::of_legs(legs.iter().map(|&Leg { debit, credit, amount }| TransactionLeg {
+                debit,
+                credit,
+                amount,
+                currency: *currency,
+            }))
+        }
+        Command::Transaction { action, .. } => match &**action {
+            TransactionAction::Create { legs, .. } if action.creates() => {
+                Part::of_legs(legs.iter().copied())
+            }
+            TransactionAction::Create { .. }
+            | TransactionAction::Post(_)
+            | TransactionAction::Void(_)
+            | TransactionAction::Reverse(_) => Vec::new(),
+        },
         Command::Act { order, action } => {
             Part::of_action(*order, action, *payer).into_iter().collect()
         }

@@ -183,8 +183,13 @@ impl Router {
 }
 
 fn weight(command: &Command) -> usize {
-    let legs =
-        if let Command::MultiTransfer { legs, .. } = command.bare() { legs.len() } else { 0 };
+    let legs = if let Command::MultiTransfer { legs, .. } = command.bare() {
+        legs.len()
+    } else if let Command::Transaction { action, .. } = command.bare() {
+        action.legs().len()
+    } else {
+        0
+    };
     let text = command.attachments().map_or(0, |attachments| attachments.annotation.text_bytes());
     legs.saturating_mul(LEG_BYTES).saturating_add(REQUEST_BYTES).saturating_add(text)
 }

@@ -33,6 +33,7 @@ mod security;
 mod service_orders;
 pub(crate) mod suspense;
 mod tenant_endpoint;
+mod transactions;
 mod transfers;
 mod treasury;
 pub(crate) mod turn;

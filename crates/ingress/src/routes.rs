@@ -31,6 +31,7 @@ use wire::proto::v1::repayments_server::RepaymentsServer;
 use wire::proto::v1::scores_server::ScoresServer;
 use wire::proto::v1::security_server::SecurityServer;
 use wire::proto::v1::service_orders_server::ServiceOrdersServer;
+use wire::proto::v1::transactions_server::TransactionsServer;
 use wire::proto::v1::transfers_server::TransfersServer;
 use wire::proto::v1::treasury_server::TreasuryServer;
 use wire::proto::v1::value_dates_server::ValueDatesServer;
@@ -54,6 +55,7 @@ pub(crate) fn others(
         .add_service(OnboardingServer::from_arc(api()))
         .add_service(OffersServer::from_arc(api()))
         .add_service(TransfersServer::from_arc(api()))
+        .add_service(TransactionsServer::from_arc(api()))
         .add_service(RepaymentsServer::from_arc(api()))
         .add_service(ChargesServer::from_arc(api()))
         .add_service(CreditServer::from_arc(api()))

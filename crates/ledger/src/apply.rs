@@ -136,6 +136,7 @@ impl Ledger {
         let OpenStep { requests, funding, filed, round, orders_digest } = step;
         self.migrate(requests);
         self.expire_due();
+        self.time_out_transactions();
         let settled = self.settle_due(requests, positions, round, fetched);
         let steps = requests.saturating_add(settled.into());
         let settled = settled.saturating_add(self.sleep_orders(steps, &filed));
@@ -212,6 +213,9 @@ impl Ledger {
                     if request.command.value_date().is_some() {
                         self.missing_value_date(*transfer, &mut ask);
                     }
+                }
+                Command::Transaction { action, .. } => {
+                    self.missing_for_transaction(action, &mut ask);
                 }
                 Command::Open { .. }
                 | Command::Freeze { .. }
@@ -423,6 +427,9 @@ impl Ledger {
             Command::Void { hold } => self.void_hold(*tenant, *hold, fetched)?,
             Command::Reverse { credit, transfer } => {
                 return self.reverse(position, *tenant, (*credit, *transfer), fetched);
+            }
+            Command::Transaction { subject, action } => {
+                return self.transact(position, *tenant, (*subject, action), fetched);
             }
             Command::ForgetKeys { books, before } => self.forget_keys(*tenant, *books, *before)?,
             Command::Cut { books, cut } => self.cut(*tenant, *books, *cut, Extent::Sums)?,

@@ -136,7 +136,8 @@ impl Ledger {
             *sum = sum.saturating_add(account.posted);
             let limit = self.with_limit(*account).limit;
             let covered = i128::from(account.held) <= account.posted.saturating_add(limit.into());
-            let within = covered && account.posted <= BALANCE_MAX;
+            // A transaction's reserved credits are posted even if other payments have filled the account since.
+            let within = covered && account.posted <= 2 * BALANCE_MAX;
             let empty =
                 account.posted == 0 && account.held == 0 && account.holds == 0 && limit == 0;
             if account.kind.is_bounded() && !within || account.closed && !empty {
@@ -172,6 +173,10 @@ impl Ledger {
             let (held, holds) = of.entry(hold.debit).or_default();
             *held = held.saturating_add(hold.remaining);
             *holds = holds.saturating_add(1);
+        }
+        for (account, prepared) in self.transactions.held() {
+            let (held, _) = of.entry(account).or_default();
+            *held = held.saturating_add(prepared);
         }
         for stored in self.accounts.values() {
             let account = &stored.account;

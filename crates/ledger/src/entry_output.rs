@@ -6,6 +6,7 @@ use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::ScopedKey;
 use crate::model::outcome::{Decided, Outcome};
 use crate::model::rejection::Rejection;
+use crate::transactions::message::TransactionMessage;
 
 /// Empty between entries, and therefore in neither the digest nor an image.
 #[derive(Debug, Default)]
@@ -24,6 +25,8 @@ pub(crate) struct EntryOutput {
     pub(crate) failed_step: Option<(OrderId, Rejection)>,
     /// The messages to answer at the end of the entry: peer, number, and the reason if it was refused.
     pub(crate) unanswered: Vec<(u16, u64, Option<Refusal>)>,
+    /// While a transaction runs within a joint step: its messages, which skip the channels.
+    pub(crate) direct: Option<Vec<(u16, TransactionMessage)>>,
     /// Whether the meta group is owed an acknowledgement.
     pub(crate) heard_meta: bool,
     /// Numbers the entry's events.

@@ -10,10 +10,11 @@ use crate::accounts::protection::DebitId;
 use crate::accounts::total_changes::TotalChanges;
 use crate::collections::table::{Record, Table};
 use crate::cross_shard::channels::Channels;
-use crate::directory::{Directory, LevelUnknown};
+use crate::directory::{Directory, LEVEL_3, LevelUnknown};
 use crate::entry_output::EntryOutput;
 use crate::hash;
 use crate::history::backfill::Backfill;
+use crate::history::children::Parent;
 use crate::history::cold::{ColdName, ColdValue, KeptOutcome};
 use crate::history::days::Chain;
 use crate::history::fetched::Fetched;
@@ -35,6 +36,7 @@ use crate::query::lists::{AccountIndex, LiveIndex, Migration};
 use crate::snapshot::cut_image::CutImage;
 use crate::snapshot::cuts::{Cut, Cuts};
 use crate::snapshot::image::Image;
+use crate::transactions::open::Transactions;
 use crate::treasury::overdraft::Limits;
 use crate::value_dates::adjustments::Unindexed;
 
@@ -104,6 +106,7 @@ pub struct Ledger {
     pub(crate) sealed: u128,
     pub(crate) evictions: u64,
     pub(crate) channels: Channels,
+    pub(crate) transactions: Transactions,
     pub(crate) cuts: Cuts,
     pub(crate) chain: Chain,
     /// Shared with images until it changes, which is seldom.
@@ -152,6 +155,7 @@ impl Ledger {
             sealed: 0,
             evictions: 0,
             channels: Channels::default(),
+            transactions: Transactions::default(),
             cuts: Cuts::default(),
             chain: Chain::default(),
             directory: Arc::default(),
@@ -242,6 +246,7 @@ impl Ledger {
             .holds
             .next_deadline()
             .into_iter()
+            .chain(self.transactions.next_deadline().map(|(at, _)| at))
             .chain(self.next_migration())
             .chain(self.orders.next_deadline())
             .chain(self.next_dormancy_timer())
@@ -264,7 +269,8 @@ impl Ledger {
         let (channels, cuts) = (self.channels.digest(), self.cuts.digest());
         let dormant = self.deadlines.digest().wrapping_add(self.dormant_orders.into());
         let (recent, orders) = (self.recent.digest(), self.orders.digest().wrapping_add(dormant));
-        let channels = channels.wrapping_add(self.mailbox.digest());
+        let channels =
+            channels.wrapping_add(self.mailbox.digest()).wrapping_add(self.transactions.digest());
         let rest =
             [recent, orders, self.sent.digest(), channels, cuts, self.directory.digest(), facts];
         let freezes = self.bucket_freezes.iter().map(|freeze| hash::part(&freeze));
@@ -421,6 +427,9 @@ impl Ledger {
         let is_local = transfer.shard == self.books.shard;
         if is_local && self.retention.forgets_index(transfer.index) {
             return;
+        }
+        if self.directory.level() >= LEVEL_3 {
+            self.missing_newest(Parent::reversals_of(transfer), ask);
         }
         if !is_local {
             if self.recent.incoming(&transfer).is_none() {

@@ -35,6 +35,7 @@
 //! | `orders` | Money that a product keeps for a while |
 //! | `treasury` | Overdrafts, tenants' own assets, and payouts of income |
 //! | `cross_shard` | Channels to other shards |
+//! | `transactions` | Legs on several shards, posted whole or not at all |
 //! | `history` | Immutable records, from memory to the volumes |
 //! | `snapshot` | Images of one shard, and consistent cuts of all |
 //! | [`directory`] | Cluster metadata and the feature level |
@@ -62,6 +63,7 @@ mod orders;
 pub mod plant;
 mod query;
 mod snapshot;
+mod transactions;
 mod treasury;
 pub mod value_dates;
 
@@ -144,6 +146,11 @@ pub use snapshot::consistency::{Disagreement, Standing, disagreements, parts};
 pub use snapshot::cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};
 pub use snapshot::cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
 pub use snapshot::image::{Image, ImagePage, Restore};
+pub use transactions::command::{LegCause, TransactionAction, TransactionLeg, TransactionMode};
+pub use transactions::message::TransactionMessage;
+pub use transactions::open::PREPARE_MS_MAX;
+pub use transactions::record::{TransactionRecord, TransactionState};
+pub use transactions::reversal::{Portion, Reversal, Reversed, apportion};
 pub use treasury::income::IncomePayout;
 pub use treasury::message::{LimitRaise, TreasuryMessage};
 pub use treasury::overdraft::LimitedAccount;

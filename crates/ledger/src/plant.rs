@@ -90,11 +90,17 @@ pub enum Plant {
     ForgetChannels,
     /// A sealed group's log is dropped before its successors have a checkpoint.
     RetireEarly,
+    /// A shard prepares a transaction's debit, and does not hold the funds.
+    PrepareWithoutHold,
+    /// An account can be closed while a prepared leg credits it.
+    CloseWhilePrepared,
+    /// A shard that has waited 200 ms for a transaction's decision releases its part.
+    AbortAlone,
 }
 
 impl Plant {
     /// Every bug.
-    pub const ALL: [Self; 39] = [
+    pub const ALL: [Self; 42] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
         Self::VoteUnwritten,
@@ -134,6 +140,9 @@ impl Plant {
         Self::MixCheckpoints,
         Self::ForgetChannels,
         Self::RetireEarly,
+        Self::PrepareWithoutHold,
+        Self::CloseWhilePrepared,
+        Self::AbortAlone,
     ];
 
     /// Its name, as `PAYCORE_PLANT` says it.
@@ -179,6 +188,9 @@ impl Plant {
             Self::MixCheckpoints => "mix-checkpoints",
             Self::ForgetChannels => "forget-channels",
             Self::RetireEarly => "retire-early",
+            Self::PrepareWithoutHold => "prepare-without-hold",
+            Self::CloseWhilePrepared => "close-while-prepared",
+            Self::AbortAlone => "abort-alone",
         }
     }
 

@@ -16,8 +16,8 @@ use cli::commands::{
     account, alias, asset, audit, balance, bill, card, charge, clock, closure, cluster, code,
     config, credit, directory, envelope, event, feed, get_transfer, hold, import, keys, list, log,
     lookup, multi_transfer, offer, password, pay, payroll, period, read_all, refund, repayment,
-    reverse, score, service, service_order, statement, tables, tenants, transfer, treasury,
-    unclaimed, wallet, webhook,
+    reverse, score, service, service_order, statement, tables, tenants, transaction, transfer,
+    treasury, unclaimed, wallet, webhook,
 };
 
 /// The release, and the feature levels whose data it opens.
@@ -94,6 +94,7 @@ pub(crate) enum Command {
     Unclaimed(unclaimed::Args),
     Verify(loadtest::verify::Args),
     Closure(closure::Args),
+    Transaction(transaction::Args),
     Wallet(wallet::Args),
     Score(score::Args),
     Webhook(webhook::Args),
@@ -147,6 +148,7 @@ impl Command {
             Self::Transfer(args) => Some(args.reach.flags()),
             Self::Treasury(args) => Some(args.reach().flags()),
             Self::Unclaimed(args) => Some(args.reach().flags()),
+            Self::Transaction(args) => Some(args.reach().flags()),
             Self::Closure(args) => Some(args.reach().flags()),
             Self::Score(args) => Some(args.reach().flags()),
             Self::Wallet(args) => Some(args.reach().flags()),
@@ -246,6 +248,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Treasury(args) => treasury::run(args, around),
         Command::Unclaimed(args) => unclaimed::run(args, around),
         Command::Verify(args) => loadtest::verify::run(args, around),
+        Command::Transaction(args) => transaction::run(args, around),
         Command::Closure(args) => closure::run(args, around),
         Command::Score(args) => score::run(args, around),
         Command::Wallet(args) => wallet::run(args, around),

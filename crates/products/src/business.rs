@@ -91,6 +91,15 @@ impl EventRules for Business {
         EventKind::Hold { hold: hold.id, change, amount }.to(hold.debit)
     }
 
+    fn transaction(
+        &self,
+        id: TransferId,
+        state: ledger::TransactionState,
+        payer: AccountId,
+    ) -> Option<Report> {
+        EventKind::Transaction { id, state }.to(payer)
+    }
+
     fn posted(&self, posting: &Posting, transfer: TransferId) -> Vec<u8> {
         let Posting { key, counter, amount, balance, kind, .. } = *posting;
         let is_credit = key.is_credit();

@@ -297,6 +297,13 @@ pub enum EventKind {
         /// The new limit, in minor units.
         limit: u64,
     },
+    /// A transaction was held, or a held one has ended.
+    Transaction {
+        /// Which.
+        id: TransferId,
+        /// Its new state.
+        state: ledger::TransactionState,
+    },
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {

@@ -253,7 +253,7 @@ impl Leveled for EventKind {
             | Self::Score(_)
             | Self::SharedCardOwes { .. }
             | Self::Wallet(_) => LEVEL_2,
-            Self::LimitSet { .. } => LEVEL_3,
+            Self::LimitSet { .. } | Self::Transaction { .. } => LEVEL_3,
             #[cfg(next_level)]
             Self::OfferWaiting { .. } => LEVEL_NEXT,
         }

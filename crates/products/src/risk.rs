@@ -41,6 +41,9 @@ pub(crate) fn reports(command: &Command, posted: Posted, order: Option<&Order>) 
     } else if let Command::MultiTransfer { legs, .. } = command {
         let debits: BTreeSet<AccountId> = legs.iter().map(|leg| leg.debit).collect();
         debits.into_iter().map(|debit| (debit, Judged::Transfer(posted.transfer))).collect()
+    } else if let Command::Transaction { action, .. } = command {
+        let first = action.legs().first();
+        first.map(|leg| (leg.debit, Judged::Transfer(posted.transfer))).into_iter().collect()
     } else if let (Command::Act { action, .. }, Some(order)) = (command, order) {
         asked(order, action, posted).into_iter().collect()
     } else {

@@ -70,6 +70,7 @@ pub mod service_orders;
 mod session;
 mod suspense;
 mod tls;
+mod transactions;
 mod transfers;
 mod treasury;
 mod unclaimed;
@@ -129,6 +130,10 @@ pub use security::{CreditAutopayStatus, PasswordStatus, RiskDecision, SecuritySt
 pub use session::{Pending, Session};
 pub use suspense::SuspenseCase;
 pub use tls::Tls;
+pub use transactions::{
+    Exchange, NewReversal, NewTransaction, Transaction, TransactionFilter, TransactionLegDetails,
+    TransactionState,
+};
 pub use transfers::{Transfer, TransferFilter, TransferLeg, TransferState};
 pub use treasury::{Overdraft, OverdraftCap, OverdraftKind};
 pub use unclaimed::Unclaimed;

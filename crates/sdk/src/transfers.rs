@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ledger::{AccountId, Time, TransferId, ValueDate};
-use wire::convert::{account_name, read_counter, transfer_name};
+use wire::convert::{account_name, read_counter, transaction_id, transfer_name};
 use wire::proto::v1;
 use wire::proto::v1::transfers_client::TransfersClient;
 
@@ -32,8 +32,10 @@ pub struct Transfer {
     pub at: Time,
     /// The transfer that this one reverses.
     pub reverses: Option<TransferId>,
-    /// The transfer that reversed this one.
+    /// The transfer that reversed this one in full, or reversed the last of it.
     pub reversed_by: Option<TransferId>,
+    /// The latest 100 transactions that reverse it, whole or in part, newest first.
+    pub reversals: Vec<TransferId>,
     /// The memo of the request.
     pub memo: String,
     /// The metadata of the request. Only the paying tenant sees it.
@@ -54,6 +56,8 @@ pub struct TransferLeg {
     pub amount: Money,
     /// Whether the money has arrived.
     pub state: TransferState,
+    /// How much of it has been reversed, if any.
+    pub reversed: Option<Money>,
 }
 
 /// The state of a transfer or of one leg. A reversal does not change it.
@@ -142,6 +146,11 @@ impl Transfer {
             reverses: transfer_id(&transfer.reverses),
             reversed_by: transfer_id(&transfer.reversed_by),
             value_date: transfer.value_date.parse().ok(),
+            reversals: transfer
+                .reversals
+                .iter()
+                .map(|name| transaction_id(name).ok())
+                .collect::<Option<_>>()?,
             memo: transfer.memo.clone(),
             metadata: transfer.metadata.clone().into_iter().collect(),
         })
@@ -149,11 +158,15 @@ impl Transfer {
 }
 
 fn read_leg(leg: &v1::LegDetails) -> Option<TransferLeg> {
-    let (units, currency) = money(leg.amount.as_ref())?;
+    let read = |amount: Option<&v1::Money>| {
+        let (units, currency) = money(amount)?;
+        Money::minor(u64::try_from(units).ok()?, currency).ok()
+    };
     Some(TransferLeg {
         debit: read_counter(&leg.debit_account).ok()?,
         credit: read_counter(&leg.credit_account).ok()?,
-        amount: Money::minor(u64::try_from(units).ok()?, currency).ok()?,
+        amount: read(leg.amount.as_ref())?,
+        reversed: read(leg.reversed.as_ref()),
         state: read_state(leg.state())?,
     })
 }

@@ -189,6 +189,12 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         Command::MultiTransfer { legs, .. } => {
             legs.iter().for_each(|leg| pays_shard(shard(&leg.credit)));
         }
+        // Each other shard gets a request to prepare, and the decision.
+        Command::Transaction { action, .. } => {
+            let accounts = action.legs().iter().flat_map(|leg| [&leg.debit, &leg.credit]);
+            let peers: ledger::PeerSet = accounts.map(shard).collect();
+            peers.iter().chain(peers.iter()).for_each(pays_shard);
+        }
         Command::Post { hold, .. } => {
             books.payee_of(*hold).iter().for_each(|credit| pays_shard(shard(credit)));
         }

@@ -81,6 +81,15 @@ impl EventRules for WithDebts {
         Business.held(hold, change, amount)
     }
 
+    fn transaction(
+        &self,
+        id: TransferId,
+        state: ledger::TransactionState,
+        payer: ledger::AccountId,
+    ) -> Option<Report> {
+        Business.transaction(id, state, payer)
+    }
+
     fn posted(&self, posting: &Posting, transfer: TransferId) -> Vec<u8> {
         Business.posted(posting, transfer)
     }

@@ -200,6 +200,7 @@ impl Effects {
             | Command::SetLimit { .. }
             | Command::PayIncome { .. }
             | Command::OperatorFreeze { .. }
+            | Command::Transaction { .. }
             | Command::Defer(_) => return,
         };
         let came_back = match promise.outcome {
@@ -271,6 +272,7 @@ impl Effects {
             | Command::SetLimit { .. }
             | Command::PayIncome { .. }
             | Command::OperatorFreeze { .. }
+            | Command::Transaction { .. }
             | Command::Defer(_) => {}
         }
     }

@@ -49,6 +49,7 @@ mod suspense;
 pub mod tenant_endpoint;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod transfers;
 mod treasury;
 mod unclaimed;
@@ -122,6 +123,10 @@ pub use settlement::bank_settlement;
 pub use statement::{Page, WantedPostings, get_cursor, sixteen};
 pub use statements::{WantedStatements, batch_page_size};
 pub use suspense::{NewClearing, NewCorrection, suspense_case};
+pub use transactions::{
+    ReversalRequest, dry_run, end_transaction, new_transaction, transaction, transaction_id,
+    transaction_name, transaction_state,
+};
 pub use transfers::{LegView, TransferView, transfer_id, transfer_state};
 pub use treasury::{assets, overdraft_caps};
 pub use unclaimed::{unclaimed, unclaimed_id};

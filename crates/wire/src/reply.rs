@@ -246,5 +246,9 @@ pub fn every_rejection() -> impl Iterator<Item = Rejection> {
 /// operand is missing.
 pub fn rejection<'a>(code: &str, operand: impl Fn(&str) -> Option<&'a str>) -> Option<Rejection> {
     let known = every_rejection().find(|known| known.code() == code)?;
-    rejections::with_texts(&known, operand)
+    let mut rejection = rejections::with_texts(&known, &operand)?;
+    if let Rejection::LegRejected { cause, .. } = &mut rejection {
+        cause.is_credit = operand("side") == Some("credit");
+    }
+    Some(rejection)
 }

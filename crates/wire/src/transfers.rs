@@ -6,7 +6,10 @@
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use ledger::lists::Window;
-use ledger::{AccountId, BookedJournal, BookedLeg, OrderId, TenantId, TransferId, codec};
+use ledger::{
+    AccountId, AccountKind, BookedJournal, BookedLeg, BookedSide, JournalKind, OrderId, TenantId,
+    TransactionRecord, TransactionState, TransferId, codec,
+};
 
 /// Transfers in one question. With 64 legs each, the answer has about 1.3 MB.
 pub const TRANSFERS_ASKED_MAX: usize = 256;
@@ -56,6 +59,33 @@ pub struct TransferRecord {
     pub states: Vec<LegState>,
     /// Its reversal, if that ran on this shard.
     pub reversed_by: Option<TransferId>,
+}
+
+impl TransferRecord {
+    /// A posted transaction as a transfer. No one shard has its whole journal, so this one is made from its record, without
+    /// balances. Every payee appears to be on another shard, which is then asked who owns it.
+    #[must_use]
+    pub fn of_transaction(id: TransferId, record: &TransactionRecord) -> Option<Self> {
+        let side = |account, tenant| BookedSide { account, tenant, balance: 0 };
+        let legs = record.legs.iter().map(|leg| BookedLeg {
+            debit: side(leg.debit, record.tenant),
+            credit: side(
+                AccountKind::DueTo(0).system_id(leg.currency, leg.debit.slot()),
+                TenantId(0),
+            ),
+            amount: leg.amount,
+            currency: leg.currency,
+            counterparty: Some(leg.credit),
+            part_of: None,
+        });
+        let (at, reverses) = (record.changed_at, record.reverses);
+        let kind = reverses.map_or(JournalKind::Transaction, |_| JournalKind::Reversal);
+        (record.state == TransactionState::Posted).then(|| Self {
+            journal: BookedJournal { id, at, kind, reverses, legs: legs.collect() },
+            states: vec![LegState::Posted; record.legs.len()],
+            reversed_by: None,
+        })
+    }
 }
 
 /// A transfer as a payee's shard knows it.

@@ -244,7 +244,9 @@ const fn way_out(blocker: Blocker) -> &'static str {
             "pay out the balance (`paycore transfer`), or sweep it (`paycore closure sweep`)"
         }
         Blocker::Holds => "end the holds (`paycore hold void`), or let them expire",
-        Blocker::Payments => "wait until its payments to other shards have arrived",
+        Blocker::Payments => {
+            "wait until its payments to other shards have arrived, and end the held transactions that name it"
+        }
         Blocker::Charges => {
             "close unpaid charges, or wait 7 days, and settle paid ones (`paycore charge close`, `settle`)"
         }

@@ -49,6 +49,8 @@ pub(super) struct TransferView {
     reverses: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     reversed_by: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    reversals: Vec<String>,
     #[serde(flatten)]
     annotation: AnnotationView,
 }
@@ -59,6 +61,8 @@ struct LegView {
     credit_account: String,
     amount: Amount,
     state: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reversed: Option<Amount>,
     #[serde(skip)]
     text: String,
 }
@@ -77,6 +81,7 @@ impl TransferView {
             legs: transfer.legs.iter().map(|leg| LegView::new(leg, context)).collect(),
             reverses: transfer.reverses.map(|id| id.to_string()),
             reversed_by: transfer.reversed_by.map(|id| id.to_string()),
+            reversals: transfer.reversals.iter().map(ToString::to_string).collect(),
             annotation: AnnotationView::new(&transfer.memo, &transfer.metadata),
         }
     }
@@ -114,7 +119,12 @@ impl Show for TransferView {
             format!("time       {}", self.create_time),
         ];
         lines.extend(self.value_date.iter().map(|date| format!("value date {date}")));
-        lines.extend(self.legs.iter().map(|leg| format!("leg        {}, {}", leg.text, leg.state)));
+        for leg in &self.legs {
+            let part = leg.reversed.as_ref().filter(|_| self.reversed_by.is_none());
+            let part = part.map(|amount| format!(", {amount} reversed")).unwrap_or_default();
+            lines.push(format!("leg        {}, {}{part}", leg.text, leg.state));
+        }
+        lines.extend(self.reversals.iter().map(|id| format!("reversal   {id}")));
         lines.extend(self.annotation.lines());
         lines.join("\n")
     }
@@ -129,7 +139,8 @@ impl LegView {
         let (debit_account, credit_account) = (id(leg.debit), id(leg.credit));
         let amount = Amount::new(units(leg.amount.amount), leg.amount.currency);
         let text = format!("{amount} from {} to {}", name(&debit_account), name(&credit_account));
-        Self { debit_account, credit_account, amount, state: word(leg.state), text }
+        let reversed = leg.reversed.map(|it| Amount::new(units(it.amount), it.currency));
+        Self { debit_account, credit_account, amount, state: word(leg.state), reversed, text }
     }
 }
 

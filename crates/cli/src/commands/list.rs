@@ -2,6 +2,7 @@
 
 pub mod flags;
 mod objects;
+mod transactions;
 mod transfers;
 
 use app::Invocation;
@@ -10,7 +11,7 @@ use app::options::Connection;
 
 use super::context::CliContext;
 
-/// List accounts, transfers, holds, charges, refunds, envelopes or events
+/// List accounts, transfers, transactions, holds, charges, refunds, envelopes or events
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore list charges --state unpaid --account acc_shop")]
 pub struct Args {
@@ -22,6 +23,7 @@ pub struct Args {
 enum List {
     Accounts(objects::Accounts),
     Transfers(transfers::Transfers),
+    Transactions(transactions::Transactions),
     Holds(objects::Holds),
     Charges(objects::Charges),
     Refunds(objects::Refunds),
@@ -35,6 +37,7 @@ impl Args {
         match &self.list {
             List::Accounts(args) => &args.reach,
             List::Transfers(args) => &args.reach,
+            List::Transactions(args) => &args.reach,
             List::Holds(args) => &args.reach,
             List::Charges(args) => &args.reach,
             List::Refunds(args) => &args.reach,
@@ -53,6 +56,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.list {
         List::Accounts(args) => args.run(&context),
         List::Transfers(args) => args.run(&context),
+        List::Transactions(args) => args.run(&context),
         List::Holds(args) => args.run(&context),
         List::Charges(args) => args.run(&context),
         List::Refunds(args) => args.run(&context),

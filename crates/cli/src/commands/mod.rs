@@ -51,6 +51,7 @@ pub mod service_order;
 pub mod statement;
 pub mod tables;
 pub mod tenants;
+pub mod transaction;
 pub mod transfer;
 pub mod treasury;
 pub mod unclaimed;

@@ -1,17 +1,19 @@
-//! `paycore reverse`: a transfer undone, whole, once.
+//! `paycore reverse`: pays a transfer back, whole or in part.
 
-use client::{Request, TransferId};
+use client::{Client, NewReversal, Request, Transfer, TransferId};
 
-use super::context::CliContext;
+use super::annotation::AnnotationArgs;
+use super::context::{CliContext, read_money};
 use super::period::ValueDateArg;
+use super::transaction::view;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 
-/// Reverse a transfer in full
+/// Reverse a transfer, whole or in part
 ///
-/// A transfer can be reversed only once.
+/// With --amount, --leg, --rest, --memo or --metadata, the reversal is a transaction, which needs feature level 3.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  paycore reverse tr_0-1042-3")]
 pub struct Args {
@@ -21,6 +23,11 @@ pub struct Args {
     /// Alias or id of an account that the transfer credited. Needed only below feature level 2
     #[arg(value_name = "CREDITED")]
     credited: Option<String>,
+    /// Reverse all that earlier reversals have left, on any shards
+    #[arg(long, conflicts_with_all = ["amount", "legs"])]
+    rest: bool,
+    #[command(flatten)]
+    part: Part,
     #[command(flatten)]
     date: ValueDateArg,
     #[command(flatten)]
@@ -30,9 +37,30 @@ pub struct Args {
     pub reach: Connection,
 }
 
+// A doc comment here would replace the description of each command that includes these flags.
+#[derive(Debug, clap::Args)]
+pub(super) struct Part {
+    /// Amount to reverse, taken from the legs in proportion. They must all have the same payer
+    #[arg(long, value_name = "AMOUNT", conflicts_with = "legs")]
+    amount: Option<String>,
+    /// Amount to reverse of one leg, as INDEX:AMOUNT. Legs count from 0. Repeat for more legs
+    #[arg(long = "leg", value_name = "LEG")]
+    legs: Vec<String>,
+    #[command(flatten)]
+    annotation: AnnotationArgs,
+}
+
 /// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
+    let Part { annotation, .. } = &args.part;
+    if args.rest
+        || args.part.has_amounts()
+        || !annotation.memo.is_empty()
+        || !annotation.metadata()?.is_empty()
+    {
+        return args.part.send(args.transfer, false, &args.key, &context);
+    }
     let request = match &args.credited {
         Some(credited) => Request::reverse_transfer(args.transfer, context.account(credited)?),
         None => Request::reverse(args.transfer),
@@ -43,9 +71,91 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     })
 }
 
+impl Part {
+    const fn has_amounts(&self) -> bool {
+        self.amount.is_some() || !self.legs.is_empty()
+    }
+
+    /// Reverses this part of a transaction.
+    pub(super) fn reverse(
+        &self,
+        id: TransferId,
+        key: &KeyArg,
+        context: &CliContext<'_>,
+    ) -> Result<(), Failure> {
+        self.send(id, true, key, context)
+    }
+
+    fn send(
+        &self,
+        id: TransferId,
+        is_transaction: bool,
+        key: &KeyArg,
+        context: &CliContext<'_>,
+    ) -> Result<(), Failure> {
+        let what = NewReversal::default()
+            .memo(&self.annotation.memo)
+            .metadata(self.annotation.metadata()?);
+        app::block_on(async {
+            let mut what = what;
+            // The original says which currency an amount is in.
+            if self.has_amounts() {
+                let client = context.connect().await?;
+                let original = match client.get_transfer(id).await {
+                    Err(_)
+                        if is_transaction
+                            && client.transaction(id).await?.state()
+                                != client::TransactionState::Posted =>
+                    {
+                        return Err(Failure::coded(
+                            "NOT_REVERSIBLE",
+                            "the transaction is not posted",
+                        ));
+                    }
+                    read => read?,
+                };
+                what = self.with_amounts(what, &original)?;
+            }
+            let send = async |client: &Client, key: &str| {
+                if is_transaction {
+                    Box::pin(client.reverse_transaction(id, &what, key)).await
+                } else {
+                    Box::pin(client.create_transfer_reversal(id, &what, key)).await
+                }
+            };
+            let sent = context.send_new(None, key, send).await?;
+            context
+                .screen()
+                .show(&view::written("reversed by", sent.posted.transfer, &sent, context).await)
+        })
+    }
+
+    fn with_amounts(
+        &self,
+        mut what: NewReversal,
+        original: &Transfer,
+    ) -> Result<NewReversal, Failure> {
+        if let Some((amount, first)) = self.amount.as_ref().zip(original.legs.first()) {
+            what = what.amount(read_money(amount, first.amount.currency.code())?);
+        }
+        for text in &self.legs {
+            let read = text.split_once(':').and_then(|(index, amount)| {
+                let index: u8 = index.parse().ok()?;
+                Some((index, original.legs.get(usize::from(index))?, amount))
+            });
+            let Some((index, leg, amount)) = read else {
+                let last = original.legs.len().saturating_sub(1);
+                return Err(Failure::usage(format!(
+                    "--leg `{text}` names no leg; write INDEX:AMOUNT with an index of 0 to {last}"
+                )));
+            };
+            what = what.leg(index.into(), read_money(amount, leg.amount.currency.code())?);
+        }
+        Ok(what)
+    }
+}
+
 pub(super) fn read_transfer(text: &str) -> Result<TransferId, String> {
-    text.strip_prefix("transfers/")
-        .unwrap_or(text)
-        .parse()
-        .map_err(|why: ledger::IdError| why.to_string())
+    let id = ["transfers/", "transactions/"].iter().find_map(|prefix| text.strip_prefix(prefix));
+    id.unwrap_or(text).parse().map_err(|why: ledger::IdError| why.to_string())
 }

@@ -2,6 +2,7 @@
 
 mod list;
 mod reversal;
+mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,8 +95,15 @@ impl TransferReader<'_> {
         names: &[TransferId],
     ) -> Result<BTreeMap<TransferId, (TransferView, Annotation)>, Status> {
         let (views, mut annotations) = try_join(self.views(names), self.annotations(names)).await?;
-        let joined = views.into_iter().map(|view| {
+        // A payer can read a pending transfer while its payee's shard is down.
+        let settled = views
+            .iter()
+            .filter(|it| it.state() != LegState::Pending && transactions::may_have_reversals(it));
+        let originals = settled.map(|view| (view.journal.id, view.paid_legs())).collect();
+        let mut reversals = self.reversals(originals).await?;
+        let joined = views.into_iter().map(|mut view| {
             let id = view.journal.id;
+            view.reversals = reversals.remove(&id).unwrap_or_default();
             (id, (view, annotations.remove(&id).unwrap_or_default()))
         });
         Ok(joined.collect())
@@ -103,7 +111,13 @@ impl TransferReader<'_> {
 
     /// Those of the transfers that exist, and that the tenant has a part in.
     async fn views(self, names: &[TransferId]) -> Result<Vec<TransferView>, Status> {
-        let records = self.records(names).await?;
+        let mut records = self.records(names).await?;
+        let found: BTreeSet<TransferId> = records.iter().map(|it| it.journal.id).collect();
+        let others: Vec<_> = names.iter().copied().filter(|id| !found.contains(id)).collect();
+        let transactions = self.transaction_records(&others).await?;
+        records.extend(
+            transactions.iter().filter_map(|(id, it)| TransferRecord::of_transaction(*id, it)),
+        );
         let payees = self.payees(&records).await?;
         let views = records.into_iter().filter_map(|record| {
             let id = record.journal.id;

@@ -667,7 +667,7 @@ impl Account {
         let minor = i128::from(amount.minor());
         let signed = if side == self.kind.side() { minor } else { minor.wrapping_neg() };
         let posted = self.posted.checked_add(signed).ok_or(Rejection::BalanceLimit)?;
-        if posted > BALANCE_MAX && self.kind.is_bounded() {
+        if posted > BALANCE_MAX && self.kind.is_bounded() && signed > 0 {
             return Err(Rejection::BalanceLimit);
         }
         Ok(Self { posted, ..self.changed() })

@@ -52,7 +52,8 @@ impl Ledger {
             return;
         };
         let freezes = account.freezes.with_closing(change == Closing::Freeze);
-        let closed = change == Closing::Close && account.posted == 0;
+        let closed =
+            change == Closing::Close && account.posted == 0 && !self.transactions.involves(&id);
         self.write_account(Account { freezes, closed, ..account.changed() }, None);
         if closed {
             self.finish_close(&account);

@@ -9,6 +9,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::blockers::{Blocker, Blockers};
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::rejection::Rejection;
+use crate::plant::Plant;
 
 impl Ledger {
     /// Opens an account. An opening balance is owed to its owner and comes from outside: the shard's opening account
@@ -129,7 +130,11 @@ impl Ledger {
         let found = Blocker::ALL.into_iter().filter(|blocker| match blocker {
             Blocker::Balance => account.posted != 0,
             Blocker::Holds => account.held != 0 || account.holds != 0,
-            Blocker::Payments => self.channels.has_pending(&account.id),
+            Blocker::Payments => {
+                self.channels.has_pending(&account.id)
+                    || (self.transactions.involves(&account.id)
+                        && !Plant::CloseWhilePrepared.is_on())
+            }
             Blocker::Charges => awaits(AccountKind::Charge),
             Blocker::Repayments => awaits(AccountKind::Repayment),
             Blocker::Offers => awaits(AccountKind::Offer),

@@ -29,7 +29,10 @@ impl MeterReading {
 /// another shard returns is taken back.
 fn meter_change(kind: JournalKind, is_credit: bool, counter: AccountId) -> i16 {
     match kind {
-        JournalKind::Transfer | JournalKind::Post | JournalKind::Order => {
+        JournalKind::Transfer
+        | JournalKind::Post
+        | JournalKind::Order
+        | JournalKind::Transaction => {
             let order = OrderId::of_payee(counter).and_then(OrderId::kind);
             i16::from(!is_credit && order != Some(AccountKind::Repayment))
         }

@@ -22,7 +22,7 @@ use crate::orders::product::Present;
 use crate::orders::step::Report;
 
 /// How long after a debit its return from another shard is expected at the latest.
-const RETURN_MS: u64 = 24 * 60 * 60 * 1_000;
+pub(crate) const RETURN_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The rules of protected wallets. Bodies must stay within [`crate::BODY_BYTES_MAX`].
 pub trait Guard {
@@ -156,10 +156,20 @@ impl Ledger {
     }
 
     /// Approves all debits of a request, or none. Nothing may fail after it has succeeded.
+    #[cold]
+    fn approve(&mut self, debits: &[(Account, Debit)]) -> Result<(), Rejection> {
+        self.approve_each(debits, false).map_err(|(_, why)| why)
+    }
+
+    /// [`Self::approve`], whose error has the place of the debit that failed. A dry run changes nothing.
     ///
     /// Each approval is written at once, because the next debit may count against the same limit.
     #[cold]
-    fn approve(&mut self, debits: &[(Account, Debit)]) -> Result<(), Rejection> {
+    pub(crate) fn approve_each(
+        &mut self,
+        debits: &[(Account, Debit)],
+        is_dry_run: bool,
+    ) -> Result<(), (usize, Rejection)> {
         let mut approved = Vec::with_capacity(debits.len());
         let result = debits.iter().try_for_each(|(wallet, debit)| {
             let (guard, record) = self.record_of(wallet).ok_or(Rejection::PasswordNotSet)?;
@@ -168,7 +178,8 @@ impl Ledger {
             approved.push((record, event));
             Ok(())
         });
-        if result.is_err() {
+        let result = result.map_err(|why| (approved.len(), why));
+        if result.is_err() || is_dry_run {
             approved.into_iter().rev().for_each(|(before, _)| self.orders.put(before));
             return result;
         }
@@ -213,7 +224,7 @@ impl Ledger {
         }
     }
 
-    fn protected_wallet(&self, id: AccountId) -> Option<&Account> {
+    pub(crate) fn protected_wallet(&self, id: AccountId) -> Option<&Account> {
         self.accounts.get(&id).map(|stored| &stored.account).filter(|account| account.protected)
     }
 

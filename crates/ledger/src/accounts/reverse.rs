@@ -52,7 +52,10 @@ impl Ledger {
         if undo.legs.iter().any(|leg| AccountKind::reserves(leg.credit)) {
             return Err(Rejection::LegsTooFar);
         }
-        if self.recent.reversal(&transfer).is_some() || fetched.has_reversal(&transfer) {
+        if self.recent.reversal(&transfer).is_some()
+            || fetched.has_reversal(&transfer)
+            || self.is_partly_reversed(transfer, fetched)
+        {
             return Err(Rejection::AlreadyReversed);
         }
         if undo.at.plus_ms(RETENTION_MS) <= self.now {
@@ -88,7 +91,8 @@ impl Ledger {
         let incoming = *incoming.filter(is_known).ok_or(Rejection::TransferNotFound)?;
         let is_reversed = self.recent.reversal(&transfer).is_some()
             || fetched.has_reversal(&transfer)
-            || self.channels.is_undoing(&transfer);
+            || self.channels.is_undoing(&transfer)
+            || self.is_partly_reversed(transfer, fetched);
         if is_reversed {
             return Err(Rejection::AlreadyReversed);
         }

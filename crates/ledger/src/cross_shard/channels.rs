@@ -41,6 +41,7 @@ use crate::orders::execution::Financing;
 use crate::orders::mailbox::OrderMessage;
 #[cfg(feature = "planted")]
 use crate::plant::Plant;
+use crate::transactions::message::TransactionMessage;
 use crate::treasury::message::TreasuryMessage;
 
 /// Payments and notices on a channel that may be unsettled at once. The shard's leader proposes no more for that peer beyond this
@@ -225,10 +226,12 @@ pub enum Message {
     Order(Box<OrderMessage>),
     /// Something about overdraft caps or distributed income. Never sent below level 3.
     Treasury(Box<TreasuryMessage>),
+    /// A step of a transaction, from feature level 3. It is settled like a notice.
+    Transaction(Box<TransactionMessage>),
 }
 
 impl Message {
-    /// Whether it carries no money but counts towards [`UNSETTLED_MAX`].
+    /// Whether it is no payment but counts towards [`UNSETTLED_MAX`].
     const fn is_notice(&self) -> bool {
         matches!(
             self,
@@ -237,6 +240,7 @@ impl Message {
                 | Self::Annotation(_)
                 | Self::Order(_)
                 | Self::Treasury(_)
+                | Self::Transaction(_)
         )
     }
 
@@ -325,6 +329,7 @@ impl Channel {
             | Message::Treasury(_)
             | Message::Annotation(_)
             | Message::Order(_)
+            | Message::Transaction(_)
             | Message::Notice(_) => None,
         });
         let markers = markers.collect();
@@ -478,6 +483,7 @@ impl Channel {
                 | Message::Treasury(_)
                 | Message::Annotation(_)
                 | Message::Order(_)
+                | Message::Transaction(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -501,6 +507,7 @@ impl Channel {
                 | Message::Treasury(_)
                 | Message::Annotation(_)
                 | Message::Order(_)
+                | Message::Transaction(_)
                 | Message::Notice(_) => true,
             };
             if number > self.cursors.acked || !is_settled {
@@ -534,9 +541,9 @@ pub(crate) struct Pending {
     /// What its business fields hashed to.
     pub(crate) fingerprint: u128,
     /// The legs that are not settled, a bit for each. For a freeze, the shards that have not confirmed it.
-    /// Zero if the request waits for its order's answer.
+    /// Zero if the request waits for its order's answer, or for its transaction.
     pub(crate) open: u64,
-    /// The legs that came back, a bit for each.
+    /// The legs that came back, a bit for each. For a transaction, [`Self::TRANSACTION`].
     pub(crate) returned: u64,
     /// Why the first of them did.
     pub(crate) why: Option<Refusal>,
@@ -547,8 +554,15 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
+    /// Marks a request that waits for its transaction. No other has a returned leg and no open one.
+    pub(crate) const TRANSACTION: u64 = 1;
+
     const fn awaits_answer(&self) -> bool {
-        self.open == 0
+        self.open == 0 && self.returned == 0
+    }
+
+    pub(crate) const fn awaits_transaction(&self) -> bool {
+        self.open == 0 && self.returned == Self::TRANSACTION
     }
 
     /// The order that stays awake while this is pending.
@@ -740,6 +754,12 @@ impl Channels {
         self.pending.remove(request)
     }
 
+    /// Takes out a request that waits for its transaction.
+    pub(crate) fn take_transaction(&mut self, request: &TransferId) -> Option<Pending> {
+        self.pending.get(request).filter(|it| it.awaits_transaction())?;
+        self.pending.remove(request)
+    }
+
     /// Whether cursors, payments and the requests that wait for them agree.
     pub(crate) fn are_sound(&self) -> bool {
         let mut open: HashMap<TransferId, u64, Fixed> = HashMap::default();
@@ -765,7 +785,7 @@ impl Channels {
                 *legs |= bit;
             }
         }
-        let has_no_legs = |pending: &Pending| pending.is_freeze() || pending.awaits_answer();
+        let has_no_legs = |pending: &Pending| pending.is_freeze() || pending.open == 0;
         let waits = |(transfer, pending): (&TransferId, &Pending)| {
             (has_no_legs(pending) || open.get(transfer) == Some(&pending.open))
                 && self.by_key(&pending.scoped).is_some_and(|(found, _)| found == *transfer)

@@ -81,6 +81,10 @@ impl Ledger {
                 self.output.unanswered.push((from, *number, None));
             }
             Message::Treasury(message) => self.take_treasury(position, from, message),
+            Message::Transaction(message) => {
+                self.deliver_transaction(position, from, message);
+                self.output.unanswered.push((from, *number, None));
+            }
             Message::Freeze(freeze) => self.take_freeze(from, freeze),
             Message::FreezeConfirmed(request) => {
                 if let Some(done) = self.channels.freeze_confirmed(request, from) {
@@ -319,9 +323,11 @@ pub(crate) fn credited(
             payee.check_open()?;
             payee.moved(Side::Credit, amount)
         }
-        JournalKind::Transfer | JournalKind::Post | JournalKind::Opening | JournalKind::Order => {
-            payee.after_credit(amount)
-        }
+        JournalKind::Transfer
+        | JournalKind::Post
+        | JournalKind::Opening
+        | JournalKind::Order
+        | JournalKind::Transaction => payee.after_credit(amount),
     }
 }
 

@@ -53,6 +53,11 @@ impl Dispatch {
         }
     }
 
+    /// No payment at all: the key waits for its transaction.
+    pub(crate) fn for_transaction() -> Self {
+        Self { kind: JournalKind::Transaction, ..Self::until_answered(Currency::CNY) }
+    }
+
     /// No payment at all: the key waits for [`crate::Effect::Answer`].
     pub(crate) fn until_answered(currency: Currency) -> Self {
         let (kind, away) = (JournalKind::Order, Vec::new());
@@ -120,8 +125,9 @@ impl Ledger {
             open |= 1_u64.checked_shl(u32::from(away.leg)).unwrap_or(0);
             self.channels.pay(self.shard_of(&away.credit), dispatch.payment(transfer, away));
         }
-        let Dispatch { reverses, spent_by, .. } = dispatch;
-        let (returned, why) = (0, None);
+        let Dispatch { reverses, spent_by, kind, .. } = dispatch;
+        let returned = if kind == JournalKind::Transaction { Pending::TRANSACTION } else { 0 };
+        let why = None;
         let pending = Pending { scoped, fingerprint, open, returned, why, reverses, spent_by };
         self.keep_pending(transfer, pending);
     }

@@ -9,11 +9,12 @@ use crate::collections::prefetch::prefetch;
 use crate::directory::LevelUnknown;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
-use crate::model::batch::{Batch, BatchError};
+use crate::model::batch::{Batch, BatchError, Command};
 use crate::model::groups::GroupId;
-use crate::model::id::Time;
+use crate::model::id::{AccountId, Time};
 use crate::model::outcome::{Decided, Said};
 use crate::model::slots::Slot;
+use crate::transactions::direct::{self, Neighbours};
 
 /// A log entry, dealt out to the shards of a group. A shard is known by its *place* in the group. The buffers serve entry after entry.
 #[derive(Debug)]
@@ -29,12 +30,16 @@ struct Part {
     batch: Batch,
     /// The accounts that other shards may pay directly.
     payees: Vec<Place>,
+    /// How many of its accounts the transactions of other shards name.
+    legs: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Route {
     own: usize,
     payee: Option<usize>,
+    /// Whether it is a transaction with legs on other shards, all of them in this group.
+    is_transaction: bool,
 }
 
 /// A shard that takes part in a joint step.
@@ -60,7 +65,7 @@ impl GroupEntry {
     /// Empty buffers for a group.
     #[must_use]
     pub fn new(group: GroupId) -> Self {
-        let part = |_| Part { batch: Batch::empty(Time(0)), payees: Vec::new() };
+        let part = |_| Part { batch: Batch::empty(Time(0)), payees: Vec::new(), legs: 0 };
         Self { group, parts: group.shards().map(part).collect(), routes: Vec::new() }
     }
 
@@ -80,16 +85,27 @@ impl GroupEntry {
         for part in parts.iter_mut() {
             part.batch.reset(at);
             part.payees.clear();
+            part.legs = 0;
         }
         Batch::decode_records(records, count, |request, fingerprint| {
-            let mut route =
-                Route { own: place_of(request.command.subject()).unwrap_or(0), payee: None };
+            let own = place_of(request.command.subject()).unwrap_or(0);
+            let mut route = Route { own, payee: None, is_transaction: false };
             if parts.len() > 1
                 && let Some(payee) = any.direct_payee(&request.command)
             {
                 route.payee = place_of(payee.to_u128()).filter(|place| *place != route.own);
                 if let Some(part) = route.payee.and_then(|place| parts.get_mut(place)) {
                     part.payees.push(Place::of(&payee));
+                }
+            } else if parts.len() > 1
+                && named_accounts(&request.command).all(|it| place_of(it.to_u128()).is_some())
+            {
+                let places =
+                    named_accounts(&request.command).filter_map(|it| place_of(it.to_u128()));
+                for place in places.filter(|place| *place != own) {
+                    let part = parts.get_mut(place).expect("a place in the group");
+                    part.legs = part.legs.saturating_add(1);
+                    route.is_transaction = true;
                 }
             }
             parts
@@ -116,8 +132,8 @@ impl GroupEntry {
     /// How many requests run on a shard or may pay it. A shard with any must take part.
     #[must_use]
     pub fn work(&self, place: usize) -> usize {
-        let Part { batch, payees } = self.part(place);
-        batch.requests().len().saturating_add(payees.len())
+        let Part { batch, payees, legs } = self.part(place);
+        batch.requests().len().saturating_add(payees.len()).saturating_add(*legs)
     }
 
     fn part(&self, place: usize) -> &Part {
@@ -167,6 +183,9 @@ impl GroupEntry {
         // The shards share the processor's caches, so each looks less far ahead.
         let ahead = if self.parts.len() > 1 { PREFETCHED / 16 } else { PREFETCHED };
         let (own, neighbour) = match route.payee {
+            None if route.is_transaction => {
+                return Ok(self.apply_transaction(position, route.own, shards));
+            }
             None => (shards.get_mut(route.own).expect(TAKES_PART), None),
             Some(place) => {
                 let [own, payee] = shards.get_disjoint_mut([route.own, place]).expect(TAKES_PART);
@@ -189,6 +208,55 @@ impl GroupEntry {
         let said = own.ledger.apply_once(position, request, own.fetched, neighbour);
         own.ledger.unknown_level.map_or(Ok(said), Err)
     }
+
+    /// Applies a transaction [directly](direct), unless a message is on its way between its shards.
+    #[inline(never)]
+    fn apply_transaction(
+        &self,
+        position: u16,
+        place: usize,
+        shards: &mut [Option<Participant<'_>>],
+    ) -> Said {
+        let own = shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART);
+        let item = self.batch(place).item(own.requests).expect("each route has its request");
+        own.requests = own.requests.saturating_add(1);
+        let (coordinator, fetched) = (own.ledger.books.shard, own.fetched);
+        let mut group = Group { first: self.group.first(), shards };
+        let own = group.get(coordinator);
+        let peers = named_accounts(&item.0.command).map(|account| own.shard_of(&account));
+        if peers.filter(|it| *it != coordinator).all(|it| own.is_settled_with(group.get(it))) {
+            direct::apply(&mut group, (coordinator, position), item, fetched)
+        } else {
+            group.ledger(coordinator).apply_once(position, item, fetched, None)
+        }
+    }
+}
+
+/// The participants of a joint step, by their shards' numbers.
+struct Group<'a, 'b> {
+    first: u16,
+    shards: &'a mut [Option<Participant<'b>>],
+}
+
+impl Group<'_, '_> {
+    fn get(&self, shard: u16) -> &Ledger {
+        let place = usize::from(shard.wrapping_sub(self.first));
+        self.shards.get(place).and_then(Option::as_ref).expect(TAKES_PART).ledger
+    }
+}
+
+impl Neighbours for Group<'_, '_> {
+    fn ledger(&mut self, shard: u16) -> &mut Ledger {
+        let place = usize::from(shard.wrapping_sub(self.first));
+        self.shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART).ledger
+    }
+}
+
+/// The accounts in the legs of a transaction's request. Other commands have none.
+fn named_accounts(command: &Command) -> impl Iterator<Item = AccountId> {
+    let legs =
+        if let Command::Transaction { action, .. } = command.bare() { action.legs() } else { &[] };
+    legs.iter().flat_map(|leg| [leg.debit, leg.credit])
 }
 
 /// The next items to prefetch, once those before them are done. `ahead` is a power of two.

@@ -141,6 +141,8 @@ impl Ledger {
         } else if let Command::Act { order, .. } = command {
             let is_refund = ObjectType::of_order(*order) == Some(ObjectType::Charge);
             Some((transfer, if is_refund { ObjectType::Refund } else { ObjectType::Transfer }))
+        } else if let Command::Transaction { action, .. } = command {
+            action.creates().then_some((transfer, ObjectType::Transfer))
         } else {
             let is_transfer = matches!(
                 command,

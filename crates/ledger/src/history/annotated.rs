@@ -52,7 +52,7 @@ impl Annotated {
     #[must_use]
     pub fn parent(self) -> Parent {
         let (family, owner) = match self {
-            Self::Transfer(transfer) => (OF_TRANSFER, packed(transfer)),
+            Self::Transfer(transfer) => (OF_TRANSFER, transfer.packed()),
             Self::Hold(hold) => (OF_HOLD, hold.to_u128()),
             Self::Account(account) | Self::Opening(account) => (OF_PAYEE, account.to_u128()),
             Self::Order(order) => (OF_PAYEE, order.to_u128()),
@@ -72,13 +72,9 @@ impl Annotated {
     #[must_use]
     pub fn span(self) -> Option<Parent> {
         let Self::Transfer(TransferId { shard, index, .. }) = self else { return None };
-        let owner = packed(TransferId { shard, index: index >> SPAN_BITS, position: 0 });
+        let owner = TransferId { shard, index: index >> SPAN_BITS, position: 0 }.packed();
         Some(Parent { family: SPANS, owner })
     }
-}
-
-pub(crate) fn packed(TransferId { shard, index, position }: TransferId) -> u128 {
-    u128::from(shard) << 80 | u128::from(index) << 16 | u128::from(position)
 }
 
 /// An annotation and its author.

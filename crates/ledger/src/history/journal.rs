@@ -39,15 +39,22 @@ pub enum JournalKind {
     Order,
     /// Money from an order, back with whoever had paid it. No freeze stops it.
     Refund,
+    /// One shard's part of a transaction. From feature level 3.
+    Transaction,
 }
 
 impl JournalKind {
-    /// Whether a reversal may undo it.
+    /// Whether [`crate::Command::Reverse`] may undo it.
     #[must_use]
     pub const fn is_reversible(self) -> bool {
         match self {
             Self::Transfer | Self::Post => true,
-            Self::Opening | Self::Reversal | Self::Return | Self::Order | Self::Refund => false,
+            Self::Opening
+            | Self::Reversal
+            | Self::Return
+            | Self::Order
+            | Self::Refund
+            | Self::Transaction => false,
         }
     }
 }

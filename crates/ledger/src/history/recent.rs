@@ -297,6 +297,7 @@ impl Chunk {
             | JournalKind::Post
             | JournalKind::Return
             | JournalKind::Order
+            | JournalKind::Transaction
             | JournalKind::Refund => None,
         };
         Links { reverses, remote: self.remote(row).copied() }

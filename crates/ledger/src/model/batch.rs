@@ -36,6 +36,7 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::model::key::{Key, Operation, ScopedKey};
 use crate::orders::product::{Input, Products};
+use crate::transactions::command::TransactionAction;
 use crate::treasury::income::IncomePayout;
 
 /// Requests in one batch at the most: where the price of a log entry has become small, and its delay has not yet.
@@ -292,6 +293,13 @@ pub enum Command {
         /// What to pay.
         payout: Box<IncomePayout>,
     },
+    /// Creates, posts, voids or reverses a transaction. [`TransactionAction::command`] makes one. Needs feature level 3.
+    Transaction {
+        /// An id in a slot of the coordinator.
+        subject: u128,
+        /// What to do.
+        action: Box<TransactionAction>,
+    },
     /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
     #[cfg(next_level)]
     Extend {
@@ -356,6 +364,7 @@ impl Command {
             Self::Report { .. } | Self::Backfill { .. } => Operation::Report,
             Self::Make { .. } => Operation::Make,
             Self::Act { .. } | Self::SetMetadata { .. } | Self::SetLimit { .. } => Operation::Act,
+            Self::Transaction { action, .. } => action.operation(),
             Self::Deny { operation, .. } => *operation,
             Self::Allow(allowed) => allowed.operation,
             Self::Attached(attached) => attached.operation,
@@ -397,6 +406,7 @@ impl Command {
             | Self::SetMetadata { .. }
             | Self::SetLimit { .. }
             | Self::PayIncome { .. }
+            | Self::Transaction { .. }
             | Self::OperatorFreeze { .. } => false,
             Self::Attached(attached) => attached.command.is_internal(),
             // Nobody is asked about anything else.
@@ -432,7 +442,8 @@ impl Command {
             }
             Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => LEVEL_3,
             Self::Direct { name: Name::ClosedThrough(_), .. }
-            | Self::Direct { record: Record::Date(_), .. } => LEVEL_3,
+            | Self::Direct { record: Record::Date(_), .. }
+            | Self::Transaction { .. } => LEVEL_3,
             Self::OperatorFreeze { .. }
             | Self::Backfill { .. }
             | Self::Audit { .. }
@@ -499,6 +510,7 @@ impl Command {
             | Self::SetMetadata { .. }
             | Self::SetLimit { .. }
             | Self::PayIncome { .. }
+            | Self::Transaction { .. }
             | Self::OperatorFreeze { .. } => false,
             Self::Allow(allowed) => allowed.command.asks_tables(),
             Self::Attached(attached) => attached.command.asks_tables(),
@@ -525,7 +537,7 @@ impl Command {
             | Self::Close { account } => account.to_u128(),
             Self::Transfer { debit, .. } | Self::Hold { debit, .. } => debit.to_u128(),
             Self::MultiTransfer { initiator, .. } => initiator.to_u128(),
-            Self::Deny { subject, .. } => *subject,
+            Self::Deny { subject, .. } | Self::Transaction { subject, .. } => *subject,
             Self::Allow(allowed) => allowed.subject,
             Self::Attached(attached) => attached.subject,
             Self::Defer(deferred) => deferred.payer.to_u128(),

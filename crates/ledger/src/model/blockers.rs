@@ -11,7 +11,7 @@ pub enum Blocker {
     Balance,
     /// It has active holds.
     Holds,
-    /// What it has paid to other shards has not arrived there yet, and may come back.
+    /// What it has paid to other shards may still come back, or a prepared transaction names it.
     Payments,
     /// Its own charges that are unpaid or not yet settled.
     Charges,

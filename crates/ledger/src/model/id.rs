@@ -243,6 +243,13 @@ pub struct TransferId {
     pub position: u16,
 }
 
+impl TransferId {
+    /// Its three numbers as one, of 96 bits.
+    pub(crate) fn packed(self) -> u128 {
+        u128::from(self.shard) << 80 | u128::from(self.index) << 16 | u128::from(self.position)
+    }
+}
+
 impl fmt::Display for TransferId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "tr_{}-{}-{}", self.shard, self.index, self.position)

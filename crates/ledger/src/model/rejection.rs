@@ -21,6 +21,8 @@ use crate::model::limit::Limit;
 use crate::model::service_order_state::ServiceOrderState;
 use crate::model::service_stage::ServiceStage;
 use crate::model::value_date::ValueDate;
+use crate::transactions::command::LegCause;
+use crate::transactions::record::TransactionState;
 
 generate::rejections! {
     /// A deterministic "no". Each variant says what its reader can do about it.
@@ -75,7 +77,7 @@ generate::rejections! {
         BalanceLimit,
         #[code("LEGS_TOO_FAR", 10, PRECONDITION)]
         #[error("the legs are on several slots or shards")]
-        #[action("Split the request. All debited accounts must be co-located (opened with the same `owner`), and a reversal needs every leg on one shard.")]
+        #[action("Use a transaction, or `CreateTransferReversal` for a reversal. In a multi-leg transfer, all debited accounts must be co-located (opened with the same `owner`), and `ReverseTransfer` needs every leg on one shard.")]
         LegsTooFar,
         #[code("HOLD_NOT_FOUND", 11, NOT_FOUND)]
         #[error("no such hold")]
@@ -108,11 +110,11 @@ generate::rejections! {
         TransferNotFound,
         #[code("ALREADY_REVERSED", 17, PRECONDITION)]
         #[error("the transfer was reversed before")]
-        #[action("Do not retry. A transfer can be reversed only once.")]
+        #[action("Read the transfer or transaction. If only a part was reversed, reverse the rest with `ReverseTransaction`.")]
         AlreadyReversed,
         #[code("NOT_REVERSIBLE", 18, PRECONDITION)]
         #[error("this kind of journal cannot be reversed")]
-        #[action("Make a new transfer instead. Only a transfer or posted hold that reached an account of your tenant can be reversed.")]
+        #[action("Reverse a posted transaction with `ReverseTransaction`, and void a held one. Otherwise make a new transfer: only a transfer or posted hold that reached an account of your tenant can be reversed.")]
         NotReversible,
         #[code("TRANSFER_TOO_OLD", 19, PRECONDITION)]
         #[error("the transfer is past retention")]
@@ -809,6 +811,43 @@ generate::rejections! {
             date: ValueDate,
             /// Today's date in UTC+8.
             today: ValueDate,
+        },
+        #[code("LEG_REJECTED", 560, PRECONDITION)]
+        #[error("leg {leg} was rejected with {cause}, so no leg was posted")]
+        #[action("Look up the code in `cause`, correct the leg or its account, and retry with a new idempotency key. Legs count from 0.")]
+        LegRejected {
+            /// The leg's index, from 0. In a reversal, that of the original's leg.
+            leg: u64,
+            /// The code that a transfer would have got.
+            cause: LegCause,
+        },
+        #[code("TRANSACTION_NOT_FOUND", 561, NOT_FOUND)]
+        #[error("no such transaction")]
+        #[action("Check the name. Rejected transactions and those of other tenants are also reported as not found.")]
+        TransactionNotFound,
+        #[code("TRANSACTION_ENDED", 562, PRECONDITION)]
+        #[error("the transaction is {state}, and only a held one can be posted or voided")]
+        #[action("Do not retry. To undo a posted transaction, reverse it.")]
+        TransactionEnded {
+            /// Its state.
+            state: TransactionState,
+        },
+        #[code("TRANSACTION_BUSY", 563, PRECONDITION)]
+        #[error("another request is posting the transaction")]
+        #[action("Read the transaction in a moment. If it is still held, retry with a new idempotency key.")]
+        TransactionBusy,
+        #[code("TRANSACTION_TIMED_OUT", 564, PRECONDITION)]
+        #[error("a shard did not answer within 30 seconds, so no leg was posted")]
+        #[action("Retry with a new idempotency key once all shards have a leader.")]
+        TransactionTimedOut,
+        #[code("REVERSAL_EXCEEDED", 565, PRECONDITION)]
+        #[error("{left} minor units are left to reverse, {requested} requested")]
+        #[action("Read what has been reversed of each leg, and ask for no more than the rest, with a new idempotency key.")]
+        ReversalExceeded {
+            /// What has not been reversed, in minor units.
+            left: u64,
+            /// What was asked for, in minor units.
+            requested: u64,
         },
     }
 }

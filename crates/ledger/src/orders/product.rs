@@ -204,6 +204,16 @@ pub trait EventRules {
         None
     }
 
+    /// The event of a held transaction that has reached a state, for its first payer.
+    fn transaction(
+        &self,
+        _id: TransferId,
+        _state: crate::TransactionState,
+        _payer: AccountId,
+    ) -> Option<Report> {
+        None
+    }
+
     /// A transfer's posting as an event. It is made on each read, and never stored.
     fn posted(&self, _posting: &Posting, _transfer: TransferId) -> Vec<u8> {
         Vec::new()

@@ -131,6 +131,7 @@ impl Standing {
                 | Message::Treasury(_)
                 | Message::Annotation(_)
                 | Message::Order(_)
+                | Message::Transaction(_)
                 | Message::Notice(_) => None,
             },
         )
@@ -152,6 +153,7 @@ impl Standing {
             | Message::Treasury(_)
             | Message::Annotation(_)
             | Message::Order(_)
+            | Message::Transaction(_)
             | Message::Notice(_) => None,
         })
     }
@@ -166,6 +168,12 @@ pub fn parts(standings: &BTreeMap<u16, Standing>) -> BTreeMap<u16, Cut> {
             let applied = standing.inbox(*peer);
             for (_, payment) in other.payments(*number).filter(|(number, _)| *number > applied) {
                 part.arrives(*peer, payment.currency, payment.amount.minor());
+            }
+            for (_, message) in other.kept(*number).filter(|(number, _)| *number > applied) {
+                let Message::Transaction(message) = message else { continue };
+                for (currency, minor) in message.money() {
+                    part.arrives(*peer, *currency, *minor);
+                }
             }
             let refused: Vec<u64> = other
                 .answers(standing)

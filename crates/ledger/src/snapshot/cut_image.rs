@@ -34,6 +34,8 @@ pub struct CutImage {
     accounts: Vec<Arc<Page<StoredAccount>>>,
     holds: Vec<Arc<Page<Hold>>>,
     limits: Limits,
+    /// What transactions hold, by account. They are not among the holds, so the image shows it as not held.
+    prepared: BTreeMap<AccountId, u64>,
     order: OnceLock<Order>,
 }
 
@@ -52,8 +54,9 @@ impl CutImage {
         accounts: Vec<Arc<Page<StoredAccount>>>,
         holds: Vec<Arc<Page<Hold>>>,
         limits: Limits,
+        prepared: BTreeMap<AccountId, u64>,
     ) -> Self {
-        Self { number, at, accounts, holds, limits, order: OnceLock::new() }
+        Self { number, at, accounts, holds, limits, prepared, order: OnceLock::new() }
     }
 
     /// The cut's number.
@@ -77,6 +80,8 @@ impl CutImage {
         let begin = accounts.partition_point(|row| read(row).map(|account| account.id) <= after);
         let page = accounts.iter().skip(begin).take(limit).filter_map(read);
         page.map(|account| {
+            let prepared = self.prepared.get(&account.id).copied().unwrap_or(0);
+            let account = Account { held: account.held.saturating_sub(prepared), ..account };
             let released = expired.get(&account.id).map_or(&[][..], Vec::as_slice);
             released.iter().fold(account, |account, minor| account.after_release(*minor, true))
         })

@@ -73,7 +73,7 @@ impl Cut {
     }
 
     /// Money that was on its way from a peer, beside what is known.
-    pub(crate) fn arrives(&mut self, peer: u16, currency: Currency, minor: u64) {
+    pub(crate) fn arrives(&mut self, peer: u16, currency: Currency, minor: impl Into<i128>) {
         add(&mut self.arriving, (peer, currency), minor);
     }
 
@@ -257,7 +257,7 @@ impl Cuts {
     }
 
     /// A payment has come from a peer.
-    pub(crate) fn arrived(&mut self, peer: u16, currency: Currency, minor: u64) {
+    pub(crate) fn arrived(&mut self, peer: u16, currency: Currency, minor: impl Into<i128> + Copy) {
         self.note(peer, |cut| add(&mut cut.arriving, (peer, currency), minor));
     }
 
@@ -287,9 +287,9 @@ impl Cuts {
     }
 }
 
-fn add(sums: &mut Sums, to: (u16, Currency), minor: u64) {
+fn add(sums: &mut Sums, to: (u16, Currency), minor: impl Into<i128>) {
     let sum = sums.entry(to).or_default();
-    *sum = sum.saturating_add(i128::from(minor));
+    *sum = sum.saturating_add(minor.into());
 }
 
 /// The groups from 0 up to and without `end` that a cut goes to from one of them.

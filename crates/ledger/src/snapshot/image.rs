@@ -33,6 +33,7 @@ use crate::orders::order::Order;
 use crate::orders::sent::SentOrder;
 use crate::query::lists::{LiveEntry, Migration};
 use crate::snapshot::cuts::Cuts;
+use crate::transactions::open::Transactions;
 use crate::treasury::overdraft::Limits;
 use crate::value_dates::adjustments::Unindexed;
 
@@ -92,6 +93,7 @@ pub struct Image {
     bucket_freezes: Arc<BTreeMap<(AccountId, TenantId), FreezeScope>>,
     channels: Vec<(u16, Channel)>,
     pending: Vec<(TransferId, Pending)>,
+    transactions: Transactions,
     cuts: Cuts,
     chain: Chain,
     dormant_debt: Totals,
@@ -140,6 +142,7 @@ impl Ledger {
                 .map(|(peer, channel)| (peer, channel.clone()))
                 .collect(),
             pending: self.channels.all_pending(),
+            transactions: self.transactions.clone(),
             cuts: self.cuts.clone(),
             chain: self.chain.clone(),
             dormant_debt: self.dormant_debt.clone(),
@@ -246,6 +249,7 @@ impl Image {
             .chain(self.sent_pages())
             .chain(unindexed)
             .chain(self.limit_pages())
+            .chain(self.transaction_pages())
             .chain(waiting)
             .chain(debt.map(|debt| (page_name(b'x', 0), page_bytes(debt))))
             .chain(self.dormancy_pages())
@@ -260,6 +264,11 @@ impl Image {
             (!page.is_empty()).then(|| (page_name(b'z', number), page_bytes(&page)))
         });
         count.map(|count| (page_name(b'y', 0), page_bytes(&count))).into_iter().chain(deadlines)
+    }
+
+    fn transaction_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+        let pages = (0_u32..).zip(self.transactions.pages());
+        pages.map(|(number, page)| (page_name(b't', number), page_bytes(&page)))
     }
 
     fn mailbox_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
@@ -510,6 +519,7 @@ impl Restore {
                 }
             }
             Some(b'u') => self.ledger.unindexed.extend(read_page::<Vec<(PostingKey, _)>>(value)?),
+            Some(b't') => self.ledger.transactions.restore(read_page(value)?),
             Some(b'y') => self.ledger.dormant_orders = read_page(value)?,
             Some(b'z') => {
                 for (start, stack) in read_page::<Vec<_>>(value)? {

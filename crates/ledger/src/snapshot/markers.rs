@@ -80,8 +80,14 @@ impl Ledger {
             return;
         }
         let (accounts, holds) = (self.accounts.image(), self.holds.image());
-        self.cut_image =
-            Some(Arc::new(CutImage::new((number, self.now), accounts, holds, self.limits.clone())));
+        let prepared = self.transactions.held().collect();
+        self.cut_image = Some(Arc::new(CutImage::new(
+            (number, self.now),
+            accounts,
+            holds,
+            self.limits.clone(),
+            prepared,
+        )));
     }
 
     /// Lets go of an image that has been there long enough.

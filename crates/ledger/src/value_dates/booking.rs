@@ -8,7 +8,6 @@ use crate::codec;
 use crate::cross_shard::channels::Payment;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::directory::{Directory, LEVEL_3, Name, Record};
-use crate::history::annotated::packed;
 use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
 use crate::history::cold::{ColdName, ColdRecord};
 use crate::history::fetched::Fetched;
@@ -29,7 +28,7 @@ pub(crate) struct Dated {
 
 impl Dated {
     fn parent(transfer: TransferId) -> Parent {
-        Parent { family: Family(190), owner: packed(transfer) }
+        Parent { family: Family(190), owner: transfer.packed() }
     }
 
     /// A payment names its tenant in its origin. One that may go to any tenant counts as agreed

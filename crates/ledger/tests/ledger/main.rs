@@ -25,6 +25,7 @@ mod scripts;
 mod state_cuts;
 mod statements;
 mod steps;
+mod transactions;
 mod value_dates;
 mod whole_cuts;
 

@@ -185,6 +185,7 @@ fn settled() -> Message {
 }
 
 /// A command that is not named here does not compile: give it a sample above.
+#[expect(clippy::too_many_lines, reason = "a table: one arm for each command")]
 fn name(command: &Command) -> &'static str {
     match command {
         Command::Open { opening: None, .. } => "open",
@@ -250,6 +251,10 @@ fn name(command: &Command) -> &'static str {
         Command::SetLimit { .. } => "set-limit",
         Command::PayIncome { .. } => "pay-income",
         Command::Deliver { message: Some((_, Message::Treasury(_))), .. } => "deliver-treasury",
+        Command::Transaction { .. } => "transaction",
+        Command::Deliver { message: Some((_, Message::Transaction(_))), .. } => {
+            "deliver-transaction"
+        }
         Command::OperatorFreeze { .. } => "operator-freeze",
         #[cfg(next_level)]
         Command::Extend { .. } => "extend",

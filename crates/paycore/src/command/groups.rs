@@ -9,7 +9,16 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Accounts", &["account", "alias", "asset", "balance", "statement", "period", "bill", "list"]),
     (
         "Transfers",
-        &["transfer", "multi-transfer", "get-transfer", "hold", "reverse", "lookup", "import"],
+        &[
+            "transfer",
+            "transaction",
+            "multi-transfer",
+            "get-transfer",
+            "hold",
+            "reverse",
+            "lookup",
+            "import",
+        ],
     ),
     (
         "Payment products",

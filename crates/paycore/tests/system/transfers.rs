@@ -11,6 +11,7 @@ mod by_name;
 mod list;
 mod page_time;
 mod splits;
+mod transactions;
 
 use client::{
     AccountId, Amount, Client, Currency, Error, Leg, ListPage, ListQuery, Money, Posted, Request,

@@ -11,6 +11,7 @@ mod consent;
 mod operations;
 mod race;
 mod table;
+mod transactions;
 
 use client::{AccountId, Client, Currency, Freshness, Money, Request};
 

@@ -38,6 +38,8 @@ pub enum Made {
     Charge(ChargeId),
     /// A card that was bound to an account.
     Card(AccountId, CardId),
+    /// A transaction: the one that was posted or voided, or else the one that the request is.
+    Transaction(Option<ledger::TransferId>),
 }
 
 impl Made {
@@ -54,6 +56,7 @@ impl Made {
             Self::Repayment(id) => repayment_name(id),
             Self::RepaymentIn(slot) => repayment_name(by.made(AccountKind::Repayment, slot).into()),
             Self::Charge(id) => charge_name(id),
+            Self::Transaction(id) => super::transaction_name(id.unwrap_or(by.transfer)),
             Self::Card(account, id) => card_name(account, id),
         }
     }

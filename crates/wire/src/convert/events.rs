@@ -143,6 +143,9 @@ fn with_details(
         | EventKind::OfferExpired { amount } => {
             v1::Event { amount: money(amount.minor()), ..shown }
         }
+        EventKind::Transaction { id, .. } => {
+            v1::Event { subject: super::transaction_name(id), ..shown }
+        }
         EventKind::Hold { hold, amount, .. } => {
             v1::Event { subject: hold_name(hold), amount: money(amount.minor()), ..shown }
         }
@@ -263,6 +266,7 @@ fn word(event_kind: &EventKind) -> String {
         EventKind::Hold { change: HoldChange::Released, .. } => "hold.released",
         EventKind::Hold { change: HoldChange::Expired, .. } => "hold.expired",
         EventKind::Hold { change: HoldChange::Extended, .. } => "hold.extended",
+        EventKind::Transaction { state, .. } => return format!("transaction.{state}"),
         EventKind::ChargeCreated { .. } => "charge.created",
         EventKind::EnvelopeCreated { .. } => "envelope.created",
         EventKind::OfferCreated { .. } => "offer.created",

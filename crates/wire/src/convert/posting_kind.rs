@@ -28,6 +28,7 @@ impl PostingKind {
             JournalKind::Reversal => v1::JournalKind::Reversal,
             JournalKind::Return => v1::JournalKind::Return,
             JournalKind::Refund => v1::JournalKind::Refund,
+            JournalKind::Transaction => return Self::added("transaction"),
             JournalKind::Order => return Self::of_order(counter),
         })
     }

@@ -163,7 +163,7 @@ fn named_hold(fields: &mut Fields<'_>, name: &str, debit: Option<AccountId>) -> 
     Some(hold)
 }
 
-fn read_ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>) -> Option<u64> {
+pub(super) fn read_ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>) -> Option<u64> {
     let read = ttl.and_then(whole_ms);
     read.filter(|ms| (1..=HOLD_MS_MAX).contains(ms)).or_else(|| {
         fields.wrong("ttl", invalid::ttl(ttl, "400 days"));

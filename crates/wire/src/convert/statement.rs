@@ -101,6 +101,7 @@ impl From<&Posting> for cluster::Posting {
             JournalKind::Return => cluster::JournalKind::Return,
             JournalKind::Order => cluster::JournalKind::Order,
             JournalKind::Refund => cluster::JournalKind::Refund,
+            JournalKind::Transaction => cluster::JournalKind::Transaction,
         };
         Self {
             index: posting.key.index,
@@ -128,6 +129,7 @@ fn get_posting(posting: &cluster::Posting, account: AccountId) -> Option<Posting
         cluster::JournalKind::Return => JournalKind::Return,
         cluster::JournalKind::Order => JournalKind::Order,
         cluster::JournalKind::Refund => JournalKind::Refund,
+        cluster::JournalKind::Transaction => JournalKind::Transaction,
     };
     Some(Posting {
         key: PostingKey {

@@ -1,8 +1,8 @@
 //! Transfers as one tenant sees them, and reversals that give only a transfer's name.
 
 use ledger::{
-    AccountId, AccountKind, Annotation, BookedJournal, BookedLeg, Command, Currency, OrderId, Slot,
-    TenantId, TransferId,
+    AccountId, AccountKind, Annotation, BookedJournal, BookedLeg, Command, Currency, OrderId,
+    Reversed, Slot, TenantId, TransactionLeg, TransferId,
 };
 
 use super::fields::Fields;
@@ -21,6 +21,8 @@ pub struct TransferView {
     pub legs: Vec<LegView>,
     /// The transfer that reversed it.
     pub reversed_by: Option<TransferId>,
+    /// The latest transactions that reverse it, newest first.
+    pub reversals: Vec<Reversed>,
     /// The order that made or took it on the payer's shard, if that is known.
     order: Option<OrderId>,
 }
@@ -37,6 +39,8 @@ pub struct LegView {
     /// Whether the money has arrived.
     pub state: LegState,
     booked: BookedLeg,
+    /// Its index in the journal.
+    place: usize,
 }
 
 impl TransferView {
@@ -48,17 +52,23 @@ impl TransferView {
     ) -> Option<Self> {
         let TransferRecord { journal, states, mut reversed_by } = record;
         let (order, mut legs) = (Self::order_of(&journal), Vec::new());
-        for (&booked, state) in journal.legs.iter().zip(states) {
+        for (place, (&booked, state)) in journal.legs.iter().zip(states).enumerate() {
             let remote = remote_payee(&booked).and_then(&payee_record);
             reversed_by = reversed_by.or(remote.and_then(|payee| payee.reversed_by));
             let owner = booked.credit.owner().or(remote.and_then(|payee| payee.owner));
             let is_payee_own = owner == Some(tenant);
             if booked.debit.owner() == Some(tenant) || (is_payee_own && state != LegState::Returned)
             {
-                legs.push(LegView::new(booked, state, order, is_payee_own));
+                legs.push(LegView { place, ..LegView::new(booked, state, order, is_payee_own) });
             }
         }
-        (!legs.is_empty()).then_some(Self { journal, legs, reversed_by, order })
+        (!legs.is_empty()).then_some(Self {
+            journal,
+            legs,
+            reversed_by,
+            reversals: Vec::new(),
+            order,
+        })
     }
 
     /// The view of a tenant that has no account in the transfer, but owns these of its orders.
@@ -81,7 +91,13 @@ impl TransferView {
         if legs.is_empty() {
             legs = internal.into_iter().map(LegView::between_system_accounts).collect();
         }
-        (!legs.is_empty()).then_some(Self { journal, legs, reversed_by, order })
+        (!legs.is_empty()).then_some(Self {
+            journal,
+            legs,
+            reversed_by,
+            reversals: Vec::new(),
+            order,
+        })
     }
 
     /// The order that made or took a journal on its own shard. A leg to another shard names only its payee.
@@ -95,6 +111,31 @@ impl TransferView {
     #[must_use]
     pub fn state(&self) -> LegState {
         self.legs.iter().map(|leg| leg.state).fold(LegState::Posted, Ord::max)
+    }
+
+    /// All legs of its journal, by their payers and payees.
+    #[must_use]
+    pub fn paid_legs(&self) -> Vec<TransactionLeg> {
+        let legs = self.journal.legs.iter().map(|leg| TransactionLeg {
+            debit: leg.debit.account,
+            credit: leg.party(&leg.credit),
+            amount: leg.amount,
+            currency: leg.currency,
+        });
+        legs.collect()
+    }
+
+    /// How much of a leg has been reversed, in minor units.
+    fn reversed(&self, leg: &LegView) -> u64 {
+        let in_parts = self.reversals.first().and_then(|newest| newest.totals.get(leg.place));
+        self.reversed_by.map_or(in_parts.copied().unwrap_or(0), |_| leg.booked.amount.minor())
+    }
+
+    /// The reversal that left nothing of its visible legs.
+    fn last_reversal(&self) -> Option<TransferId> {
+        let mut paid = self.legs.iter().filter(|leg| leg.state != LegState::Returned);
+        let is_whole = paid.all(|leg| self.reversed(leg) == leg.booked.amount.minor());
+        self.reversed_by.or(self.reversals.first().filter(|_| is_whole).map(|newest| newest.by))
     }
 
     /// The public form.
@@ -111,10 +152,15 @@ impl TransferView {
             kind: kind.listed.into(),
             exact_kind: kind.exact.to_owned(),
             state: state(self.state()).into(),
-            legs: self.legs.iter().map(LegView::details).collect::<Result<_, _>>()?,
+            legs: self
+                .legs
+                .iter()
+                .map(|leg| leg.details(self.reversed(leg)))
+                .collect::<Result<_, _>>()?,
             create_time: Some(timestamp(at)),
             reverses: reverses.map(transfer_name).unwrap_or_default(),
-            reversed_by: self.reversed_by.map(transfer_name).unwrap_or_default(),
+            reversed_by: self.last_reversal().map(transfer_name).unwrap_or_default(),
+            reversals: self.reversals.iter().map(|it| super::transaction_name(it.by)).collect(),
             memo,
             metadata,
             order_resource: String::new(),
@@ -129,7 +175,7 @@ impl LegView {
     fn new(booked: BookedLeg, state: LegState, order: Option<OrderId>, is_payee_own: bool) -> Self {
         let paying_order = order.filter(|_| booked.debit.owner().is_none());
         let payer = paying_order.map_or(booked.debit.account, OrderId::payee);
-        Self { payer, payee: booked.party(&booked.credit), is_payee_own, state, booked }
+        Self { payer, payee: booked.party(&booked.credit), is_payee_own, state, booked, place: 0 }
     }
 
     const fn between_system_accounts(self) -> Self {
@@ -141,12 +187,15 @@ impl LegView {
         if AccountKind::reserves(self.payer) { self.payer } else { self.payee }
     }
 
-    fn details(&self) -> Result<v1::LegDetails, Refusal> {
+    fn details(&self, reversed: u64) -> Result<v1::LegDetails, Refusal> {
         Ok(v1::LegDetails {
             debit_account: counter_name(self.payer),
             credit_account: counter_name(self.payee),
             amount: Some(money(self.booked.currency, self.booked.amount.minor().into())?),
             state: state(self.state).into(),
+            reversed: (reversed > 0)
+                .then(|| money(self.booked.currency, reversed.into()))
+                .transpose()?,
         })
     }
 }

@@ -1,7 +1,8 @@
 //! Rejections as a number and two operands.
 
 use ledger::{
-    Blockers, Limit, Refusal, Rejection, ServiceOrderState, ServiceStage, Time, ValueDate,
+    Blockers, LegCause, Limit, Refusal, Rejection, ServiceOrderState, ServiceStage, Time,
+    TransactionState, ValueDate,
 };
 
 /// What a rejection says besides its name, as it travels.
@@ -94,7 +95,27 @@ macro_rules! named_operands {
     )*};
 }
 
-named_operands!(Limit, ServiceOrderState, ServiceStage);
+named_operands!(Limit, ServiceOrderState, ServiceStage, TransactionState);
+
+/// In metadata its code. Its side is a key of its own.
+impl Operand for LegCause {
+    fn to_word(&self) -> u64 {
+        u64::from(self.number) << 1 | u64::from(self.is_credit)
+    }
+
+    fn from_word(word: u64) -> Self {
+        Self { number: u16::try_from(word >> 1).unwrap_or(0), is_credit: word & 1 == 1 }
+    }
+
+    fn to_text(&self) -> String {
+        self.code().to_owned()
+    }
+
+    fn from_text(text: &str) -> Option<Self> {
+        let (number, _) = Rejection::CODES.iter().find(|(_, code)| *code == text)?;
+        Some(Self { number: *number, is_credit: false })
+    }
+}
 
 /// In metadata their names, with commas between.
 impl Operand for Blockers {
@@ -151,7 +172,12 @@ macro_rules! numbered {
                     ];)?
                 })*
             }
-            said.into_iter().flatten()
+            let side = if let Rejection::LegRejected { cause, .. } = rejection {
+                Some(("side", cause.side().to_owned()))
+            } else {
+                None
+            };
+            said.into_iter().flatten().chain(side)
         }
 
         /// The same rejection with the operands that are found under their names; `None` when one is missing, or is none.

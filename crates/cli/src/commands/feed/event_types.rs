@@ -29,6 +29,7 @@ const TYPES: &[(&str, &str)] = &[
     ("customer", "changed password_changed password_locked"),
     ("envelope", "created paid opened emptied expired closed"),
     ("hold", "placed posted released expired extended"),
+    ("transaction", "held posted voided expired"),
     ("offer", "created paid accepted returned expired closed"),
     (
         "repayment top_up withdrawal payment card_refund unasked unlisted clearing settlement",

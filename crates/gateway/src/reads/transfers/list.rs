@@ -114,12 +114,23 @@ impl TransferReader<'_> {
         for (sequence, id) in named {
             if let Some((view, annotation)) = found.get(&id)
                 && filter.matches(view, annotation)
+                && !self.is_later_payer(filter, view, shard)
                 && !self.is_later_leg(filter, view, sequence).await?
             {
                 rows.push((sequence, view.to_proto(annotation).map_err(refused)?));
             }
         }
         Ok(Slice { rows, scanned_to })
+    }
+
+    /// A transaction is paid on each shard that has one of its payers, and only the first payer's stands for it.
+    fn is_later_payer(self, filter: Filter<'_>, view: &TransferView, shard: u16) -> bool {
+        matches!(filter.source(), Source::Shard(TransferIndex::Paid))
+            && view
+                .journal
+                .legs
+                .first()
+                .is_some_and(|leg| self.shard_of(leg.debit.account) != shard)
     }
 
     /// Legs from another shard reach an account one by one, and only the first stands for its transfer.
@@ -164,7 +175,7 @@ impl TransferReader<'_> {
         names.ok_or_else(|| status::rejection(&Rejection::AccountNotFound, false))
     }
 
-    async fn names_with(
+    pub(super) async fn names_with(
         self,
         (key, value): (&str, &str),
         shard: u16,

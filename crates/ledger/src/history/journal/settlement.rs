@@ -101,7 +101,8 @@ impl Ledger {
     pub fn pending_transfers(&self, tenant: TenantId) -> impl Iterator<Item = TransferId> {
         self.channels.waiting().iter().filter_map(move |(transfer, pending)| {
             let key = pending.scoped;
-            (key.tenant == tenant && !key.operation.changes_freeze()).then_some(*transfer)
+            let is_transfer = !key.operation.changes_freeze() && !pending.awaits_transaction();
+            (key.tenant == tenant && is_transfer).then_some(*transfer)
         })
     }
 

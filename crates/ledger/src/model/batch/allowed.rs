@@ -78,6 +78,7 @@ const fn is_judged(command: &Command) -> bool {
         command,
         Command::Transfer { .. }
             | Command::MultiTransfer { .. }
+            | Command::Transaction { .. }
             | Command::Hold { .. }
             | Command::Act { .. }
     )

@@ -21,6 +21,17 @@ macro_rules! rejections {
         }
 
         impl $name {
+            /// Every rejection's number and code.
+            pub const CODES: &[(u16, &str)] = &[$($(($number, $code),)*)*];
+
+            /// Its number in a shard's replies. It never changes.
+            #[must_use]
+            pub const fn number(&self) -> u16 {
+                match self {
+                    $($(Self::$variant { .. } => $number,)*)*
+                }
+            }
+
             /// The public error code. It never changes.
             #[must_use]
             pub const fn code(&self) -> &'static str {

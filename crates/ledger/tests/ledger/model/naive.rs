@@ -165,9 +165,8 @@ impl State {
             Command::Close { account } => self.close(tenant, account),
             Command::Transfer { debit, credit, amount, currency } => {
                 let leg = Leg { debit: *debit, credit: *credit, amount: *amount };
-                self.pay(tenant, *currency, leg)?;
-                self.record(transfer, JournalKind::Transfer, &[leg], None);
-                Ok(())
+                let paid = self.pay(tenant, *currency, leg);
+                paid.map(|()| self.record(transfer, JournalKind::Transfer, &[leg], None))
             }
             Command::MultiTransfer { initiator, currency, legs } => {
                 if !legs.iter().any(|leg| leg.debit == *initiator) {
@@ -212,6 +211,7 @@ impl State {
             | Command::SetLimit { .. }
             | Command::PayIncome { .. }
             | Command::OperatorFreeze { .. }
+            | Command::Transaction { .. }
             | Command::Defer(_) => unreachable!("other test modules cover these"),
             #[cfg(next_level)]
             Command::Extend { .. } => unreachable!("`next_level.rs` has this"),
@@ -349,6 +349,7 @@ impl State {
             | JournalKind::Reversal
             | JournalKind::Return
             | JournalKind::Order
+            | JournalKind::Transaction
             | JournalKind::Refund => {
                 return Err(Rejection::NotReversible);
             }

@@ -375,6 +375,7 @@ fn change(command: &mut Command) {
         | Command::SetLimit { .. }
         | Command::PayIncome { .. }
         | Command::OperatorFreeze { .. }
+        | Command::Transaction { .. }
         | Command::Defer(_) => {}
         #[cfg(next_level)]
         Command::Extend { .. } => {}

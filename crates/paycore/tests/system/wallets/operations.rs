@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use client::{
     AccountId, AuthorizedPayment, CardId, ChargeId, ChargeRequest, Client, CustomerRequest, Error,
-    Leg, Money, NewEnvelope, NewOffer, NewPayment, NewRepayment, Payroll, Posted, Request, Split,
-    new_key,
+    Leg, Money, NewEnvelope, NewOffer, NewPayment, NewRepayment, NewReversal, NewTransaction,
+    Payroll, Posted, Request, Split, TransferId, new_key,
 };
 
 use super::fen;
@@ -33,6 +33,9 @@ pub(super) enum Call {
     Repayment(NewRepayment),
     Customer(CustomerRequest),
     Suspense(AccountId, String),
+    Transaction(NewTransaction, String),
+    ReverseTransaction(TransferId),
+    TransferReversal(TransferId),
 }
 
 impl Call {
@@ -51,6 +54,13 @@ impl Call {
             Self::Offer(new) => client.send_offer(new).await,
             Self::Repayment(new) => client.send_repayment(new).await,
             Self::Customer(request) => client.change_customer(request).await,
+            Self::Transaction(new, key) => client.create_transaction(new, key).await,
+            Self::ReverseTransaction(id) => {
+                client.reverse_transaction(*id, &NewReversal::default(), "back").await
+            }
+            Self::TransferReversal(id) => {
+                client.create_transfer_reversal(*id, &NewReversal::default(), "back").await
+            }
             Self::Suspense(wallet, key) => {
                 client.clear_suspense(("sim", key), (*wallet, true), key).await
             }
@@ -69,6 +79,21 @@ impl Scene<'_> {
                 let received = client.send(&Request::transfer(payee, wallet, money)).await.unwrap();
                 let reverse = Request::reverse_transfer(received.transfer, wallet);
                 (Some(AuthorizedPayment::to(payee, money)), Call::One(reverse))
+            }
+            "ReverseTransaction" => {
+                let new = NewTransaction::default().leg(payee, wallet, money);
+                let received = client.create_transaction(&new, &new_key()).await.unwrap();
+                (
+                    Some(AuthorizedPayment::to(payee, money)),
+                    Call::ReverseTransaction(received.transfer),
+                )
+            }
+            "CreateTransferReversal" => {
+                let received = client.send(&Request::transfer(payee, wallet, money)).await.unwrap();
+                (
+                    Some(AuthorizedPayment::to(payee, money)),
+                    Call::TransferReversal(received.transfer),
+                )
             }
             "PayCharge" => {
                 let charge = self.charge(payee, money).await;
@@ -136,6 +161,10 @@ impl Scene<'_> {
             "MultiTransfer" => {
                 (to_payee, Call::One(Request::multi_transfer(wallet, money.currency, &legs)))
             }
+            "CreateTransaction" => (
+                to_payee,
+                Call::Transaction(NewTransaction::default().leg(wallet, payee, money), key.clone()),
+            ),
             "PlaceHold" => (
                 to_payee,
                 Call::One(Request::place_hold(wallet, payee, money, Duration::from_secs(3_600))),

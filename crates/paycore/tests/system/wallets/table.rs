@@ -25,6 +25,9 @@ pub(super) const DEBITS: &[&str] = &[
     "SubmitBatch",
     "Session",
     "MultiTransfer",
+    "CreateTransaction",
+    "ReverseTransaction",
+    "CreateTransferReversal",
     "PlaceHold",
     "SubmitPayroll",
     "Pay",
@@ -88,8 +91,18 @@ async fn run(client: &Client, case: Case) {
     for (operation, units, call) in calls {
         let outcome = Box::pin(call.send(client)).await;
         let rejection = outcome.as_ref().err().and_then(client::Error::rejection);
-        let over = |left, limit| rejection == Some(Rejection::LimitExceeded { left, limit });
-        let fails_with = |code| outcome.as_ref().is_err_and(|error| error.code() == Some(code));
+        let leg_fails_with = |code: &str| {
+            outcome.as_ref().is_err_and(|error| {
+                error.to_string().contains(&format!("leg 0 was rejected with {code}"))
+            })
+        };
+        let over = |left, limit| {
+            rejection == Some(Rejection::LimitExceeded { left, limit })
+                || leg_fails_with("LIMIT_EXCEEDED")
+        };
+        let fails_with = |code| {
+            outcome.as_ref().is_err_and(|error| error.code() == Some(code)) || leg_fails_with(code)
+        };
         let is_right = match case {
             Case::Authorized => outcome.is_ok(),
             Case::NoAuthorization => fails_with("AUTHORIZATION_NEEDED"),

@@ -1,0 +1,58 @@
+//! `paycore list transactions`.
+
+use app::exit::Failure;
+use app::options::Connection;
+use client::{TransactionFilter, TransactionState};
+
+use super::flags::{ListFlags, metadata_pair};
+use crate::commands::context::CliContext;
+use crate::commands::transaction::view;
+
+/// List transactions, newest first
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore list transactions --state held")]
+pub(super) struct Transactions {
+    /// List only transactions in this state
+    #[arg(long, value_enum)]
+    state: Option<State>,
+    /// List only transactions with this metadata pair
+    #[arg(long, value_name = "KEY=VALUE", value_parser = metadata_pair)]
+    metadata: Option<(String, String)>,
+    #[command(flatten)]
+    flags: ListFlags,
+    #[command(flatten)]
+    pub(super) reach: Connection,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum State {
+    /// Its debits are held
+    Held,
+    /// Its legs are posted
+    Posted,
+    /// It was held, and then released
+    Voided,
+    /// It was held until its time ran out
+    Expired,
+}
+
+impl Transactions {
+    pub(super) fn run(&self, context: &CliContext<'_>) -> Result<(), Failure> {
+        let mut filter = TransactionFilter::default();
+        if let Some(state) = self.state {
+            filter = filter.state(match state {
+                State::Held => TransactionState::Held,
+                State::Posted => TransactionState::Posted,
+                State::Voided => TransactionState::Voided,
+                State::Expired => TransactionState::Expired,
+            });
+        }
+        if let Some((key, value)) = &self.metadata {
+            filter = filter.metadata(key, value);
+        }
+        let page = app::block_on(async {
+            Ok(context.connect().await?.list_transactions(&filter, &self.flags.query()).await?)
+        })?;
+        ListFlags::show(context.screen(), &page, view::HEADER, |it| view::row(it, context))
+    }
+}

@@ -1,0 +1,153 @@
+//! Transactions by name and in lists, and what has been reversed of them and of transfers. All of it is in child records.
+
+use std::collections::BTreeMap;
+
+use futures::future::{try_join, try_join_all};
+use ledger::lists::{Slice, Window};
+use ledger::{
+    Child, ChildScan, Direction, JournalKind, Parent, Rejection, Reversal, Reversed,
+    TransactionLeg, TransactionRecord, TransactionState, TransferId, codec,
+};
+use tonic::Status;
+use wire::convert::{self, TransferView};
+use wire::lists::{Pager, metadata_pair};
+use wire::proto::v1;
+use wire::transfers::LegState;
+use wire::{Failure, status};
+
+use super::TransferReader;
+use crate::api::refused;
+
+/// Reversals that a read names. Their totals count all.
+const REVERSALS_SHOWN: u16 = 100;
+
+impl TransferReader<'_> {
+    /// Those of the transactions that exist, and that the tenant created.
+    pub(crate) async fn transactions(
+        self,
+        names: &[TransferId],
+    ) -> Result<BTreeMap<TransferId, v1::Transaction>, Status> {
+        let (mut records, mut annotations) =
+            try_join(self.transaction_records(names), self.annotations(names)).await?;
+        records.retain(|_, record| record.tenant == self.tenant);
+        let posted = records.iter().filter(|(_, it)| it.state == TransactionState::Posted);
+        let mut reversals =
+            self.reversals(posted.map(|(id, it)| (*id, it.legs.clone())).collect()).await?;
+        let shown = records.into_iter().map(|(id, record)| {
+            let reversals = reversals.remove(&id).unwrap_or_default();
+            let annotation = annotations.remove(&id).unwrap_or_default();
+            (id, convert::transaction(id, &record, &reversals, &annotation))
+        });
+        Ok(shown.collect())
+    }
+
+    /// The latest records of those that are transactions, of any tenant.
+    pub(super) async fn transaction_records(
+        self,
+        names: &[TransferId],
+    ) -> Result<BTreeMap<TransferId, TransactionRecord>, Status> {
+        let places: Vec<_> = names.iter().map(|id| (*id, id.shard)).collect();
+        let found = self.newest_children(&places, Parent::transaction, 1).await?;
+        let read = |(id, children): (TransferId, Vec<Child>)| {
+            Some((id, TransactionRecord::read(&children.first()?.value)?))
+        };
+        Ok(found.into_iter().filter_map(read).collect())
+    }
+
+    /// The latest reversals of originals with these legs, newest first.
+    pub(super) async fn reversals(
+        self,
+        originals: Vec<(TransferId, Vec<TransactionLeg>)>,
+    ) -> Result<BTreeMap<TransferId, Vec<Reversed>>, Status> {
+        let shards = self.reads.router.shards();
+        let place = |(id, legs): &(_, Vec<_>)| (*id, Reversal::shard(*id, legs, shards));
+        let places: Vec<_> = originals.iter().map(place).collect();
+        let found = self.newest_children(&places, Parent::reversals_of, REVERSALS_SHOWN).await?;
+        let read = |all: &[Child]| all.iter().filter_map(|it| Reversed::read(&it.value)).collect();
+        Ok(found.into_iter().map(|(id, children)| (id, read(&children))).collect())
+    }
+
+    /// For each pair of a name and a shard, the newest children of the name's parent there.
+    async fn newest_children(
+        self,
+        places: &[(TransferId, u16)],
+        parent: fn(TransferId) -> Parent,
+        limit: u16,
+    ) -> Result<Vec<(TransferId, Vec<Child>)>, Status> {
+        let asks =
+            self.by_shard(places, |(_, shard)| shard).into_iter().map(|(shard, some)| async move {
+                let names: Vec<TransferId> = some.into_iter().map(|(id, _)| id).collect();
+                let scans: Vec<_> = names
+                    .iter()
+                    .map(|id| ChildScan::new(parent(*id), Direction::NewestFirst, limit))
+                    .collect();
+                let found = self.reads.children(shard, &scans, self.deadline).await;
+                found.map(|children| names.into_iter().zip(children))
+            });
+        Ok(try_join_all(asks).await?.into_iter().flatten().collect())
+    }
+
+    /// A transaction or transfer that the tenant may ask to reverse. `None` if it sees none of this name.
+    pub(crate) async fn reversible(self, id: TransferId) -> Result<Option<TransferView>, Status> {
+        let not_reversible = || Err(status::rejection(&Rejection::NotReversible, false));
+        let Some(view) = self.views(&[id]).await?.pop() else {
+            let record = self.transaction_records(&[id]).await?.remove(&id);
+            let is_unposted = record
+                .is_some_and(|it| it.tenant == self.tenant && it.state != TransactionState::Posted);
+            return if is_unposted { not_reversible() } else { Ok(None) };
+        };
+        if view.state() == LegState::Pending {
+            return Err(status::failure(Failure::PeerBehind, None));
+        }
+        let has_paid = view.legs.iter().any(|leg| leg.state == LegState::Posted);
+        if !has_paid || !may_have_reversals(&view) || view.legs.len() < view.journal.legs.len() {
+            return not_reversible();
+        }
+        Ok(Some(view))
+    }
+
+    pub(crate) async fn list_transactions(
+        self,
+        request: &v1::ListTransactionsRequest,
+    ) -> Result<v1::ListTransactionsResponse, Status> {
+        let state = convert::transaction_state(request.state).map_err(refused)?;
+        let pair = metadata_pair(&request.metadata).map_err(refused)?;
+        let identity = ("transactions", self.tenant, state, pair);
+        let shards = 0..self.reads.router.shards().count();
+        let pager = Pager::new(request.query.as_ref(), shards, &identity).map_err(refused)?;
+        let slice = |shard, window| async move {
+            let named = match pair {
+                Some(pair) => self.names_with(pair, shard, window).await?,
+                None => self.transaction_names(state, shard, window).await?,
+            };
+            let names: Vec<_> = named.rows.iter().map(|(_, id)| *id).collect();
+            let mut found = self.transactions(&names).await?;
+            found.retain(|_, it| state.is_none() || it.state == request.state);
+            Ok::<_, Status>(named.filter_map(|_, id| found.remove(&id)))
+        };
+        let page = pager.read(slice).await?;
+        Ok(v1::ListTransactionsResponse {
+            transactions: page.rows,
+            next_page_token: page.next_page_token,
+        })
+    }
+
+    async fn transaction_names(
+        self,
+        state: Option<TransactionState>,
+        shard: u16,
+        window: Window,
+    ) -> Result<Slice<TransferId>, Status> {
+        let index = match state {
+            None | Some(TransactionState::Posted) => Parent::transactions_of(self.tenant),
+            Some(_) => Parent::held_transactions_of(self.tenant),
+        };
+        let entries = self.reads.children(shard, &[window.scan(index)], self.deadline).await?;
+        Ok(window.children(entries.concat()).filter_map(|_, it| codec::get_cold(&it.value).ok()))
+    }
+}
+
+/// Whether a transaction can reverse a transfer of this kind.
+pub(super) fn may_have_reversals(view: &TransferView) -> bool {
+    view.journal.kind.is_reversible() || view.journal.kind == JournalKind::Transaction
+}

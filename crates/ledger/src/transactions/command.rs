@@ -1,0 +1,147 @@
+//! What a caller can ask of transactions, and why a leg is rejected.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use crate::model::amount::{Amount, Currency};
+use crate::model::batch::Command;
+use crate::model::id::{AccountId, TransferId};
+use crate::model::key::Operation;
+use crate::model::rejection::Rejection;
+use crate::model::slots::{SLOT_BITS, Shards};
+use crate::transactions::reversal::Reversal;
+
+/// One debit and one credit of a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct TransactionLeg {
+    /// The payer.
+    pub debit: AccountId,
+    /// The payee.
+    pub credit: AccountId,
+    /// The amount.
+    pub amount: Amount,
+    /// The currency of both accounts.
+    pub currency: Currency,
+}
+
+/// What happens once every shard has accepted its legs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub enum TransactionMode {
+    /// They are posted.
+    Post,
+    /// They stay prepared until the transaction is posted, is voided or expires.
+    Hold {
+        /// How long, in log time: 1 to [`crate::batch::HOLD_MS_MAX`].
+        timeout_ms: u64,
+    },
+    /// Nothing: the legs were only checked.
+    DryRun,
+}
+
+/// A request about a transaction. A transaction is named by the place of the request that created it.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum TransactionAction {
+    /// Creates one.
+    Create {
+        /// 1 to [`crate::batch::LEGS_MAX`] legs. A later leg may spend what an earlier one brought.
+        legs: Vec<TransactionLeg>,
+        /// What to do with them.
+        mode: TransactionMode,
+    },
+    /// Posts a held one.
+    Post(TransferId),
+    /// Releases a held one.
+    Void(TransferId),
+    /// Creates one that pays back a transaction or a transfer.
+    Reverse(Reversal),
+}
+
+impl TransactionAction {
+    /// Its command, addressed to the coordinator.
+    #[must_use]
+    pub fn command(self, shards: Shards) -> Command {
+        Command::Transaction { subject: self.subject(shards), action: Box::new(self) }
+    }
+
+    /// The first payer of a new transaction. Otherwise the name of the existing one, in a slot of the coordinator.
+    pub(super) fn subject(&self, shards: Shards) -> u128 {
+        let (id, shard) = match self {
+            Self::Create { legs, .. } => return legs.first().map_or(0, |leg| leg.debit.to_u128()),
+            Self::Post(id) | Self::Void(id) => (*id, id.shard),
+            Self::Reverse(it) => (it.original, Reversal::shard(it.original, &it.legs, shards)),
+        };
+        let slot = shards.first_slot(shard.min(shards.count().saturating_sub(1)));
+        AccountId::in_slot(id.packed() << SLOT_BITS, slot).to_u128()
+    }
+
+    /// Transactions share the key scopes of transfers and holds.
+    pub(crate) const fn operation(&self) -> Operation {
+        match self {
+            Self::Create { .. } => Operation::Transfer,
+            Self::Post(_) => Operation::Post,
+            Self::Void(_) => Operation::Void,
+            Self::Reverse(_) => Operation::Reverse,
+        }
+    }
+
+    /// The legs that it carries: its own, or those that it reverses.
+    #[must_use]
+    pub fn legs(&self) -> &[TransactionLeg] {
+        match self {
+            Self::Create { legs, .. } | Self::Reverse(Reversal { legs, .. }) => legs,
+            Self::Post(_) | Self::Void(_) => &[],
+        }
+    }
+
+    /// The existing transaction or transfer that it is about.
+    #[must_use]
+    pub const fn target(&self) -> Option<TransferId> {
+        match self {
+            Self::Create { .. } => None,
+            Self::Post(id) | Self::Void(id) | Self::Reverse(Reversal { original: id, .. }) => {
+                Some(*id)
+            }
+        }
+    }
+
+    /// Whether it creates a transaction if it succeeds.
+    #[must_use]
+    pub const fn creates(&self) -> bool {
+        match self {
+            Self::Create { mode, .. } => !matches!(mode, TransactionMode::DryRun),
+            Self::Reverse(_) => true,
+            Self::Post(_) | Self::Void(_) => false,
+        }
+    }
+}
+
+/// Why a leg was rejected: the rejection that a transfer would have got, and which account caused it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct LegCause {
+    /// The rejection's [number](Rejection::number).
+    pub number: u16,
+    /// Whether the credited account caused it.
+    pub is_credit: bool,
+}
+
+impl LegCause {
+    /// The rejection's public code.
+    #[must_use]
+    pub fn code(self) -> &'static str {
+        let known = Rejection::CODES.iter().find(|(number, _)| *number == self.number);
+        known.map_or("UNKNOWN", |(_, code)| code)
+    }
+
+    /// `debit` or `credit`.
+    #[must_use]
+    pub const fn side(self) -> &'static str {
+        if self.is_credit { "credit" } else { "debit" }
+    }
+}
+
+impl fmt::Display for LegCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} on its {} account", self.code(), self.side())
+    }
+}

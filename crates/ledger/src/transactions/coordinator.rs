@@ -1,0 +1,285 @@
+//! The coordinator: it takes a request, collects the votes, decides, and gives the request's key its outcome.
+
+use crate::apply::TIMERS_PER_BATCH_MAX;
+use crate::cross_shard::dispatch::Dispatch;
+use crate::directory::LEVEL_3;
+use crate::history::children::Parent;
+use crate::history::cold::ColdName;
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::amount::Currency;
+use crate::model::batch::{HOLD_MS_MAX, LEGS_MAX};
+use crate::model::id::{AccountId, TenantId, TransferId};
+use crate::model::outcome::Posted;
+use crate::model::rejection::Rejection;
+use crate::plant::Plant;
+use crate::transactions::command::{TransactionAction, TransactionMode};
+use crate::transactions::message::{Kind, Part, Veto};
+use crate::transactions::open::{Coordinated, Phase, Vote, shard_bit, shards_in};
+use crate::transactions::record::{TransactionRecord, TransactionState};
+
+impl Ledger {
+    /// Asks for the records that an action needs and memory lacks.
+    #[cold]
+    pub(crate) fn missing_for_transaction(
+        &self,
+        action: &TransactionAction,
+        ask: &mut impl FnMut(ColdName),
+    ) {
+        match action {
+            TransactionAction::Create { .. } => {}
+            TransactionAction::Post(id) | TransactionAction::Void(id) => {
+                self.missing_newest(Parent::transaction(*id), ask);
+            }
+            TransactionAction::Reverse(reversal) => {
+                self.missing_newest(Parent::reversals_of(reversal.original), ask);
+                if self.recent.reversal(&reversal.original).is_none() {
+                    ask(ColdName::Reversal(reversal.original));
+                }
+            }
+        }
+    }
+
+    /// Executes a request. A dispatch means that its key waits for other shards.
+    #[inline(never)]
+    pub(crate) fn transact(
+        &mut self,
+        position: u16,
+        tenant: TenantId,
+        (subject, action): (u128, &TransactionAction),
+        fetched: &Fetched,
+    ) -> Result<Option<Dispatch>, Rejection> {
+        let is_addressed = subject == action.subject(self.books.shards)
+            && self.is_here(&AccountId::from_u128(subject));
+        if self.directory.level() < LEVEL_3 || !is_addressed || action.legs().len() > LEGS_MAX {
+            return Err(Rejection::InvalidCommand);
+        }
+        let request = self.transfer_at(position);
+        let (id, it) = match action {
+            TransactionAction::Create { legs, mode } => {
+                let legs = (0..=u8::MAX).zip(legs.iter().copied()).collect();
+                let origin = self.origin(tenant, None);
+                let whole = Part { tenant, origin, mode: *mode, reverses: None, legs };
+                (request, self.begin_transaction(request, whole, Vec::new())?)
+            }
+            TransactionAction::Reverse(reversal) => {
+                let (whole, reversed) = self.plan_reversal(tenant, reversal, fetched)?;
+                (request, self.begin_transaction(request, whole, reversed)?)
+            }
+            TransactionAction::Post(id) => {
+                let mut it = Coordinated { request, ..self.take_held(tenant, *id, fetched)? };
+                (it.phase, it.veto) = (Phase::Confirming, self.confirm_part(*id).err());
+                if it.veto.is_none() {
+                    self.ask_peers(*id, &mut it, |_, _, _| Kind::Confirm);
+                }
+                (*id, it)
+            }
+            TransactionAction::Void(id) => {
+                let mut it = Coordinated { request, ..self.take_held(tenant, *id, fetched)? };
+                self.record_state(*id, &it, TransactionState::Voided);
+                self.abort(*id, &mut it);
+                (*id, it)
+            }
+        };
+        match self.advance(position, id, it) {
+            Some(outcome) => outcome.map(|()| None),
+            None => Ok(Some(Dispatch::for_transaction())),
+        }
+    }
+
+    fn begin_transaction(
+        &mut self,
+        id: TransferId,
+        whole: Part,
+        reversed: Vec<u64>,
+    ) -> Result<Coordinated, Rejection> {
+        let is_timely = match whole.mode {
+            TransactionMode::Hold { timeout_ms } => (1..=HOLD_MS_MAX).contains(&timeout_ms),
+            TransactionMode::Post | TransactionMode::DryRun => true,
+        };
+        if whole.legs.is_empty() || !is_timely {
+            return Err(Rejection::InvalidCommand);
+        }
+        if let Some((number, _)) = whole.legs.iter().find(|(_, leg)| leg.debit == leg.credit) {
+            return Err(Veto::credit(*number, Rejection::SameAccount).into());
+        }
+        self.prepare_part(id, self.part_for(&whole, self.books.shard))?;
+
+        let (created_at, phase) = (self.now, Phase::Preparing);
+        let mut it =
+            Coordinated { whole, created_at, phase, request: id, waiting: 0, veto: None, reversed };
+        self.ask_peers(id, &mut it, |ledger, all, peer| Kind::Prepare(ledger.part_for(all, peer)));
+        Ok(it)
+    }
+
+    /// The legs that a shard books: those of its accounts, and on the coordinator also those between two other shards.
+    fn part_for(&self, whole: &Part, shard: u16) -> Part {
+        let legs = whole.legs.iter().copied().filter(|(_, leg)| {
+            let (from, to) = (self.shard_of(&leg.debit), self.shard_of(&leg.credit));
+            from == shard || to == shard || (shard == self.books.shard && from != to)
+        });
+        Part { legs: legs.collect(), ..*whole }
+    }
+
+    /// What a shard's accounts gain from a transaction, by currency.
+    fn gain_of(&self, whole: &Part, shard: u16) -> Vec<(Currency, i64)> {
+        let mut gains: Vec<(Currency, i64)> = Vec::new();
+        for (_, leg) in &whole.legs {
+            let minor = leg.amount.minor().cast_signed();
+            let gain = match [leg.debit, leg.credit].map(|it| self.shard_of(&it) == shard) {
+                [false, true] => minor,
+                [true, false] => minor.wrapping_neg(),
+                [true, true] | [false, false] => continue,
+            };
+            match gains.iter_mut().find(|(currency, _)| *currency == leg.currency) {
+                Some((_, sum)) => *sum = sum.saturating_add(gain),
+                None => gains.push((leg.currency, gain)),
+            }
+        }
+        gains
+    }
+
+    /// Sends a message to each other shard of the transaction, and waits for the answers.
+    fn ask_peers(
+        &mut self,
+        id: TransferId,
+        it: &mut Coordinated,
+        message: impl Fn(&Self, &Part, u16) -> Kind,
+    ) {
+        let accounts = it.whole.legs.iter().flat_map(|(_, leg)| [leg.debit, leg.credit]);
+        let shards = accounts.fold(0, |bits, account| bits | shard_bit(self.shard_of(&account)));
+        it.waiting = shards & !shard_bit(self.books.shard);
+        for peer in shards_in(it.waiting) {
+            self.send_transaction(peer, id, message(self, &it.whole, peer));
+        }
+    }
+
+    /// Takes out a held transaction, or says why it cannot be posted or voided.
+    fn take_held(
+        &mut self,
+        tenant: TenantId,
+        id: TransferId,
+        fetched: &Fetched,
+    ) -> Result<Coordinated, Rejection> {
+        let deadline = self.transactions.coordinated(&id).and_then(Coordinated::deadline);
+        if deadline.is_some_and(|at| at <= self.now) {
+            self.time_out(id);
+        }
+        let record = self.newest_child(Parent::transaction(id), fetched);
+        let record = record.and_then(TransactionRecord::read).filter(|it| it.tenant == tenant);
+        let state = record.ok_or(Rejection::TransactionNotFound)?.state;
+        if state != TransactionState::Held {
+            return Err(Rejection::TransactionEnded { state });
+        }
+        let is_held = self.transactions.coordinated(&id).is_some_and(|it| it.phase == Phase::Held);
+        let held = if is_held { self.transactions.take_coordinated(id) } else { None };
+        held.ok_or(Rejection::TransactionBusy)
+    }
+
+    /// Takes a shard's vote, or its word that it is done. Answers that come after a time-out change nothing.
+    pub(super) fn count_answer(&mut self, position: u16, id: TransferId, from: u16, vote: Vote) {
+        if self.transactions.note_answer(&id, from, vote)
+            && let Some(it) = self.transactions.take_coordinated(id)
+        {
+            let request = it.request;
+            if let Some(outcome) = self.advance(position, id, it) {
+                self.answer_request(request, outcome);
+            }
+        }
+    }
+
+    /// Takes a transaction as far as it goes without another answer. Returns its request's outcome, once it has one.
+    fn advance(
+        &mut self,
+        position: u16,
+        id: TransferId,
+        mut it: Coordinated,
+    ) -> Option<Result<(), Rejection>> {
+        while it.waiting == 0 {
+            let outcome = it.veto.map_or(Ok(()), |veto| Err(veto.into()));
+            match (it.phase, it.whole.mode, it.veto) {
+                (Phase::Finishing, ..) | (_, TransactionMode::DryRun, _) => return Some(outcome),
+                (Phase::Preparing, _, Some(_)) => self.abort(id, &mut it),
+                (Phase::Preparing, TransactionMode::Post, None) | (Phase::Confirming, _, None) => {
+                    self.commit(position, id, &mut it);
+                }
+                (Phase::Preparing | Phase::Confirming | Phase::Held, ..) => {
+                    if it.phase == Phase::Preparing {
+                        self.record_state(id, &it, TransactionState::Held);
+                    }
+                    let held = Coordinated { phase: Phase::Held, veto: None, ..it };
+                    self.transactions.put_coordinated(id, held);
+                    return Some(outcome);
+                }
+            }
+        }
+        self.transactions.put_coordinated(id, it);
+        None
+    }
+
+    fn commit(&mut self, position: u16, id: TransferId, it: &mut Coordinated) {
+        it.phase = Phase::Finishing;
+        self.post_part(position, id);
+        self.record_state(id, it, TransactionState::Posted);
+        self.record_reversal(id, it);
+        self.ask_peers(id, it, |ledger, whole, peer| Kind::Commit(ledger.gain_of(whole, peer)));
+    }
+
+    fn abort(&mut self, id: TransferId, it: &mut Coordinated) {
+        it.phase = Phase::Finishing;
+        self.release_part(id);
+        self.ask_peers(id, it, |_, _, _| Kind::Abort);
+    }
+
+    fn record_state(&mut self, id: TransferId, it: &Coordinated, state: TransactionState) {
+        let record = TransactionRecord {
+            tenant: it.whole.tenant,
+            state,
+            legs: it.whole.legs.iter().map(|(_, leg)| *leg).collect(),
+            created_at: it.created_at,
+            changed_at: self.now,
+            expires_at: it.expires_at(),
+            reverses: it.whole.reverses,
+        };
+        self.record_transaction(id, &record);
+    }
+
+    fn answer_request(&mut self, request: TransferId, outcome: Result<(), Rejection>) {
+        if let Some(done) = self.channels.take_transaction(&request) {
+            self.keep_final(&done, outcome.map(|()| Posted { transfer: request, at: self.now }));
+        }
+    }
+
+    /// Aborts a bounded number of transactions whose time has run out.
+    #[inline]
+    pub(crate) fn time_out_transactions(&mut self) {
+        if Plant::AbortAlone.is_on() {
+            self.abort_alone();
+        }
+        for _ in 0..TIMERS_PER_BATCH_MAX {
+            let due = self.transactions.next_deadline().filter(|(at, _)| *at <= self.now);
+            let Some((_, id)) = due else { return };
+            self.time_out(id);
+        }
+    }
+
+    /// Aborts without waiting for the other shards, one of which may be down. Its channel keeps the message for it.
+    #[cold]
+    fn time_out(&mut self, id: TransferId) {
+        let Some(mut it) = self.transactions.take_coordinated(id) else { return };
+        let rejection = if it.phase == Phase::Preparing {
+            it.veto.map_or(Rejection::TransactionTimedOut, Rejection::from)
+        } else {
+            self.record_state(id, &it, TransactionState::Expired);
+            Rejection::TransactionEnded { state: TransactionState::Expired }
+        };
+        self.abort(id, &mut it);
+        self.answer_request(it.request, Err(rejection));
+    }
+
+    /// How many transactions this shard coordinates, plus how many parts it has prepared. Held transactions count.
+    #[must_use]
+    pub fn open_transactions(&self) -> usize {
+        self.transactions.len()
+    }
+}

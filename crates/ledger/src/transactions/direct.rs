@@ -1,0 +1,54 @@
+//! A transaction within one group: the joint step hands its messages over at once, so all shards book it at its request's position.
+//!
+//! The shards run the same steps as for messages from a channel. As for a [direct payment](crate::cross_shard), nothing may be on
+//! its way between the coordinator and the others, so that all of them are on the same side of every cut.
+
+use crate::history::annotated::{Annotated, StoredAnnotation};
+use crate::history::fetched::Fetched;
+use crate::ledger::Ledger;
+use crate::model::batch::Request;
+use crate::model::outcome::{Answer, Said};
+
+/// The ledgers of a joint step.
+pub(crate) trait Neighbours {
+    /// The ledger of a shard that takes part.
+    fn ledger(&mut self, shard: u16) -> &mut Ledger;
+}
+
+/// Applies a transaction's request on its coordinator, and runs the protocol to its end.
+pub(crate) fn apply(
+    shards: &mut impl Neighbours,
+    (coordinator, position): (u16, u16),
+    item: (&Request, u128),
+    fetched: &Fetched,
+) -> Said {
+    let own = shards.ledger(coordinator);
+    own.output.direct = Some(Vec::new());
+    let said = own.apply_once(position, item, fetched, None);
+    let object = Annotated::Transfer(own.transfer_at(position));
+    let stored =
+        item.0.command.attachments().and_then(|_| own.recent.newest_child(object.parent()));
+    let mut annotation = stored.and_then(StoredAnnotation::read);
+    loop {
+        let messages = shards.ledger(coordinator).output.direct.replace(Vec::new());
+        let Some(messages) = messages.filter(|all| !all.is_empty()) else { break };
+        let annotation = annotation.take();
+        for (peer, message) in messages {
+            let other = shards.ledger(peer);
+            if let Some(annotation) = &annotation {
+                other.store_annotation(object, annotation);
+            }
+            if let Some(answer) = other.take_transaction(position, coordinator, message) {
+                shards.ledger(coordinator).take_transaction(position, peer, answer);
+            }
+        }
+    }
+    let output = &mut shards.ledger(coordinator).output;
+    output.direct = None;
+    if said == (Said::Later { replayed: false })
+        && let Some((_, outcome)) = output.finals.pop_if(|(key, _)| *key == item.0.scoped_key())
+    {
+        return Said::Now(Answer { outcome, replayed: false });
+    }
+    said
+}

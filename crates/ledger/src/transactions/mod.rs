@@ -1,0 +1,31 @@
+//! Atomic transactions: legs between accounts of any shards, all posted or none. From feature level 3 on.
+//!
+//! The shard that takes the request is the *coordinator*. It runs two-phase commit over the ordinary channels:
+//!
+//! ```text
+//! coordinator                          each other shard
+//! prepares its own part    Prepare ─▶  checks its legs in order, holds what they debit, reserves what they credit
+//!                          ◀─ Vote
+//! decides, posts its part  Commit ──▶  posts its part, or after Abort releases it
+//! gives the key an outcome ◀─ Done
+//! ```
+//!
+//! Money between two other shards passes through the coordinator's due accounts. So a `Commit` is the only message with money
+//! in it, and a cut counts it like a payment, although its amount may be negative.
+//!
+//! A held transaction stops after the votes. Posting it takes one more vote, in which a court's freeze can still say no.
+//! A reversal is a transaction with the legs turned round. Within a group, the messages skip the channels (`direct`).
+//!
+//! Invariants (I18):
+//! - Only the coordinator decides, once, in its log. Until then it may time out.
+//! - A prepared part never expires, keeps its accounts open, and is posted whatever has happened to them since.
+//! - The reversals of a leg, with those in progress, never exceed what it paid.
+
+pub(crate) mod command;
+mod coordinator;
+pub(crate) mod direct;
+pub(crate) mod message;
+pub(crate) mod open;
+mod participant;
+pub(crate) mod record;
+pub(crate) mod reversal;

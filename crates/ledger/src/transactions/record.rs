@@ -1,0 +1,122 @@
+//! What history keeps of transactions: a child record for each state, and the indexes of their lists.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use crate::codec;
+use crate::history::children::{Family, Parent};
+use crate::ledger::Ledger;
+use crate::model::id::{OrderId, TenantId, Time, TransferId};
+use crate::transactions::command::TransactionLeg;
+
+impl Parent {
+    /// The versions of a [`TransactionRecord`], on the shard that its name gives. A rejected transaction has none.
+    #[must_use]
+    pub fn transaction(id: TransferId) -> Self {
+        Self { family: Family(180), owner: id.packed() }
+    }
+
+    /// The [`TransferId`] of each transaction of a tenant.
+    #[must_use]
+    pub fn transactions_of(tenant: TenantId) -> Self {
+        Self { family: Family(181), owner: tenant.0.into() }
+    }
+
+    /// The same for those that began as held.
+    #[must_use]
+    pub fn held_transactions_of(tenant: TenantId) -> Self {
+        Self { family: Family(182), owner: tenant.0.into() }
+    }
+
+    /// A [`crate::Reversed`] for each reversal of a transaction or a transfer, on [`crate::Reversal::shard`].
+    #[must_use]
+    pub fn reversals_of(original: TransferId) -> Self {
+        Self { family: Family(183), owner: original.packed() }
+    }
+}
+
+/// The state of a transaction. All but the first are final.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub enum TransactionState {
+    /// Its debits are held.
+    Held,
+    /// Its legs are posted.
+    Posted,
+    /// It was held, and the caller released it.
+    Voided,
+    /// It was held until its time ran out.
+    Expired,
+}
+
+impl TransactionState {
+    /// Every state.
+    pub const ALL: [Self; 4] = [Self::Held, Self::Posted, Self::Voided, Self::Expired];
+
+    /// Its public name.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Held => "held",
+            Self::Posted => "posted",
+            Self::Voided => "voided",
+            Self::Expired => "expired",
+        }
+    }
+}
+
+impl fmt::Display for TransactionState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+/// A transaction as its coordinator has decided it.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct TransactionRecord {
+    /// The tenant that created it.
+    pub tenant: TenantId,
+    /// Its state.
+    pub state: TransactionState,
+    /// Its legs, in order.
+    pub legs: Vec<TransactionLeg>,
+    /// The log time of its request.
+    pub created_at: Time,
+    /// The log time at which it reached its state.
+    pub changed_at: Time,
+    /// When it expires unless it is posted or voided, if it began as held.
+    pub expires_at: Option<Time>,
+    /// The transaction or transfer that it reverses.
+    pub reverses: Option<TransferId>,
+}
+
+impl TransactionRecord {
+    /// Decodes a child of [`Parent::transaction`].
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        codec::get_cold(value).ok()
+    }
+}
+
+impl Ledger {
+    /// Stores a new state. The first payer of a held transaction gets an event; the others have their postings.
+    pub(super) fn record_transaction(&mut self, id: TransferId, record: &TransactionRecord) {
+        let mut bytes = Vec::with_capacity(256);
+        codec::put_cold(record, &mut bytes);
+        self.add_child(Parent::transaction(id), &bytes);
+        let is_held = record.state == TransactionState::Held;
+        if is_held || record.expires_at.is_none() {
+            bytes.clear();
+            codec::put_cold(&id, &mut bytes);
+            self.add_child(Parent::transactions_of(record.tenant), &bytes);
+            if is_held {
+                self.add_child(Parent::held_transactions_of(record.tenant), &bytes);
+            }
+        }
+        if let Some(leg) = record.legs.first().filter(|_| record.expires_at.is_some())
+            && let Some(report) = self.products.transaction(id, record.state, leg.debit)
+        {
+            self.report_here(OrderId::from_u128(leg.debit.to_u128()), report);
+        }
+    }
+}

@@ -1,0 +1,303 @@
+//! Atomic transactions, and reversals in part.
+
+use std::time::Duration;
+
+use ledger::{AccountId, Currency, TransferId};
+use wire::convert::{account_name, transaction_name, transfer_name};
+use wire::proto::v1;
+use wire::proto::v1::transactions_client::TransactionsClient;
+pub use wire::proto::v1::{Transaction, TransactionLegDetails, TransactionState};
+
+use crate::client::{Client, timed};
+use crate::error::Error;
+use crate::list_query::{ListPage, ListQuery};
+use crate::money::Money;
+use crate::posted::Posted;
+
+/// A transaction to create or to try. It has up to 64 legs: the single ones, then the split's, then the exchange's.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[must_use]
+pub struct NewTransaction(v1::CreateTransactionRequest);
+
+/// A currency exchange through two liquidity accounts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Exchange {
+    /// The payer.
+    pub debit: AccountId,
+    /// The payee.
+    pub credit: AccountId,
+    /// What the payer pays.
+    pub amount: Money,
+    /// The payee's currency.
+    pub target_currency: Currency,
+    /// Whole units of that currency for one of the payer's, as a decimal. The payee's amount is rounded down.
+    pub rate: String,
+    /// The account that receives the payer's currency.
+    pub source_liquidity: AccountId,
+    /// The account that pays the target currency.
+    pub target_liquidity: AccountId,
+}
+
+impl NewTransaction {
+    /// Adds a leg. It may spend what an earlier one brought.
+    pub fn leg(mut self, debit: AccountId, credit: AccountId, amount: Money) -> Self {
+        self.0.legs.push(v1::TransactionLeg {
+            debit_account: account_name(debit),
+            credit_account: account_name(credit),
+            amount: Some(amount.into()),
+        });
+        self
+    }
+
+    /// Divides an amount by percentages, such as `"2.5"`, that add up to 100. It replaces an earlier split.
+    pub fn split(mut self, debit: AccountId, amount: Money, shares: &[(AccountId, &str)]) -> Self {
+        let shares = shares.iter().map(|(credit, percent)| v1::SplitShare {
+            credit_account: account_name(*credit),
+            percent: (*percent).to_owned(),
+        });
+        self.0.split = Some(v1::TransactionSplit {
+            debit_account: account_name(debit),
+            amount: Some(amount.into()),
+            shares: shares.collect(),
+        });
+        self
+    }
+
+    /// Exchanges one currency for another. It replaces an earlier exchange.
+    pub fn exchange(mut self, exchange: Exchange) -> Self {
+        self.0.exchange = Some(v1::TransactionExchange {
+            debit_account: account_name(exchange.debit),
+            credit_account: account_name(exchange.credit),
+            amount: Some(exchange.amount.into()),
+            target_currency: exchange.target_currency.code().to_owned(),
+            rate: exchange.rate,
+            source_liquidity_account: account_name(exchange.source_liquidity),
+            target_liquidity_account: account_name(exchange.target_liquidity),
+        });
+        self
+    }
+
+    /// Holds the transaction instead of posting it. It expires after `ttl`, which is 1 ms to 400 days.
+    pub fn hold(mut self, ttl: Duration) -> Self {
+        let too_long = prost_types::Duration { seconds: i64::MAX, nanos: 0 };
+        self.0.ttl = Some(ttl.try_into().unwrap_or(too_long));
+        self
+    }
+
+    /// Sets a text for every payer and payee, at most 256 bytes.
+    pub fn memo(mut self, memo: impl Into<String>) -> Self {
+        self.0.memo = memo.into();
+        self
+    }
+
+    /// Sets up to 20 pairs for the caller's own use.
+    pub fn metadata(mut self, pairs: impl IntoIterator<Item = (String, String)>) -> Self {
+        self.0.metadata = pairs.into_iter().collect();
+        self
+    }
+}
+
+/// What to reverse of a transaction or a transfer. The default is all that is left.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[must_use]
+pub struct NewReversal(v1::ReverseTransactionRequest);
+
+impl NewReversal {
+    /// Takes an amount from the legs in proportion to what is left of them. They must all have the same payer.
+    pub fn amount(mut self, amount: Money) -> Self {
+        self.0.amount = Some(amount.into());
+        self
+    }
+
+    /// Takes an amount from the leg with an index, from 0. Call it once for each leg.
+    pub fn leg(mut self, leg: u32, amount: Money) -> Self {
+        self.0.legs.push(v1::LegReversal { leg, amount: Some(amount.into()) });
+        self
+    }
+
+    /// Sets a text for every payer and payee, at most 256 bytes.
+    pub fn memo(mut self, memo: impl Into<String>) -> Self {
+        self.0.memo = memo.into();
+        self
+    }
+
+    /// Sets up to 20 pairs for the caller's own use.
+    pub fn metadata(mut self, pairs: impl IntoIterator<Item = (String, String)>) -> Self {
+        self.0.metadata = pairs.into_iter().collect();
+        self
+    }
+
+    fn request(&self, name: String, key: &str) -> v1::ReverseTransactionRequest {
+        v1::ReverseTransactionRequest { idempotency_key: key.to_owned(), name, ..self.0.clone() }
+    }
+}
+
+/// Selects transactions. The default is all of the tenant's.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[must_use]
+pub struct TransactionFilter(v1::ListTransactionsRequest);
+
+impl TransactionFilter {
+    /// Keeps the transactions in a state.
+    pub fn state(mut self, state: TransactionState) -> Self {
+        self.0.set_state(state);
+        self
+    }
+
+    /// Keeps the transactions with a metadata pair. It replaces an earlier pair.
+    pub fn metadata(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
+        self.0.metadata = [(key.into(), value.into())].into();
+        self
+    }
+}
+
+impl Client {
+    /// Posts all legs or none, or holds them. [`Posted::transfer`] is the transaction's id. `key` is the idempotency key.
+    ///
+    /// # Errors
+    /// As [`Client::send`]. `LEG_REJECTED` has `leg`, `side` and `cause` in its metadata.
+    pub async fn create_transaction(
+        &self,
+        new: &NewTransaction,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        self.insist(|left| async move {
+            let message =
+                v1::CreateTransactionRequest { idempotency_key: key.to_owned(), ..new.0.clone() };
+            TransactionsClient::new(self.transport()).create_transaction(timed(message, left)).await
+        })
+        .await
+    }
+
+    /// A dry run: the legs that a transaction would post now.
+    ///
+    /// # Errors
+    /// The rejection that it would get, or another [`Error`] if the call fails.
+    pub async fn check_transaction(
+        &self,
+        new: &NewTransaction,
+    ) -> Result<Vec<TransactionLegDetails>, Error> {
+        let attempt = |left| async move {
+            let v1::CreateTransactionRequest { legs, split, exchange, .. } = new.0.clone();
+            let message = v1::CheckTransactionRequest { legs, split, exchange };
+            TransactionsClient::new(self.transport()).check_transaction(timed(message, left)).await
+        };
+        self.insist_and_read(attempt, |response| Ok(response.legs)).await
+    }
+
+    /// Posts a held transaction.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn post_transaction(&self, id: TransferId, key: &str) -> Result<Posted, Error> {
+        self.insist(|left| async move {
+            let message = v1::PostTransactionRequest {
+                idempotency_key: key.to_owned(),
+                name: transaction_name(id),
+            };
+            TransactionsClient::new(self.transport()).post_transaction(timed(message, left)).await
+        })
+        .await
+    }
+
+    /// Releases a held transaction.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn void_transaction(&self, id: TransferId, key: &str) -> Result<Posted, Error> {
+        self.insist(|left| async move {
+            let message = v1::VoidTransactionRequest {
+                idempotency_key: key.to_owned(),
+                name: transaction_name(id),
+            };
+            TransactionsClient::new(self.transport()).void_transaction(timed(message, left)).await
+        })
+        .await
+    }
+
+    /// Reverses a transaction, whole or in part. The reversal is a transaction of its own.
+    ///
+    /// # Errors
+    /// As [`Client::send`]. `REVERSAL_EXCEEDED` if less is left.
+    pub async fn reverse_transaction(
+        &self,
+        id: TransferId,
+        what: &NewReversal,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        self.insist(|left| async move {
+            let message = what.request(transaction_name(id), key);
+            TransactionsClient::new(self.transport())
+                .reverse_transaction(timed(message, left))
+                .await
+        })
+        .await
+    }
+
+    /// [`Self::reverse_transaction`] for a transfer, a multi-leg transfer or a posted hold.
+    ///
+    /// # Errors
+    /// As [`Self::reverse_transaction`].
+    pub async fn create_transfer_reversal(
+        &self,
+        id: TransferId,
+        what: &NewReversal,
+        key: &str,
+    ) -> Result<Posted, Error> {
+        self.insist(|left| async move {
+            let v1::ReverseTransactionRequest {
+                idempotency_key,
+                name,
+                amount,
+                legs,
+                memo,
+                metadata,
+            } = what.request(transfer_name(id), key);
+            let message = v1::CreateTransferReversalRequest {
+                idempotency_key,
+                name,
+                amount,
+                legs,
+                memo,
+                metadata,
+            };
+            TransactionsClient::new(self.transport())
+                .create_transfer_reversal(timed(message, left))
+                .await
+        })
+        .await
+    }
+
+    /// Reads a transaction.
+    ///
+    /// # Errors
+    /// `TRANSACTION_NOT_FOUND`, or another [`Error`] if the call fails.
+    pub async fn transaction(&self, id: TransferId) -> Result<Transaction, Error> {
+        let ask = |client: Self, request| async move {
+            TransactionsClient::new(client.transport()).get_transaction(request).await
+        };
+        self.read(v1::GetTransactionRequest { name: transaction_name(id) }, ask).await
+    }
+
+    /// Reads a page of the tenant's transactions across all shards.
+    ///
+    /// # Errors
+    /// When the cursor belongs to another list, or a shard does not answer.
+    pub async fn list_transactions(
+        &self,
+        filter: &TransactionFilter,
+        query: &ListQuery,
+    ) -> Result<ListPage<Transaction>, Error> {
+        let request =
+            v1::ListTransactionsRequest { query: Some(query.to_proto()), ..filter.0.clone() };
+        let ask = |client: Self, request| async move {
+            let service = TransactionsClient::new(client.transport());
+            service
+                .max_decoding_message_size(wire::limits::MESSAGE_BYTES_MAX)
+                .list_transactions(request)
+                .await
+        };
+        let page = self.read(request, ask).await?;
+        Ok(ListPage::new(page.transactions, page.next_page_token))
+    }
+}

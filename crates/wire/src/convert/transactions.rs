@@ -1,0 +1,152 @@
+//! Transactions: their requests, and how they are shown.
+
+mod legs;
+mod reversal;
+
+use ledger::{
+    Annotation, Key, Reversed, Shards, TenantId, TransactionAction, TransactionLeg,
+    TransactionMode, TransactionRecord, TransactionState, TransferId,
+};
+
+use self::legs::read_legs;
+pub use self::reversal::ReversalRequest;
+use super::envelopes::money;
+use super::fields::Fields;
+use super::requests::{intent, read_ttl};
+use super::{
+    Intent, Made, Refusal, TenantContext, account_name, annotation_fields, invalid, key, timestamp,
+    transfer_name,
+};
+use crate::proto::v1;
+
+/// `transactions/tr_…`.
+#[must_use]
+pub fn transaction_name(id: TransferId) -> String {
+    format!("transactions/{id}")
+}
+
+/// The transaction that the field `name` means. Its name as a transfer does too.
+///
+/// # Errors
+/// [`Refusal::InvalidField`] if it is no such name.
+pub fn transaction_id(name: &str) -> Result<TransferId, Refusal> {
+    super::transfer_id("name", name.strip_prefix("transactions/").unwrap_or(name))
+}
+
+/// Reads a new transaction.
+///
+/// # Errors
+/// When a field is wrong, or the key is missing.
+pub fn new_transaction(
+    request: &v1::CreateTransactionRequest,
+    context: TenantContext<'_>,
+    shards: Shards,
+) -> Result<Intent, Refusal> {
+    let key = key(&request.idempotency_key)?;
+    let mut fields = Fields::of(context);
+    let legs =
+        read_legs(&mut fields, &request.legs, request.split.as_ref(), request.exchange.as_ref());
+    let mode = match &request.ttl {
+        None => Some(TransactionMode::Post),
+        ttl => read_ttl(&mut fields, ttl.as_ref())
+            .map(|timeout_ms| TransactionMode::Hold { timeout_ms }),
+    };
+    let (legs, mode) = fields.done(legs.zip(mode))?;
+    let command = TransactionAction::Create { legs, mode }.command(shards);
+    Intent { made: Some(Made::Transaction(None)), ..intent(key, context.tenant, command) }
+        .annotated(&request.memo, &request.metadata)
+}
+
+/// Reads a dry run, and gives the response that it gets if it succeeds.
+///
+/// # Errors
+/// When a field is wrong.
+pub fn dry_run(
+    request: &v1::CheckTransactionRequest,
+    key: Key,
+    context: TenantContext<'_>,
+    shards: Shards,
+) -> Result<(Intent, v1::CheckTransactionResponse), Refusal> {
+    let mut fields = Fields::of(context);
+    let legs =
+        read_legs(&mut fields, &request.legs, request.split.as_ref(), request.exchange.as_ref());
+    let legs = fields.done(legs)?;
+    let response = v1::CheckTransactionResponse { legs: leg_details(&legs, &[]) };
+    let command = TransactionAction::Create { legs, mode: TransactionMode::DryRun }.command(shards);
+    Ok((intent(key, context.tenant, command), response))
+}
+
+/// Reads a request to post or void a held transaction.
+///
+/// # Errors
+/// When the name is wrong, or the key is missing.
+pub fn end_transaction(
+    action: fn(TransferId) -> TransactionAction,
+    idempotency_key: &str,
+    name: &str,
+    tenant: TenantId,
+    shards: Shards,
+) -> Result<Intent, Refusal> {
+    let (key, id) = (key(idempotency_key)?, transaction_id(name)?);
+    let command = action(id).command(shards);
+    Ok(Intent { made: Some(Made::Transaction(Some(id))), ..intent(key, tenant, command) })
+}
+
+/// The public form. `reversals` are the newest first.
+#[must_use]
+pub fn transaction(
+    id: TransferId,
+    record: &TransactionRecord,
+    reversals: &[Reversed],
+    annotation: &Annotation,
+) -> v1::Transaction {
+    let (memo, metadata) = annotation_fields(annotation);
+    let reversed = reversals.first().map_or(&[][..], |newest| &newest.totals);
+    v1::Transaction {
+        name: transaction_name(id),
+        state: public_state(record.state).into(),
+        legs: leg_details(&record.legs, reversed),
+        create_time: Some(timestamp(record.created_at)),
+        end_time: (record.state != TransactionState::Held).then(|| timestamp(record.changed_at)),
+        expire_time: record.expires_at.map(timestamp),
+        reverses: record.reverses.map(transfer_name).unwrap_or_default(),
+        reversals: reversals.iter().map(|it| transaction_name(it.by)).collect(),
+        memo,
+        metadata,
+    }
+}
+
+fn leg_details(legs: &[TransactionLeg], reversed: &[u64]) -> Vec<v1::TransactionLegDetails> {
+    let reversed = reversed.iter().copied().chain(std::iter::repeat(0));
+    let details = legs.iter().zip(reversed).map(|(leg, reversed)| v1::TransactionLegDetails {
+        debit_account: account_name(leg.debit),
+        credit_account: account_name(leg.credit),
+        amount: Some(money(leg.currency, leg.amount.minor())),
+        reversed: (reversed > 0).then(|| money(leg.currency, reversed)),
+    });
+    details.collect()
+}
+
+const fn public_state(state: TransactionState) -> v1::TransactionState {
+    match state {
+        TransactionState::Held => v1::TransactionState::Held,
+        TransactionState::Posted => v1::TransactionState::Posted,
+        TransactionState::Voided => v1::TransactionState::Voided,
+        TransactionState::Expired => v1::TransactionState::Expired,
+    }
+}
+
+/// The state that a list of transactions is filtered by, if any.
+///
+/// # Errors
+/// [`Refusal::InvalidField`] for an unknown number.
+pub fn transaction_state(number: i32) -> Result<Option<TransactionState>, Refusal> {
+    let state = TransactionState::ALL.into_iter().find(|it| i32::from(public_state(*it)) == number);
+    if state.is_none() && number != 0 {
+        return Err(Refusal::field(
+            "state",
+            invalid::number(number, "a value of TransactionState"),
+        ));
+    }
+    Ok(state)
+}
