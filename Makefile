@@ -52,7 +52,7 @@ failpoints:
 simulator:
 	$(TEST) $(SIMULATED) --test seeds --test planted --no-run
 
-# The seeds that once failed, equal traces in different processes, and a seed that catches each planted bug.
+# The seeds that once failed, equal traces in different processes, and seeds that catch planted bugs (all with PAYCORE_FULL=1).
 seeds:
 	$(TEST) $(SIMULATED) --no-fail-fast --test seeds --test planted -- $(TESTS)
 
@@ -94,6 +94,7 @@ console sdks: planted
 full:
 	PAYCORE_FULL=1 $(TEST)
 	PAYCORE_FULL=1 $(MAKE) ignored
+	PAYCORE_FULL=1 $(MAKE) seeds
 	$(MAKE) doc
 	$(MAKE) release
 	$(MAKE) dist

@@ -2,6 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that panics has said what it had to say")]
 
+#[path = "../../ledger/tests/sample/mod.rs"]
+mod sample;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
@@ -93,7 +96,7 @@ fn no_bug_is_left_out() {
 fn each_planted_bug_is_caught_by_a_seed() {
     let sim = Path::new(env!("CARGO_BIN_EXE_sim"));
     assert_eq!(what_is_broken(sim, None, 1), None, "without a bug the seed holds");
-    let left = Mutex::new(CAUGHT.iter().rev().copied().collect::<Vec<_>>());
+    let left = Mutex::new(sample::choose(14, CAUGHT.into_iter().rev()));
     let missed = Mutex::new(Vec::new());
     let work = || {
         while let Some((plant, seed)) = { left.lock().unwrap().pop() } {
