@@ -24,8 +24,8 @@ pub use request::CreditRequest;
 pub use wire::convert::credit::LineId;
 pub use wire::proto::v1::{
     CreditActivity, CreditActivityKind, CreditActivityState, CreditAutopay, CreditBill,
-    CreditBillState, CreditDebt, CreditDebtKind, CreditDebts, CreditEventData, CreditLine,
-    CreditLineState, CreditMark, CreditMarkKind, CreditPlan, CreditPlanState, CreditQuote,
-    CreditReceipt, CreditReport, DayCount, GetInstalmentQuoteRequest, InstalmentPeriod,
-    InstalmentSchedule,
+    CreditBillState, CreditDebt, CreditDebtKind, CreditDebts, CreditEventData, CreditInstalmentFee,
+    CreditLine, CreditLineState, CreditMark, CreditMarkKind, CreditPlan, CreditPlanState,
+    CreditQuote, CreditRates, CreditReceipt, CreditReport, DayCount, GetInstalmentQuoteRequest,
+    InstalmentPeriod, InstalmentSchedule,
 };

@@ -167,6 +167,7 @@ fn continue_on_the_same_day(release: Release, source: Source) {
         assert!(err.contains("the cluster is at level 2"), "{err}");
     }
     deployment.raise_to_newest_level();
+    products::expect_level_3(&mut fixture.manifest.recording);
     assert_unchanged(&deployment, &fixture);
     if is_scaled {
         for groups in [1, 2] {

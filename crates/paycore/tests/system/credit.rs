@@ -12,4 +12,5 @@ mod berka;
 mod cards;
 mod http;
 mod ids;
+mod rates;
 mod scene;

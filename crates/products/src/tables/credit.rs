@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_MAX};
 use ledger::{Directory, Time};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::credit::line::{Due, EarlySettlement, LateCharge, Options};
 use crate::credit::{Division, PERIODS_MAX, Parts, Remainder, Rounding};
@@ -18,6 +19,15 @@ pub const PAY_LATER: &str = "pay-later";
 /// The shipped product for cash only.
 pub const CASH_LOAN: &str = "cash-loan";
 
+/// The shipped flat fees in ppm, by number of periods, each with the feature level that added it.
+const FEES: [(u16, u32, u32); 5] = [
+    (3, 23_000, LEVEL_2),
+    (6, 45_000, LEVEL_2),
+    (9, 60_000, LEVEL_3),
+    (12, 75_000, LEVEL_2),
+    (24, 150_000, LEVEL_3),
+];
+
 /// A credit product's table. What it leaves out is as in the shipped products.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -30,8 +40,9 @@ pub struct CreditProduct {
     minimum_floor_minor: u64,
     daily_interest_ppm: u32,
     late_charge: LateRule,
-    /// The flat fee for each number of periods.
-    instalment_fees_ppm: BTreeMap<u16, u32>,
+    /// The flat fee for each number of periods. When absent, the shipped fees of the feature level.
+    #[serde(deserialize_with = "present")]
+    instalment_fees_ppm: Option<BTreeMap<u16, u32>>,
     rounding: Rounding,
     parts: Parts,
     remainder: Remainder,
@@ -67,6 +78,16 @@ enum EarlyRule {
     InterestToDate,
 }
 
+fn shipped_fees(level: u32) -> BTreeMap<u16, u32> {
+    let offered = FEES.into_iter().filter(|(.., since)| *since <= level.max(LEVEL_2));
+    offered.map(|(periods, ppm, _)| (periods, ppm)).collect()
+}
+
+/// Reads a value that may be absent, but not `null`.
+fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(from).map(Some)
+}
+
 impl Default for CreditProduct {
     fn default() -> Self {
         Self {
@@ -78,7 +99,7 @@ impl Default for CreditProduct {
             minimum_floor_minor: 1_000,
             daily_interest_ppm: 500,
             late_charge: LateRule::DailyPpm(500),
-            instalment_fees_ppm: [(3, 23_000), (6, 45_000), (12, 75_000)].into(),
+            instalment_fees_ppm: None,
             rounding: Rounding::HalfEven,
             parts: Parts::Floor,
             remainder: Remainder::Last,
@@ -96,7 +117,7 @@ impl CreditProduct {
     pub fn at(directory: &Directory, name: &str, now: Time) -> Option<Options> {
         let published = super::in_force(directory, &format!("{CREDIT_PREFIX}{name}"), now);
         let shipped = || Self::is_shipped(name).then(Self::default);
-        published.or_else(shipped)?.options(name).ok()
+        published.or_else(shipped)?.options(name, directory.level()).ok()
     }
 
     /// The names of the shipped products, and of all that have a table.
@@ -111,19 +132,20 @@ impl CreditProduct {
 
     /// The values that a product's table may leave out.
     pub(super) fn defaults(name: &str) -> Self {
-        Self { allows_purchases: Some(name != CASH_LOAN), ..Self::default() }
+        let instalment_fees_ppm = Some(shipped_fees(LEVEL_MAX));
+        Self { instalment_fees_ppm, allows_purchases: Some(name != CASH_LOAN), ..Self::default() }
     }
 
     /// Checks that a line could be opened, on some billing day.
     pub(super) fn check(&self, name: &str) -> Result<(), String> {
-        let options = self.options(name)?;
+        let options = self.options(name, LEVEL_MAX)?;
         if (2..=31).any(|bill_day| options.check(bill_day).is_ok()) {
             return Ok(());
         }
         options.check(1).map_err(|why| why.to_string())
     }
 
-    fn options(&self, name: &str) -> Result<Options, String> {
+    fn options(&self, name: &str, level: u32) -> Result<Options, String> {
         let rate = |field: &str, ppm| {
             Rate::from_ppm(ppm).ok_or_else(|| format!("{field}: {ppm} is above 1000000"))
         };
@@ -158,6 +180,8 @@ impl CreditProduct {
             },
             instalment_fees: self
                 .instalment_fees_ppm
+                .clone()
+                .unwrap_or_else(|| shipped_fees(level))
                 .iter()
                 .map(listed)
                 .collect::<Result<_, _>>()?,

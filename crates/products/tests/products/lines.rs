@@ -14,7 +14,9 @@ mod year;
 
 use std::collections::BTreeMap;
 
-use products::credit::line::{Account, Grant, Line, Operation, Options, Outcome, Refusal};
+use products::credit::line::{
+    Account, Funds, Grant, Line, Operation, Options, Outcome, Receipt, Record, Refusal,
+};
 use products::{BusinessDate, Rate};
 
 fn ppm(parts: u32) -> Rate {
@@ -33,6 +35,8 @@ struct Books {
     balances: BTreeMap<Account, i128>,
     /// The steps that posted, announced or recorded something.
     steps: Vec<Outcome>,
+    /// The card repayments, each with the line before and after it.
+    repayments: Vec<(Receipt, Line, Line)>,
 }
 
 impl Books {
@@ -43,7 +47,7 @@ impl Books {
         date: BusinessDate,
     ) -> Result<Self, Refusal> {
         let line = Line::open(options, bill_day, grant(limit), date)?.line;
-        Ok(Self { line, balances: BTreeMap::new(), steps: Vec::new() })
+        Ok(Self { line, balances: BTreeMap::new(), steps: Vec::new(), repayments: Vec::new() })
     }
 
     fn balance(&self, account: Account) -> i128 {
@@ -56,6 +60,11 @@ impl Books {
             *self.balances.entry(entry.debit).or_default() += i128::from(entry.amount);
             *self.balances.entry(entry.credit).or_default() -= i128::from(entry.amount);
             assert!(!accounts.contains(&entry.credit) || self.balance(entry.credit) >= 0);
+        }
+        for record in &outcome.records {
+            if let Record::Repaid(receipt @ Receipt { funds: Funds::Card, .. }) = record {
+                self.repayments.push((*receipt, self.line.clone(), outcome.line.clone()));
+            }
         }
         self.line = outcome.line.clone();
         let owed = self.line.receivables();

@@ -33,6 +33,7 @@ const PAY_LATER: Rules = Rules {
     tolerance: 1_000,
     has_late_fee: false,
     early: Early::InterestToDate,
+    is_level_3: true,
 };
 
 struct Replay<'a> {
@@ -104,7 +105,8 @@ impl Statement {
 impl<'a> Replay<'a> {
     fn new(statement: &'a Statement) -> Self {
         let today = nights::first_day();
-        let mut model = Borrower::new(PAY_LATER, today.year().unsigned_abs().into(), 1);
+        let rules = Rules { is_level_3: statement.body.line.is_level_3(), ..PAY_LATER };
+        let mut model = Borrower::new(rules, today.year().unsigned_abs().into(), 1);
         model.start_day();
         let (plans, bills, autopays) = Default::default();
         Self { statement, model, today, wallet: WALLET, plans, bills, autopays }

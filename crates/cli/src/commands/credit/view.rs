@@ -3,7 +3,7 @@
 use app::output::{Paint, Show};
 use client::credit::{
     CreditActivity, CreditBill, CreditDebts, CreditLine, CreditMark, CreditPlan, CreditQuote,
-    CreditReceipt, InstalmentPeriod, InstalmentSchedule, minor,
+    CreditRates, CreditReceipt, InstalmentPeriod, InstalmentSchedule, minor,
 };
 use comfy_table::{CellAlignment, Table, presets};
 use rust_decimal::Decimal;
@@ -44,6 +44,8 @@ pub(super) fn line(line: &CreditLine) -> View {
                 ("written off", &line.written_off),
             ]),
         ),
+        ("rates", line.rates.as_ref().map(rates).unwrap_or_default()),
+        ("offers", line.rates.as_ref().map(offers).unwrap_or_default()),
         ("plans", plans.join(", ")),
         ("next bill", line.next_bill_date.clone()),
         ("autopay", joined([word(&json, "autopay"), id(&line.autopay_card).to_owned()])),
@@ -178,6 +180,28 @@ fn summary(line: &CreditLine) -> String {
         id(&name),
         money(&line.available)
     )
+}
+
+fn rates(it: &CreditRates) -> String {
+    let some = |ppm: u32, text: String| if ppm == 0 { String::new() } else { text };
+    let (daily, annual) = (percent(it.daily_interest_ppm), percent(it.annual_interest_ppm));
+    let late_fee =
+        |_| format!("late fee {} (at least {})", percent(it.late_fee_ppm), money(&it.late_fee_min));
+    joined([
+        format!("interest {daily} a day ({annual} a year)"),
+        some(it.daily_penalty_ppm, format!("penalty {} a day", percent(it.daily_penalty_ppm))),
+        it.late_fee_min.as_ref().map(late_fee).unwrap_or_default(),
+        some(it.cost_cap_ppm, format!("capped at {} a year", percent(it.cost_cap_ppm))),
+    ])
+}
+
+fn offers(it: &CreditRates) -> String {
+    let fees = it.instalment_fees.iter();
+    joined(fees.map(|fee| format!("{} periods {}", fee.periods, percent(fee.fee_ppm))))
+}
+
+fn percent(ppm: u32) -> String {
+    format!("{}%", Decimal::new(ppm.into(), 4).normalize())
 }
 
 fn brief(activity: &CreditActivity) -> String {

@@ -29,6 +29,8 @@ use super::deployment::Deployment;
 use super::recording::Recording;
 use super::round::{RoundWriter, StoredRound};
 
+pub(super) use self::credit::expect_level_3;
+
 pub(crate) fn fill(round: &mut RoundWriter<'_>) {
     transfers::fill(round);
     directory::fill(round);

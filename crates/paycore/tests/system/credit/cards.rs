@@ -51,6 +51,17 @@ fn card_money_changes_the_debt_only_once_the_bank_confirms_it() {
     scene.json("credit autopay me full --card salary");
     scene.json("clock advance --to 2027-02-09");
     assert_eq!(decided(&scene), "done");
-    assert_eq!(scene.json("credit bills me")["data"][0]["state"], "paid");
+    let bill = || scene.json("credit bills me")["data"][0].clone();
+    assert_eq!(bill()["state"], "paid");
+
+    scene.json("clock advance --to 2027-02-19");
+    scene.json("credit bounce me autopay-1");
+    assert_eq!(bill()["state"], "overdue");
+    let past_due = scene.line("past_due");
+    assert_eq!(bill()["unpaid"]["amount"], past_due);
+    assert_eq!(past_due, 302_550 + 1_050, "the bill, and the penalty since its grace days");
+    scene.fails("credit repay me 5000 --card salary", "CREDIT_OUT_OF_RANGE");
+    scene.json("credit repay me 3036");
+    assert_eq!(bill()["state"], "settled");
     scene.json("audit");
 }

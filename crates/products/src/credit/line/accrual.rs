@@ -8,13 +8,21 @@
 //! overdue bill, so arrears are cured only when it is paid too.
 //!
 //! The cost cap cuts each daily rate to a 365th of the cap, and each one-off charge to what
-//! [`Cost`] leaves. It never takes back a posted charge.
+//! [`Cost`] leaves. Only an early settlement takes back a posted charge.
 
 use bincode::{Decode, Encode};
 
 use super::debts::{Item, Kind};
 use super::{Account, Line, Outcome, share};
-use crate::{PPM, Rate};
+use crate::{BusinessDate, PPM, Rate};
+
+/// Divides principal × days × an annual rate in ppm.
+pub(super) const YEAR: u64 = 365 * PPM;
+
+/// Principal × the days after one date, up to another.
+pub(super) fn lent_days(principal: u64, from: BusinessDate, until: BusinessDate) -> u64 {
+    principal.saturating_mul(until.days_since(from).into())
+}
 
 /// An accumulator, in millionths of a minor unit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -49,7 +57,7 @@ impl Accrual {
 /// How much was lent for how long, and what was charged for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Cost {
-    principal_days: u64,
+    pub(super) principal_days: u64,
     pub(super) charged: u64,
 }
 
@@ -60,8 +68,25 @@ impl Cost {
 
     /// What may still be charged under a cap.
     pub(super) fn headroom(self, cap: Option<Rate>) -> u64 {
-        let allowed = |cap: Rate| share(self.principal_days, cap.ppm(), PPM.saturating_mul(365));
-        cap.map_or(u64::MAX, |cap| allowed(cap).saturating_sub(self.charged))
+        cap.map_or(u64::MAX, |cap| self.allowed(cap).saturating_sub(self.charged))
+    }
+
+    /// What was charged above a cap.
+    pub(super) fn excess(self, cap: Option<Rate>) -> u64 {
+        cap.map_or(0, |cap| self.charged.saturating_sub(self.allowed(cap)))
+    }
+
+    fn allowed(self, cap: Rate) -> u64 {
+        share(self.principal_days, cap.ppm(), YEAR)
+    }
+
+    /// Adds the difference between two costs.
+    pub(super) const fn shift(&mut self, from: Self, to: Self) {
+        self.principal_days = self
+            .principal_days
+            .saturating_add(to.principal_days)
+            .saturating_sub(from.principal_days);
+        self.charged = self.charged.saturating_add(to.charged).saturating_sub(from.charged);
     }
 }
 
@@ -71,7 +96,10 @@ impl Line {
         self.today = self.today.plus_days(days);
         let days = u64::from(days);
         let bearing = self.debts.sum(|item| self.is_charged_daily(item));
-        let mut penalised = 0_u64;
+        let (mut penalised, mut in_grace) = (0_u64, 0_u64);
+        let is_daily = |item: Item| {
+            item.plan.and_then(|it| self.level_3.plans.get(&it)).is_some_and(|it| it.is_daily)
+        };
         for bill in &mut self.bills {
             let principal = |item: Item| item.bill == bill.number && item.kind.is_principal();
             if bill.is_overdue() {
@@ -80,12 +108,17 @@ impl Line {
             } else {
                 let free = self.debts.sum(|item| principal(item) && !item.kind.bears_interest());
                 let late = days.min(self.today.days_since(bill.due).into());
+                // A daily-interest plan has billed its interest only up to the due date.
+                let daily = self.debts.sum(|item| principal(item) && is_daily(item));
+                let free = free.saturating_sub(daily);
+                in_grace = daily.saturating_mul(late);
                 let at_risk = bill.penalised(free, &self.options).saturating_mul(late);
                 bill.grace = bill.grace.saturating_add(free.saturating_mul(late));
                 bill.grace_penalised = bill.grace_penalised.saturating_add(at_risk);
             }
         }
         self.accrue_on(bearing.saturating_mul(days), penalised.saturating_mul(days));
+        self.accrue_on(in_grace, 0);
         self.cost.lend(self.receivables().principal, days);
         for (number, plan) in &mut self.plans {
             // Principal that is charged daily earns no room for other charges.
@@ -97,6 +130,10 @@ impl Line {
                     && !is_overdue(item.bill)
             };
             plan.cost.lend(self.debts.sum(counts), days);
+            if let Some(details) = self.level_3.plans.get_mut(number) {
+                let unbilled = self.debts.of(plan.future).saturating_mul(days);
+                details.lent_days = details.lent_days.saturating_add(unbilled);
+            }
         }
     }
 

@@ -18,13 +18,18 @@ use super::{
 use crate::{BusinessDate, Fee};
 
 const LADDER: [u8; 5] = [1, 3, 7, BUREAU_DAY, 90];
-const BUREAU_DAY: u8 = 30;
+pub(super) const BUREAU_DAY: u8 = 30;
 const NOT_OVERDUE: Refusal = Refusal::Missing(Missing::OverdueBill);
 
 impl Bill {
     fn next_day(&self) -> Option<u8> {
         let last = self.ladder?;
         LADDER.into_iter().find(|day| *day > last)
+    }
+
+    /// Makes it overdue without any notice or mark.
+    pub(super) fn skip_ladder(&mut self) {
+        self.ladder = LADDER.last().copied();
     }
 
     pub(super) fn next_step(&self) -> Option<BusinessDate> {
@@ -48,6 +53,20 @@ impl Line {
         self.debts.sum(|item| self.is_overdue(item.bill))
     }
 
+    /// What ends the arrears today: [`Self::past_due`], and from level 3 the penalties that it has borne.
+    #[must_use]
+    pub fn arrears(&self) -> u64 {
+        let next = self.current_bill().map_or(self.cycle, |bill| bill.number);
+        let billed = self.oldest_overdue().filter(|_| self.is_level_3());
+        let billed = billed.map_or(0, |_| self.debts.of(Kind::Penalty.on(next)));
+        sum([self.past_due(), self.unposted_penalty(), billed])
+    }
+
+    /// What the next payment adds to the oldest overdue bill. Level 2 does not show it.
+    pub(super) fn unposted_penalty(&self) -> u64 {
+        self.oldest_overdue().filter(|_| self.is_level_3()).map_or(0, |_| self.penalty.whole())
+    }
+
     pub(super) fn oldest_overdue(&self) -> Option<u32> {
         self.bills.first().filter(|bill| bill.is_overdue()).map(|bill| bill.number)
     }
@@ -58,7 +77,8 @@ impl Line {
 }
 
 impl Outcome {
-    pub(super) fn fall_overdue(&mut self, bill: Bill) {
+    /// `carried` is the part of the bill that bears no late fee.
+    pub(super) fn fall_overdue(&mut self, bill: Bill, carried: u64) {
         let line = &mut self.line;
         line.accrue_on(bill.grace, bill.grace_penalised);
         if let Some(current) = line.bills.last_mut() {
@@ -67,16 +87,25 @@ impl Outcome {
         if let LateCharge::Once(rate, min) = line.options.late_charge {
             let room =
                 line.cost.headroom(line.options.cost_cap).saturating_sub(line.interest.whole());
-            let fee = Fee { rate, min }.on(bill.unpaid_minimum(&line.debts));
+            let fee =
+                Fee { rate, min }.on(bill.unpaid_minimum(&line.debts).saturating_sub(carried));
             self.charge(Kind::Penalty.on(bill.number), fee.min(room));
         }
     }
 
     pub(super) fn climb_ladder(&mut self) {
+        let oldest = self.line.oldest_overdue().filter(|_| self.line.is_level_3());
         for bill in &mut self.line.bills {
             let late = self.line.today.days_since(bill.due);
+            // Level 2 let the charges on one overdue bill become another.
+            let is_lent = |item: Item| item.kind.is_principal() || item.plan.is_some();
+            let is_silent = oldest.is_some_and(|oldest| oldest != bill.number)
+                && self.line.debts.sum(|item| item.bill == bill.number && is_lent(item)) == 0;
             while let Some(day) = bill.next_day().filter(|day| u32::from(*day) <= late) {
                 bill.ladder = Some(day);
+                if is_silent {
+                    continue;
+                }
                 self.events.push(Event::Overdue(bill.number, day));
                 if day >= BUREAU_DAY {
                     let unpaid = bill.unpaid(&self.line.debts);

@@ -9,14 +9,23 @@
 //! Grace days are free only if the bill ends as paid. Otherwise they are charged afterwards, on
 //! each day's balance. Cash and revolving principal bear their usual interest during them.
 //!
-//! A rest within the tolerance is billed again each month, and never becomes overdue by itself.
+//! From level 3:
+//!
+//! - A bill ends as paid only if something was paid, and nothing is past due. Otherwise it is merged.
+//! - A rest is tolerated once. If the next bill does not pay it, that bill has no tolerance.
+//! - A bill without principal starts no arrears beside an overdue one, but joins that. Penalties
+//!   alone never start arrears, and join the open cycle.
+//!
+//! Debt of level 2 must not become dearer. So it keeps its tolerance for ever, and a bill of its
+//! charges stays apart, to be paid after the overdue principal. That bill climbs no ladder.
+//!
 //! A cycle with nothing to bill has no bill. To bound the state, a bill beyond [`BILLS_MAX`] merges
 //! the two oldest. Both have finished the arrears ladder by then.
 
 use bincode::{Decode, Encode};
 
 use super::clock::day_after;
-use super::debts::{Debts, Kind};
+use super::debts::{Debts, Item, Kind};
 use super::{BillEnd, Due, Event, Line, Options, Outcome, Receivables, Record, Statement, share};
 use crate::{BusinessDate, PPM};
 
@@ -36,6 +45,17 @@ pub(super) struct Bill {
     pub(super) grace_penalised: u64,
     /// Once overdue, the last day of the ladder that was announced.
     pub(super) ladder: Option<u8>,
+}
+
+/// What level 3 needs to judge a small bill.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Rest {
+    /// Whether anything was paid since the latest bill.
+    pub(super) has_payment: bool,
+    /// What the bill before it left within the tolerance, less the payments since.
+    pub(super) tolerated: u64,
+    /// The penalties that it left, and that level 2 would have kept on a bill of their own.
+    carried: u64,
 }
 
 impl Bill {
@@ -78,28 +98,40 @@ impl Outcome {
         self.post_accrued_to(number);
         self.bill_periods();
         let line = &mut self.line;
-        let billed: Receivables =
-            line.debts.iter().filter(|(item, _)| item.bill == number).collect();
-        if billed.total() == 0 {
+        let billed = line.debts.sum(|item| item.bill == number);
+        if billed == 0 {
             return;
         }
-        let past_due = line.past_due();
-        let total = billed.total().saturating_add(past_due);
+        let total = billed.saturating_add(line.past_due());
         let ordinary = line.debts.sum(|item| item.bill == number && item.kind.may_revolve());
         // Rounding the deferrable part down rounds the minimum up.
         let deferrable =
             share(ordinary, PPM.saturating_sub(line.options.minimum_rate.ppm().into()), PPM)
                 .min(total.saturating_sub(line.options.minimum_floor));
-        let minimum = total.saturating_sub(deferrable);
         let due = line.due_date(line.today);
         let quiet = due.days_since(line.today).saturating_sub(line.options.reminder_days.into());
         let reminder = line.today.plus_days(quiet);
-        line.bills.push(Bill { number, due, reminder, deferrable, ..Bill::default() });
+        let bill = Bill { number, due, reminder, deferrable, ..Bill::default() };
+        line.bills.push(bill);
         line.cycle = number.saturating_add(1);
+        line.level_3.rest.has_payment = false;
+        self.record_bill(bill);
+        self.merge_oldest_bills();
+    }
+
+    pub(super) fn record_bill(&mut self, Bill { number, due, deferrable, .. }: Bill) {
+        let line = &self.line;
+        let billed: Receivables =
+            line.debts.iter().filter(|(item, _)| item.bill == number).collect();
+        let past_due = line.debts.sum(|item| item.bill < number && line.is_overdue(item.bill));
+        let minimum = billed.total().saturating_add(past_due).saturating_sub(deferrable);
         self.events.push(Event::Billed(number));
         self.records.push(Record::Bill(Statement { number, due, billed, past_due, minimum }));
-        if line.bills.len() > BILLS_MAX
-            && let [oldest, second, ..] = line.bills.as_mut_slice()
+    }
+
+    pub(super) fn merge_oldest_bills(&mut self) {
+        while self.line.bills.len() > BILLS_MAX
+            && let [oldest, second, ..] = self.line.bills.as_mut_slice()
         {
             oldest.deferrable = oldest.deferrable.saturating_add(second.deferrable);
             let (from, to) = (second.number, oldest.number);
@@ -113,17 +145,41 @@ impl Outcome {
         else {
             return;
         };
-        let cycle = line.cycle;
-        if bill.unpaid(&line.debts) <= line.options.tolerance {
-            self.end_bill(bill.number, BillEnd::Paid, cycle);
+        let (cycle, unpaid) = (line.cycle, bill.unpaid(&line.debts));
+        let (is_level_3, is_earlier) = (line.is_level_3(), line.has_earlier_debt());
+        let rest = std::mem::take(&mut line.level_3.rest);
+        let arrears = line.oldest_overdue().filter(|_| is_level_3);
+        let own =
+            |wanted: fn(Item) -> bool| line.debts.sum(|it| it.bill == bill.number && wanted(it));
+        let charges = own(|item| !item.kind.is_principal() && item.plan.is_none());
+        let is_penalty = is_level_3 && own(|item| item.kind == Kind::Penalty) == unpaid;
+        let carried = rest.carried.min(charges);
+        let is_tolerable = unpaid.saturating_sub(carried) <= line.options.tolerance;
+        let is_cost_of_arrears = arrears.is_some() && charges == unpaid;
+        if is_cost_of_arrears && is_earlier && !is_tolerable {
+            line.bills.last_mut().into_iter().for_each(Bill::skip_ladder);
+        } else if (is_penalty || is_cost_of_arrears) && !(is_earlier && is_tolerable) {
+            line.level_3.rest.carried = if is_earlier { unpaid } else { 0 };
+            self.end_bill(bill.number, BillEnd::Merged, arrears.unwrap_or(cycle));
+        } else if is_tolerable && (rest.tolerated == 0 || is_earlier) {
+            let is_paid = !is_level_3 || (rest.has_payment && arrears.is_none() && carried == 0);
+            if is_level_3 {
+                line.level_3.rest = Rest { tolerated: unpaid, carried, ..Rest::default() };
+            }
+            self.end_bill(
+                bill.number,
+                if is_paid { BillEnd::Paid } else { BillEnd::Merged },
+                cycle,
+            );
         } else if bill.unpaid_minimum(&line.debts) == 0 {
             line.accrue_on(bill.grace, 0);
             for (_, amount) in line.debts.take_all(|item| item.bill == bill.number) {
                 line.debts.add(Kind::Revolving.on(cycle), amount);
             }
-            self.end_bill(bill.number, BillEnd::MinimumPaid, cycle);
+            let end = if arrears.is_some() { BillEnd::Merged } else { BillEnd::MinimumPaid };
+            self.end_bill(bill.number, end, cycle);
         } else {
-            self.fall_overdue(bill);
+            self.fall_overdue(bill, carried);
         }
     }
 

@@ -82,7 +82,7 @@ impl Outcome {
             self.events.push(Event::AutopayDue(bill.number, line.autopay_amount()));
         }
         if bill.reminder == line.today {
-            self.events.push(Event::Reminder(bill.number, bill.unpaid(&line.debts)));
+            self.events.push(Event::Reminder(bill.number, line.open_bill(&bill).payable));
         }
     }
 }

@@ -4,11 +4,19 @@
 //! after. The product's [`EarlySettlement`] says how much of the saved fees and of the open period's
 //! saved interest is still charged, and the cost cap cuts that. Billed charges stay due.
 //!
-//! A daily-interest plan is free to repay. The line has one interest accumulator, so settling such a
-//! plan also pays all of the line's daily interest, billed or not.
+//! Level 3 adds three rules:
+//!
+//! - A daily-interest plan pays interest to the day, and nothing else.
+//! - A flat fee on cash pays the open period's fee by days, and at least what a draw would have
+//!   cost. That is never more than the fees that it saves.
+//! - A settlement gives back what was billed above the cost cap, or for days that have not come.
+//!
+//! A daily-interest plan of level 2 accrues on the line, which has one accumulator. Settling it
+//! therefore pays all of the line's daily interest, billed or not.
 
 use bincode::{Decode, Encode};
 
+use super::accrual::{YEAR, lent_days};
 use super::debts::{FUTURE, Item, Kind};
 use super::plan::{Plan, principal};
 use super::refusal::{require, within};
@@ -23,6 +31,18 @@ pub enum Prepayment {
     Shorten,
     /// It keeps its end, with lower payments. A flat fee shrinks with the unbilled principal.
     LowerPayment,
+}
+
+impl Plan {
+    /// Its interest on principal × days.
+    fn interest_on(&self, lent_days: u64) -> u64 {
+        match self.terms.model {
+            Model::FlatFee(_) => 0,
+            Model::Annuity(rate, _) | Model::EqualPrincipal(rate, _) => {
+                share(lent_days, rate.ppm(), YEAR)
+            }
+        }
+    }
 }
 
 impl Outcome {
@@ -49,7 +69,8 @@ impl Outcome {
         if !before.is_empty() {
             self.plan(number)?.end = PlanEnd::SettledEarly;
             let principal = self.line.debts.sum(|item| is_own(item) && item.kind.is_principal());
-            self.charge_early(&plan, principal, &before, &[]);
+            self.charge_early(number, &plan, principal, &before, &[]);
+            self.rebate(number);
         }
         let is_daily =
             |item: Item| plan.future.kind.bears_interest() && item == Kind::Interest.on(item.bill);
@@ -82,7 +103,7 @@ impl Outcome {
             }
             *self.plan(number)? = Plan { terms, billed: 0, ..plan };
         }
-        self.charge_early(&plan, amount, &before, &self.line.schedule(number));
+        self.charge_early(number, &plan, amount, &before, &self.line.schedule(number));
         let mut taken =
             self.line.debts.take_all(|item| item.bill == FUTURE && !item.kind.is_principal());
         taken.push((plan.future, amount));
@@ -92,7 +113,14 @@ impl Outcome {
     }
 
     /// Adds the price of repaying this principal early. The caller collects it in the same step.
-    fn charge_early(&mut self, plan: &Plan, principal: u64, before: &[Period], after: &[Period]) {
+    fn charge_early(
+        &mut self,
+        number: u32,
+        plan: &Plan,
+        principal: u64,
+        before: &[Period],
+        after: &[Period],
+    ) {
         if plan.future.kind.bears_interest() {
             return;
         }
@@ -100,23 +128,52 @@ impl Outcome {
         let fees = |periods: &[Period]| sum(periods.iter().map(|period| period.fee));
         let open = |periods: &[Period]| periods.first().map_or(0, |period| period.interest);
         let saved = open(before).saturating_sub(open(after));
-        let (interest, fee) = match line.options.early_settlement {
+        let by_days = |whole: u64| {
+            share(whole, line.today.days_since(plan.since), line.next_bill.days_since(plan.since))
+        };
+        let unbilled = |periods: &[Period]| sum(periods.iter().map(|period| period.principal));
+        let repaid = unbilled(before).saturating_sub(unbilled(after));
+        let details = line.details(number);
+        let (interest, mut fee) = match line.options.early_settlement {
+            _ if details.is_daily => {
+                (plan.interest_on(lent_days(repaid, plan.since, line.today)), 0)
+            }
             EarlySettlement::WaiveFutureFees(rate) => (saved, rate.of(principal)),
             EarlySettlement::AllFeesDue => (saved, fees(before).saturating_sub(fees(after))),
-            EarlySettlement::InterestToDate => (
-                share(
-                    saved,
-                    line.today.days_since(plan.since),
-                    line.next_bill.days_since(plan.since),
-                ),
-                0,
-            ),
+            EarlySettlement::InterestToDate => (by_days(saved), 0),
         };
-        let room = plan.cost.headroom(line.options.cost_cap);
+        if let Some(draw_ppm) = details.draw_ppm {
+            let running = by_days(before.first().map_or(0, |period| period.fee));
+            let as_draw = share(plan.cost.principal_days, draw_ppm, PPM);
+            let least = running.max(as_draw.saturating_sub(plan.cost.charged));
+            let saved = fees(before).saturating_sub(fees(after));
+            fee = fee.max(share(least, repaid, unbilled(before)).min(saved));
+        }
+        // A daily rate is within the cap already.
+        let room = plan.cost.headroom(line.options.cost_cap.filter(|_| !details.is_daily));
         self.charge(Item { kind: Kind::Interest, ..plan.future }, interest.min(room));
         self.charge(
             Item { kind: Kind::Fee, ..plan.future },
             fee.min(room.saturating_sub(interest)),
         );
+    }
+
+    /// Sets what a plan has charged too much off against its debt. Something is always left to pay.
+    fn rebate(&mut self, number: u32) {
+        let line = &mut self.line;
+        let Some(plan) = line.plans.get(&number).filter(|_| line.is_level_3()) else { return };
+        if plan.future.kind.bears_interest() {
+            return;
+        }
+        let details = line.details(number);
+        let (billed, due) = details.last_billed;
+        let unearned = plan.interest_on(lent_days(billed, line.today, due));
+        let mut rebate = (if details.is_daily { unearned } else { 0 })
+            .max(plan.cost.excess(line.options.cost_cap))
+            .min(line.debts.of(plan.future).saturating_sub(1));
+        let is_flat = matches!(plan.terms.model, Model::FlatFee(_));
+        let taken = line.debts.take(&mut rebate, |item| item.plan == Some(number));
+        let income = if is_flat { Account::FeeIncome } else { Account::InterestIncome };
+        self.post_paid(income, taken.into_iter().collect());
     }
 }

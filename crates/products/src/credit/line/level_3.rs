@@ -3,6 +3,7 @@
 //! A line stands in the middle of its order's body, whose level-2 bytes never change. So the line
 //! encodes nothing of this part, and the body stores it after its own level-2 fields.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 
 use bincode::de::Decoder;
@@ -11,6 +12,8 @@ use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
 use super::Line;
+use super::billing::Rest;
+use super::plan::{Details, Plan};
 
 /// The fields of level 3. They keep their default values at level 2.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -18,6 +21,13 @@ pub(crate) struct Level3 {
     is_on: bool,
     /// Whether the line has had debt or holds without a break since level 2.
     pub(super) has_earlier_debt: bool,
+    /// The open holds of level 2. A plan that captures one was quoted under those rules.
+    pub(super) earlier_holds: BTreeSet<u128>,
+    /// The number of the last plan of level 2.
+    pub(super) last_earlier_plan: u32,
+    /// By the number of each open plan.
+    pub(super) plans: BTreeMap<u32, Details>,
+    pub(super) rest: Rest,
 }
 
 /// Holds the fields in a line, and takes no bytes there.
@@ -32,6 +42,14 @@ impl Line {
         }
         self.level_3.is_on = true;
         self.level_3.has_earlier_debt = !self.debts.is_empty() || !self.holds.is_empty();
+        self.level_3.earlier_holds = self.holds.keys().copied().collect();
+        self.level_3.last_earlier_plan = self.last_plan;
+        let details = |(number, plan): (&u32, &Plan)| {
+            (*number, Details { lent_days: plan.cost.principal_days, ..Details::default() })
+        };
+        self.level_3.plans = self.plans.iter().map(details).collect();
+        // Level 2 has not kept this, and took every small bill for paid.
+        self.level_3.rest.has_payment = self.current_bill().is_some();
     }
 
     /// Whether it follows the rules of level 3.

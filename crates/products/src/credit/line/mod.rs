@@ -14,6 +14,7 @@
 mod accrual;
 mod arrears;
 mod billing;
+mod bounce;
 mod clock;
 mod debts;
 mod early;
@@ -35,6 +36,7 @@ use bincode::{Decode, Encode};
 
 pub use accrual::Accrual;
 pub use billing::BILLS_MAX;
+pub use bounce::Bounced;
 pub use debts::Receivables;
 pub use early::Prepayment;
 pub(crate) use level_3::Level3;
@@ -46,7 +48,7 @@ pub use quote::{Debt, Owed};
 pub use record::{BillEnd, Mark, PlanEnd, Receipt, Record, Statement};
 pub use refusal::{Missing, Refusal};
 pub use spending::HOLDS_MAX;
-pub use view::OpenBill;
+pub use view::{OpenBill, Rates};
 
 use crate::BusinessDate;
 

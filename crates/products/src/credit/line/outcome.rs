@@ -3,6 +3,7 @@
 use bincode::{Decode, Encode};
 
 use super::accrual::Cost;
+use super::billing::Rest;
 use super::{BillEnd, Line, Mark, Receivables, Record, Status, sum};
 
 /// One step. Everything in it has the date of its line, and must be committed together.
@@ -95,6 +96,11 @@ impl Outcome {
         for (receivable, amount) in paid.by_account() {
             self.post(source, receivable, amount);
         }
+        if self.line.is_level_3() && paid.total() > 0 {
+            let rest = &mut self.line.level_3.rest;
+            rest.has_payment = true;
+            rest.tolerated = rest.tolerated.saturating_sub(paid.total());
+        }
     }
 
     pub(super) fn mark(&mut self, mark: Mark) {
@@ -103,20 +109,28 @@ impl Outcome {
 
     /// Ends the bills and plans that have nothing left, whichever rule emptied them.
     pub(super) fn finish(mut self, before: &Line) -> Self {
-        let Line { bills, plans, debts, .. } = &mut self.line;
+        let has_arrears = self.line.is_level_3() && self.line.past_due() > 0;
+        let Line { bills, plans, debts, holds, level_3, .. } = &mut self.line;
         for bill in bills.extract_if(.., |bill| bill.unpaid(debts) == 0) {
-            let end = if bill.is_overdue() { BillEnd::Settled } else { BillEnd::Paid };
+            let end = match (bill.is_overdue(), has_arrears) {
+                (true, _) => BillEnd::Settled,
+                (false, true) => BillEnd::Merged,
+                (false, false) => BillEnd::Paid,
+            };
             self.records.push(Record::BillEnded(bill.number, end));
         }
         let is_repaid = |number| debts.sum(|item| item.plan == Some(number)) == 0;
         for (number, plan) in plans.extract_if(.., |number, _| is_repaid(*number)) {
             self.records.push(Record::PlanEnded(number, plan.end));
         }
+        level_3.plans.retain(|number, _| plans.contains_key(number));
+        level_3.earlier_holds.retain(|id| holds.contains_key(id));
         if debts.is_empty() {
+            self.line.level_3.rest = Rest::default();
             self.line.interest.drop_carry();
             self.line.penalty.drop_carry();
             self.line.cost = Cost::default();
-            self.line.level_3.has_earlier_debt &= !self.line.holds.is_empty();
+            self.line.level_3.has_earlier_debt &= !self.line.level_3.earlier_holds.is_empty();
         }
         let is_cured = before.oldest_overdue().is_some() && self.line.oldest_overdue().is_none();
         if is_cured && self.line.written_off <= before.written_off {

@@ -1,7 +1,11 @@
 //! Instalment plans 分期.
 //!
 //! A period ends on each billing day, and is due with that bill. A short first period pays interest
-//! in proportion, but a whole part of a flat fee; the cost cap counts it as a month.
+//! in proportion, but a whole part of a flat fee. From level 3 the annual rate and the cost cap follow
+//! the real dates; level 2 counts each period as a month.
+//!
+//! From level 3 a daily-interest plan bills what its schedule says: interest on the balance up to the
+//! billing day, and on the billed principal up to its due date. At level 2 it accrues like a draw.
 //!
 //! A plan stores its terms and derives its schedule, so 360 periods take no more room than 3. When
 //! a refund or prepayment lowers the unbilled principal, the schedule simply runs out sooner.
@@ -10,9 +14,8 @@
 
 use bincode::{Decode, Encode};
 use ledger::Amount;
-use rust_decimal::Decimal;
 
-use super::accrual::Cost;
+use super::accrual::{Cost, YEAR, lent_days};
 use super::clock::day_after;
 use super::debts::{FUTURE, Item, Kind};
 use super::options::ppm;
@@ -60,8 +63,7 @@ pub enum Pricing {
     MerchantPaid,
     /// A price that the lender chose.
     Agreed(Model),
-    /// Equal principal and the line's daily interest 随借随还. The schedule's interest is an
-    /// estimate, which assumes payment on each billing day.
+    /// Equal principal and the line's daily interest 随借随还.
     Daily,
 }
 
@@ -85,6 +87,19 @@ pub(super) struct Plan {
     pub(super) end: PlanEnd,
 }
 
+/// What level 3 keeps of a plan.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Details {
+    /// Principal × days so far. Billed principal counts up to its due date, whenever it is paid.
+    pub(super) lent_days: u64,
+    /// Whether its interest runs up to each due date.
+    pub(super) is_daily: bool,
+    /// For a flat fee on cash: the daily interest that the cash would bear as a draw.
+    pub(super) draw_ppm: Option<u32>,
+    /// The principal and the due date of the period that was billed last.
+    pub(super) last_billed: (u64, BusinessDate),
+}
+
 pub(super) fn principal(minor: u64) -> Result<Amount, Refusal> {
     Amount::from_minor(minor).map_err(|_| Refusal::Missing(Missing::Debt("principal to finance")))
 }
@@ -104,12 +119,27 @@ impl Line {
             balance < sum(agreed.iter().skip((*billed).into()).map(|it| it.principal));
         let cap = self.options.cost_cap.filter(|_| is_shortened);
         let (mut principal_months, mut charged) = (plan.principal_months, plan.cost.charged);
+        let details = self.details(number);
         for (agreed, span) in agreed.iter().zip(&spans).skip((*billed).into()) {
             if balance == 0 {
                 break;
             }
+            let due = self.due_date(span.due);
+            // A bounce can bring back more principal than the terms repay.
+            let takes_rest = self.is_level_3() && spans.last().is_some_and(|it| it.due == span.due);
             let interest = match terms.model {
                 Model::FlatFee(_) => 0,
+                Model::EqualPrincipal(rate, _) if details.is_daily => {
+                    let part = if takes_rest { balance } else { agreed.principal.min(balance) };
+                    let lent = sum([
+                        lent_days(balance, span.start, span.due),
+                        lent_days(part, span.due, due),
+                    ]);
+                    terms
+                        .division
+                        .rounding
+                        .divide(u128::from(lent).saturating_mul(rate.ppm().into()), YEAR.into())
+                }
                 Model::Annuity(rate, days) | Model::EqualPrincipal(rate, days) => {
                     days.rate(rate, *span).of(balance, terms.division.rounding)
                 }
@@ -117,20 +147,64 @@ impl Line {
             let is_level = matches!(terms.model, Model::Annuity(..));
             let part =
                 if is_level { agreed.payment().saturating_sub(interest) } else { agreed.principal };
+            let part = if takes_rest { part.max(balance) } else { part };
             let fee = if balance < part { share(agreed.fee, balance, part) } else { agreed.fee };
             principal_months = principal_months.saturating_add(balance);
             let allowed = |cap: Rate| share(principal_months, cap.ppm(), PPM.saturating_mul(12));
             let fee = cap.map_or(fee, |cap| fee.min(allowed(cap).saturating_sub(charged)));
             charged = charged.saturating_add(fee);
-            periods.push(Period {
-                due: self.due_date(span.due),
-                principal: part.min(balance),
-                interest,
-                fee,
-            });
+            periods.push(Period { due, principal: part.min(balance), interest, fee });
             balance = balance.saturating_sub(part);
         }
+        if let Some(cap) = cap.filter(|_| self.level_3.plans.contains_key(&number)) {
+            let coming = periods.iter().map(|it| lent_days(it.principal, self.today, it.due));
+            let allowed = share(sum(coming.chain([details.lent_days])), cap.ppm(), YEAR);
+            let mut room = allowed.saturating_sub(plan.cost.charged);
+            for period in &mut periods {
+                period.fee = period.fee.min(room);
+                room = room.saturating_sub(period.fee);
+            }
+        }
         periods
+    }
+
+    /// The annual rate of a plan's periods, the first of which began on `start`. A plan of level 2
+    /// keeps the rate that it was quoted.
+    #[must_use]
+    pub fn annual_rate(&self, number: u32, start: BusinessDate, periods: &[Period]) -> AnnualRate {
+        if self.is_level_3() && number > self.level_3.last_earlier_plan {
+            AnnualRate::on_dates(start, periods)
+        } else {
+            AnnualRate::of(periods)
+        }
+    }
+
+    /// The day on which a plan's open period began.
+    #[must_use]
+    pub fn period_start(&self, number: u32) -> BusinessDate {
+        self.plans.get(&number).map_or(self.today, |plan| plan.since)
+    }
+
+    pub(super) fn details(&self, number: u32) -> Details {
+        self.level_3.plans.get(&number).copied().unwrap_or_default()
+    }
+
+    /// The daily interest that a plan's principal would bear without the plan, if any of it is cash.
+    fn draw_ppm(&self, financed: Financed) -> Option<u32> {
+        let daily = self.options.interest_ppm();
+        match financed {
+            Financed::New(Spending::Draw(_), ..) => Some(daily),
+            Financed::Bill => {
+                let bill = self.current_bill()?.number;
+                let converts = |item: Item| item.bill == bill && item.kind.may_revolve();
+                let cash = self.debts.sum(|item| converts(item) && item.kind.bears_interest());
+                let ppm = share(daily, cash, self.debts.sum(converts));
+                u32::try_from(ppm).ok().filter(|_| cash > 0)
+            }
+            Financed::New(Spending::Purchase, ..)
+            | Financed::Unbilled(_)
+            | Financed::Arrears(_) => None,
+        }
     }
 
     /// From billing day to billing day. `None` if they leave the calendar.
@@ -162,14 +236,13 @@ impl Line {
         })
     }
 
-    /// The simple annual rate of a plan's terms, in ppm.
+    /// The simple annual rate of a plan's terms in ppm, as level 2 counts it.
     fn annual_ppm(&self, terms: &Terms) -> u32 {
         match terms.model {
             Model::Annuity(rate, _) | Model::EqualPrincipal(rate, _) => rate.ppm(),
             Model::FlatFee(_) => {
                 let periods = terms.schedule_over(&self.spans(terms).unwrap_or_default());
-                let percent = AnnualRate::of(&periods).simple_percent;
-                u32::try_from(percent.saturating_mul(Decimal::from(10_000))).unwrap_or(u32::MAX)
+                AnnualRate::of(&periods).simple_ppm()
             }
         }
     }
@@ -180,6 +253,9 @@ impl Outcome {
         let PlanRequest { financed, periods, pricing } = request;
         within("periods", periods.into(), 1, PERIODS_MAX.into())?;
         require(self.line.plans.len() < PLANS_MAX, Refusal::TooManyPlans)?;
+        let was_quoted_earlier = matches!(financed, Financed::New(.., Some(hold)) if self.line.level_3.earlier_holds.contains(&hold));
+        let is_dated = self.line.is_level_3() && !was_quoted_earlier;
+        let draw_ppm = self.line.draw_ppm(financed);
         let principal = principal(self.finance(financed)?)?;
         let line = &mut self.line;
         let (model, start, division) = (line.model(request)?, line.today, line.options.division);
@@ -192,11 +268,9 @@ impl Outcome {
             self.events.push(Event::MerchantFee(fee));
             terms.model = Model::FlatFee(Rate::ZERO);
         }
-        let annual_ppm = line.annual_ppm(&terms);
-        require(line.options.cost_cap.is_none_or(|cap| annual_ppm <= cap.ppm()), Refusal::CostCap)?;
-
         let number = line.last_plan.checked_add(1).ok_or(Refusal::TooManyPlans)?;
-        let kind = if pricing == Pricing::Daily { Kind::DailyInstalment } else { Kind::Instalment };
+        let is_daily = pricing == Pricing::Daily;
+        let kind = if is_daily && !is_dated { Kind::DailyInstalment } else { Kind::Instalment };
         let future = Item { bill: FUTURE, kind, plan: Some(number) };
         let drawn_on = matches!(financed, Financed::New(Spending::Draw(_), ..)).then_some(start);
         let (cost, end) = (Cost::default(), PlanEnd::Completed);
@@ -208,7 +282,7 @@ impl Outcome {
                 billed: 0,
                 since: start,
                 drawn_on,
-                annual_ppm,
+                annual_ppm: 0,
                 cost,
                 principal_months: 0,
                 end,
@@ -216,6 +290,15 @@ impl Outcome {
         );
         line.last_plan = number;
         line.debts.add(future, principal.minor());
+        let annual_ppm = if is_dated {
+            let draw_ppm = draw_ppm.filter(|_| matches!(terms.model, Model::FlatFee(_)));
+            line.level_3.plans.insert(number, Details { is_daily, draw_ppm, ..Details::default() });
+            AnnualRate::on_dates(start, &line.schedule(number)).simple_ppm()
+        } else {
+            line.annual_ppm(&terms)
+        };
+        require(line.options.cost_cap.is_none_or(|cap| annual_ppm <= cap.ppm()), Refusal::CostCap)?;
+        line.plans.entry(number).and_modify(|plan| plan.annual_ppm = annual_ppm);
         self.record_schedule(number);
         Ok(())
     }
@@ -247,6 +330,7 @@ impl Outcome {
                 if let Some(current) = line.bills.last_mut() {
                     current.deferrable = 0;
                 }
+                line.level_3.rest.tolerated = 0;
                 if bill.unpaid(&line.debts) == 0 {
                     self.end_bill(bill.number, BillEnd::Converted, self.line.cycle);
                 }
@@ -268,6 +352,11 @@ impl Outcome {
             let billed = plan.billed.saturating_add(1);
             let principal_months = plan.principal_months.saturating_add(line.debts.of(plan.future));
             line.plans.insert(number, Plan { billed, principal_months, since: line.today, ..plan });
+            if let Some(details) = line.level_3.plans.get_mut(&number) {
+                let until_due = lent_days(period.principal, line.today, period.due);
+                details.lent_days = details.lent_days.saturating_add(until_due);
+                details.last_billed = (period.principal, period.due);
+            }
             let item = Item { bill: line.cycle, ..plan.future };
             line.debts.reduce(plan.future, period.principal);
             line.debts.add(item, period.principal);

@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 
 use super::debts::{FUTURE, Item};
-use super::{Account, Funds, LateCharge, Line, Outcome};
+use super::{Account, Funds, LateCharge, Line, Outcome, sum};
 
 /// Where a debt stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl Line {
             if let (FUTURE, Some(number)) = (item.bill, item.plan) {
                 debt = Debt::Plan(number);
                 annual_ppm = self.plans.get(&number).map_or(0, |plan| plan.annual_ppm);
-                amount = amount.saturating_add(posted.line.settlement_charges(number));
+                amount = posted.line.with_settlement(number, amount);
             }
             match all.iter_mut().find(|owed| (owed.debt, owed.annual_ppm) == (debt, annual_ppm)) {
                 Some(owed) => owed.amount = owed.amount.saturating_add(amount),
@@ -61,10 +61,14 @@ impl Line {
         all
     }
 
-    fn settlement_charges(&self, plan: u32) -> u64 {
+    /// A plan's unbilled principal, with the charges and the rebate of settling it.
+    fn with_settlement(&self, plan: u32, unbilled: u64) -> u64 {
         let mut trial = Outcome::of(self);
-        trial.settle(plan, Funds::Wallet).map_or(0, |()| {
-            trial.debited(Account::Interest).saturating_add(trial.debited(Account::Fees))
+        trial.settle(plan, Funds::Wallet).map_or(unbilled, |()| {
+            let debited = |accounts: [Account; 2]| sum(accounts.map(|it| trial.debited(it)));
+            let charges = debited([Account::Interest, Account::Fees]);
+            let rebate = debited([Account::InterestIncome, Account::FeeIncome]);
+            unbilled.saturating_add(charges).saturating_sub(rebate)
         })
     }
 

@@ -49,7 +49,7 @@ pub enum BillEnd {
     Settled,
     /// Turned into a plan.
     Converted,
-    /// Still unpaid, and added to the oldest overdue bill.
+    /// Not paid in full. What is left is on another bill.
     Merged,
     /// Written off.
     WrittenOff,

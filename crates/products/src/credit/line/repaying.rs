@@ -4,7 +4,7 @@
 //! It never prepays a plan, because that can carry a fee. A refund first reduces its own plan and
 //! the open cycle's purchases, and then acts as a repayment.
 //!
-//! A bounce mirrors the repayment's entries. Ended bills and plans stay ended, and the debt returns
+//! The bounce of a repayment of level 2 mirrors its entries; `bounce.rs` has the later rule. Ended bills and plans stay ended, and the debt returns
 //! to the open cycle. Its principal is charged ordinary interest for the days between: from the
 //! repayment if it bore a daily charge then, and otherwise from its due date.
 
@@ -17,7 +17,7 @@ use super::{
 };
 
 /// The largest payment, which is the ledger's largest amount.
-const PAYMENT_MAX: u64 = 100 * LIMIT_MAX;
+pub(super) const PAYMENT_MAX: u64 = 100 * LIMIT_MAX;
 
 impl Outcome {
     pub(super) fn repay(

@@ -1,5 +1,6 @@
 //! What a line shows of itself.
 
+use super::billing::Bill;
 use super::{Autopay, Line, Options, sum};
 use crate::BusinessDate;
 use crate::credit::Terms;
@@ -11,12 +12,25 @@ pub struct OpenBill {
     pub number: u32,
     /// Its due date.
     pub due: BusinessDate,
-    /// What is left to pay.
+    /// What is left of its own items.
     pub unpaid: u64,
     /// What is left of its own minimum payment.
     pub unpaid_minimum: u64,
+    /// The repayment that pays it today. From level 3 that includes the older bills and their penalty, which are paid first.
+    pub payable: u64,
+    /// The same for its minimum payment.
+    pub payable_minimum: u64,
     /// Whether it is overdue.
     pub is_overdue: bool,
+}
+
+/// The daily rates of new borrowing, in parts per million and within the cost cap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rates {
+    /// On cash and revolving principal.
+    pub interest_ppm: u32,
+    /// On overdue principal. Zero if the product has a late fee instead.
+    pub penalty_ppm: u32,
 }
 
 impl Line {
@@ -58,13 +72,28 @@ impl Line {
 
     /// The open bills, oldest first.
     pub fn bills(&self) -> impl Iterator<Item = OpenBill> {
-        self.bills.iter().map(|bill| OpenBill {
+        self.bills.iter().map(|bill| self.open_bill(bill))
+    }
+
+    pub(super) fn open_bill(&self, bill: &Bill) -> OpenBill {
+        let (unpaid, unpaid_minimum) = (bill.unpaid(&self.debts), bill.unpaid_minimum(&self.debts));
+        let older = self.debts.sum(|item| self.is_level_3() && item.bill < bill.number);
+        let first = older.saturating_add(self.unposted_penalty());
+        OpenBill {
             number: bill.number,
             due: bill.due,
-            unpaid: bill.unpaid(&self.debts),
-            unpaid_minimum: bill.unpaid_minimum(&self.debts),
+            unpaid,
+            unpaid_minimum,
+            payable: first.saturating_add(unpaid),
+            payable_minimum: first.saturating_add(unpaid_minimum),
             is_overdue: bill.is_overdue(),
-        })
+        }
+    }
+
+    /// Its daily rates.
+    #[must_use]
+    pub fn rates(&self) -> Rates {
+        Rates { interest_ppm: self.options.interest_ppm(), penalty_ppm: self.options.penalty_ppm() }
     }
 
     /// The number of the newest plan, open or not. Zero if there was none.

@@ -108,6 +108,9 @@ impl<'a> Draft<'a> {
                 self.body.plan_payees.extend(activity.payee.map(|payee| (*plan, payee)));
             }
         }
+        if self.body.line.is_level_3() && activity.card.is_some() && activity.receipt.is_some() {
+            self.keep_snapshots(activity.id, &outcome.line);
+        }
         self.record(activity, ActivityState::Done);
         self.commit(outcome, route);
     }

@@ -11,6 +11,7 @@
 
 mod action;
 mod body;
+mod bounce;
 mod draft;
 mod event;
 mod exposure;

@@ -10,6 +10,7 @@ use ledger::{
 };
 
 use super::action::granted;
+use super::bounce::snapshots;
 use super::draft::Draft;
 use super::exposure::lines_of_person;
 use super::{Action, ActivityId, Body, History, Message, Terms, line_ids};
@@ -101,6 +102,7 @@ impl Product for CreditLines {
     fn reads(&self, order: OrderId, input: Input<'_>, each: &mut dyn FnMut(Parent)) {
         if let Some(Action::Bounce(id)) = action(input) {
             each(History::Activity(id).parent(order));
+            snapshots(order, id).into_iter().for_each(each);
         }
     }
 

@@ -10,10 +10,7 @@ use super::body::encode;
 use super::draft::Draft;
 use super::journal::{CLEARING, Route, WALLET};
 use super::pending::Pending;
-use super::{
-    Action, Activity, ActivityId, ActivityKind, ActivityState, CreditEvent, History, Instalments,
-    Purchase,
-};
+use super::{Action, Activity, ActivityId, ActivityKind, CreditEvent, Instalments, Purchase};
 use crate::credit::line::{Autopay, Debt, Event, Operation, PLANS_MAX, Pricing, Spending};
 use crate::customer::CardId;
 use crate::customer::credit::CreditUse;
@@ -261,6 +258,7 @@ impl Draft<'_> {
     }
 
     /// What a card pays beyond the debt tops up the wallet, so it follows the rules of a top-up.
+    /// Level 3 refuses that, because a bounce would turn it into a loan that nobody granted.
     fn collect_by_hand(
         &mut self,
         activity: Activity,
@@ -269,6 +267,12 @@ impl Draft<'_> {
     ) -> Result<(), Rejection> {
         let Activity { card, amount, .. } = activity;
         let top_up = if card.is_some() { self.overpayment(amount, operation) } else { 0 };
+        if top_up > 0 && self.body.line.is_level_3() {
+            return Err(match amount.saturating_sub(top_up) {
+                0 => Rejection::NoEligibleDebt,
+                max => Rejection::CreditOutOfRange { requested: amount, max },
+            });
+        }
         if let Ok(top_up) = Amount::from_minor(top_up) {
             self.wallet(present)?.after_credit(top_up)?;
         }
@@ -316,27 +320,5 @@ impl Draft<'_> {
         self.body.autopay_card = card.filter(|_| is_on);
         self.report(CreditEvent::AutopaySet(autopay));
         self.perform(Operation::SetAutopay(autopay))
-    }
-
-    /// An overpayment comes back out of the wallet. If the wallet lacks it, or is protected, it becomes debt.
-    fn bounce(&mut self, id: ActivityId, present: Present<'_>) -> Result<(), Rejection> {
-        let found = present.newest(History::Activity(id).parent(self.order.id));
-        let Some(activity @ Activity { receipt: Some(mut receipt), bank: Some((bank, _)), .. }) =
-            found.and_then(Activity::read)
-        else {
-            return Err(Rejection::CardRepaymentNotFound);
-        };
-        if activity.state == ActivityState::Bounced {
-            return Err(Rejection::AlreadyBounced);
-        }
-        let used = receipt.paid.total().saturating_add(receipt.recovered);
-        let overpaid = activity.amount.saturating_sub(used);
-        let is_protected = present.is_protected(self.body.account);
-        receipt.excess = if is_protected { 0 } else { overpaid.min(self.spendable()) };
-        let lent = overpaid.saturating_sub(receipt.excess);
-        receipt.paid.principal = receipt.paid.principal.saturating_add(lent);
-        self.record(Activity { date: self.body.line.today(), ..activity }, ActivityState::Bounced);
-        self.commit(self.preview(Operation::Bounce(receipt))?, Route::Bank(bank));
-        Ok(())
     }
 }

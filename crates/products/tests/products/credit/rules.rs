@@ -27,6 +27,8 @@ macro_rules! ensure {
     };
 }
 
+mod within_a_line;
+
 /// The limit of a random borrower's line.
 const LIMIT: u64 = 5_000_000;
 

@@ -2,8 +2,8 @@
 
 use bincode::config::standard;
 use products::credit::line::{
-    Account, Allocation, Autopay, Due, EarlySettlement, Financed, Funds, HOLDS_MAX, LIMIT_MAX,
-    LateCharge, Line, Operation, Options, PLANS_MAX, PlanRequest, Prepayment, Pricing, Record,
+    Account, Allocation, Autopay, Bounced, Due, EarlySettlement, Financed, Funds, HOLDS_MAX,
+    LIMIT_MAX, LateCharge, Line, Operation, Options, PLANS_MAX, PlanRequest, Prepayment, Pricing,
     Refusal, Spending, Status,
 };
 use products::credit::{DayCount, Model};
@@ -28,11 +28,15 @@ fn books() -> impl Strategy<Value = Books> {
     ]);
     let due = prop_oneof![(0..28_u8).prop_map(Due::AfterDays), (0..33_u8).prop_map(Due::OnDay)];
     let start = select(vec!["1970-01-01", "2024-01-31", "2025-12-15", "9999-03-01"]);
-    (base, late, early, due, 0..33_u8, start).prop_filter_map(
+    (base, late, early, due, 0..33_u8, start, any::<bool>()).prop_filter_map(
         "valid options",
-        |(base, late_charge, early_settlement, due, day, start)| {
+        |(base, late_charge, early_settlement, due, day, start, is_level_3)| {
             let options = Options { late_charge, early_settlement, due, ..base };
-            Books::open(options, day, LIMIT_MAX, start.parse().unwrap()).ok()
+            let mut books = Books::open(options, day, LIMIT_MAX, start.parse().unwrap()).ok()?;
+            if is_level_3 {
+                books.line.upgrade();
+            }
+            Some(books)
         },
     )
 }
@@ -80,15 +84,19 @@ fn operation() -> impl Strategy<Value = Operation> {
     )
 }
 
-/// Days to wait, an operation, and whether the previous payment bounces first.
+/// Days to wait, an operation, and whether an earlier payment bounces first.
 fn history() -> impl Strategy<Value = Vec<(u32, Operation, bool)>> {
     vec((prop_oneof![0..2_u32, 0..40_u32], operation(), prop::bool::weighted(0.1)), 1..50)
 }
 
 fn act(books: &mut Books, operation: Operation, bounces: bool) {
-    let last = books.steps.last().filter(|_| bounces).map(|step| step.records.clone());
-    for record in last.unwrap_or_default() {
-        if let Record::Repaid(receipt) = record {
+    if bounces && !books.repayments.is_empty() {
+        let (receipt, before, after) =
+            books.repayments.remove(books.steps.len() % books.repayments.len());
+        if before.is_level_3() {
+            let bounced = Bounced { receipt, spent: 0, before: &before, after: &after };
+            books.commit(books.line.bounce(bounced).unwrap());
+        } else {
             books.apply(Operation::Bounce(receipt)).unwrap();
         }
     }
@@ -113,8 +121,11 @@ proptest! {
             }
             act(&mut lazy, operation, bounces);
             act(&mut daily, operation, bounces);
-            let bytes = bincode::encode_to_vec(&lazy.line, standard()).unwrap();
-            lazy.line = bincode::decode_from_slice(&bytes, standard()).unwrap().0;
+            // An order's body stores the part of level 3.
+            if !lazy.line.is_level_3() {
+                let bytes = bincode::encode_to_vec(&lazy.line, standard()).unwrap();
+                lazy.line = bincode::decode_from_slice(&bytes, standard()).unwrap().0;
+            }
         }
         prop_assert_eq!(lazy, daily);
     }
@@ -127,14 +138,45 @@ proptest! {
         }
         let quote: u64 = books.line.owed().iter().map(|owed| owed.amount).sum();
         let before = books.balance(Account::Wallet);
-        for plan in 1..50 {
-            _ = books.apply(Operation::Settle(plan, Funds::Wallet));
-        }
-        let plenty = Operation::Repay(Funds::Wallet, 10 * LIMIT_MAX, Allocation::OldestFirst);
-        books.apply(plenty).unwrap();
+        pay_off(&mut books);
         prop_assert_eq!(books.balance(Account::Wallet) - before, i128::from(quote));
         prop_assert_eq!((books.line.owed(), books.line.next_timer()), (vec![], None));
     }
+
+    /// A line of level 2, in any state, goes on under each level with the same calls, but borrows no more.
+    #[test]
+    fn raising_the_level_makes_no_debt_dearer(
+        mut old in books().prop_filter("level 2", |books| !books.line.is_level_3()),
+        earlier in history(),
+        later in history(),
+    ) {
+        for (days, operation, bounces) in earlier {
+            old.reach(old.line.today().plus_days(days));
+            act(&mut old, operation, bounces);
+        }
+        let mut raised = old.clone();
+        raised.line.upgrade();
+        for (days, operation, _) in later {
+            let costs = [&mut old, &mut raised].map(|books| {
+                books.reach(books.line.today().plus_days(days));
+                if matches!(operation, Operation::Repay(..) | Operation::Refund(..) | Operation::Settle(..) | Operation::Prepay(..)) {
+                    _ = books.apply(operation);
+                }
+                let mut paid = Books { steps: Vec::new(), repayments: Vec::new(), line: books.line.clone(), balances: books.balances.clone() };
+                pay_off(&mut paid);
+                paid.balance(Account::Wallet) + paid.balance(Account::BankInbound) + paid.balance(Account::Merchant)
+            });
+            prop_assert!(costs[1] <= costs[0], "{costs:?} on {}", old.line.today());
+        }
+    }
+}
+
+fn pay_off(books: &mut Books) {
+    for (plan, _) in books.line.clone().plans() {
+        books.apply(Operation::Settle(plan, Funds::Wallet)).unwrap();
+    }
+    let plenty = Operation::Repay(Funds::Wallet, 10 * LIMIT_MAX, Allocation::OldestFirst);
+    books.apply(plenty).unwrap();
 }
 
 fn long_loan() -> Operation {

@@ -22,7 +22,9 @@ impl LineView {
         let Statement { number, due, billed, past_due, minimum } = issued;
         // The line and its records are read one after the other, so it may not know the bill.
         let (unpaid, unpaid_minimum) = (billed.total(), minimum.saturating_sub(past_due));
-        let fresh = OpenBill { number, due, unpaid, unpaid_minimum, is_overdue: false };
+        let (payable, payable_minimum, is_overdue) = (unpaid, unpaid_minimum, false);
+        let fresh =
+            OpenBill { number, due, unpaid, unpaid_minimum, payable, payable_minimum, is_overdue };
         let open = self.body.line.bills().find(|bill| bill.number == number).unwrap_or(fresh);
         Some(v1::CreditBill {
             bill_date: date.to_string(),
@@ -36,12 +38,16 @@ impl LineView {
         })
     }
 
-    /// Marks the bills that have ended. The records must have been read after the bills.
+    /// Marks the bills that have ended. The records are newest first, and must have been read after the bills.
     pub fn end_bills(&self, bills: &mut [v1::CreditBill], records: &[Child]) {
         let mut bills: BTreeMap<_, _> = bills.iter_mut().map(|bill| (bill.number, bill)).collect();
+        // A bounce reopens a bill, which can then end a second time.
+        for open in self.body.line.bills() {
+            bills.remove(&open.number);
+        }
         for Dated { date, record, .. } in records.iter().filter_map(|it| Dated::read(&it.value)) {
             if let Record::BillEnded(number, end) = record
-                && let Some(bill) = bills.get_mut(&number)
+                && let Some(bill) = bills.remove(&number)
             {
                 bill.set_state(bill_state(end));
                 bill.end_date = date.to_string();
@@ -66,7 +72,11 @@ impl LineView {
             name: self.id.plan_name(number),
             state: state.into(),
             start_date: date.to_string(),
-            schedule: Some(schedule(&agreed, self.currency)),
+            schedule: Some(schedule(
+                &agreed,
+                self.body.line.annual_rate(number, date, &agreed),
+                self.currency,
+            )),
             unbilled_periods: periods(&self.body.line.schedule(number), self.currency),
         })
     }

@@ -133,12 +133,15 @@ pub fn instalment_quote(
         };
         Refusal::field(field, why.to_string().split_once(": ").unwrap_or_default().1.to_owned())
     })?;
-    Ok(schedule(&periods, currency))
+    Ok(schedule(&periods, AnnualRate::of(&periods), currency))
 }
 
-pub(super) fn schedule(all: &[Period], currency: Currency) -> v1::InstalmentSchedule {
+pub(super) fn schedule(
+    all: &[Period],
+    rate: AnnualRate,
+    currency: Currency,
+) -> v1::InstalmentSchedule {
     let cost = all.iter().flat_map(|it| [it.interest, it.fee]).fold(0, u64::saturating_add);
-    let rate = AnnualRate::of(all);
     v1::InstalmentSchedule {
         periods: periods(all, currency),
         total_cost: money(currency, cost),

@@ -56,8 +56,10 @@ impl Quoted {
             ..Default::default()
         };
         for record in &outcome.records {
-            if let Record::Schedule(_, periods) = record {
-                quote.schedule = Some(schedule(periods, view.currency));
+            if let Record::Schedule(number, periods) = record {
+                let start = outcome.line.period_start(*number);
+                let rate = outcome.line.annual_rate(*number, start, periods);
+                quote.schedule = Some(schedule(periods, rate, view.currency));
             } else if let Record::Repaid(receipt) = record {
                 quote.receipt = Some(view.receipt(receipt));
             }

@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 
 use ledger::{Currency, Order, OrderId, Time};
-use products::credit::line::{Autopay, Debt, OpenBill, Owed, Status};
+use products::Rate;
+use products::credit::line::{Autopay, Debt, LateCharge, OpenBill, Owed, Status};
 use products::credit::order::Body;
 
 use super::LineId;
@@ -57,7 +58,7 @@ impl LineView {
             principal: self.money(posted.principal),
             interest: self.money(posted.interest),
             fees: self.money(posted.fees),
-            past_due: self.money(line.past_due()),
+            past_due: self.money(line.arrears()),
             days_past_due: overdue.map_or(0, |bill| line.today().days_since(bill.due)),
             written_off: self.money(line.written_off()),
             owed: self.money(line.owed().iter().map(|it| it.amount).fold(0, u64::saturating_add)),
@@ -75,6 +76,28 @@ impl LineView {
             decision_id: self.body.decision.clone(),
             ledger_account: counter_name(self.order.payee()),
             create_time: Some(timestamp(self.body.opened_at)),
+            rates: Some(self.rates()),
+        }
+    }
+
+    fn rates(&self) -> v1::CreditRates {
+        let (rates, options) = (self.body.line.rates(), self.body.line.options());
+        let (late_fee_ppm, late_fee_min) = match options.late_charge {
+            LateCharge::Once(rate, min) => (rate.ppm(), self.money(min)),
+            LateCharge::Daily(_) | LateCharge::DailyOnMinimum(_) => (0, None),
+        };
+        let listed = |&(periods, fee): &(u16, Rate)| v1::CreditInstalmentFee {
+            periods: periods.into(),
+            fee_ppm: fee.ppm(),
+        };
+        v1::CreditRates {
+            daily_interest_ppm: rates.interest_ppm,
+            annual_interest_ppm: rates.interest_ppm.saturating_mul(365),
+            daily_penalty_ppm: rates.penalty_ppm,
+            late_fee_ppm,
+            late_fee_min,
+            cost_cap_ppm: options.cost_cap.map_or(0, Rate::ppm),
+            instalment_fees: options.instalment_fees.iter().map(listed).collect(),
         }
     }
 
@@ -85,8 +108,8 @@ impl LineView {
             number: bill.number,
             state: state.into(),
             due_date: bill.due.to_string(),
-            unpaid: self.money(bill.unpaid),
-            unpaid_minimum: self.money(bill.unpaid_minimum),
+            unpaid: self.money(bill.payable),
+            unpaid_minimum: self.money(bill.payable_minimum),
             ..Default::default()
         }
     }

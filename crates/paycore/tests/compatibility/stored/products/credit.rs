@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::stored::api::text;
+use crate::stored::recording::Recording;
 use crate::stored::round::{RoundWriter, StoredRound, cny};
 
 const PURCHASE: i64 = 30_000;
@@ -67,6 +68,23 @@ pub(super) fn finish_draw(round: &StoredRound<'_>) {
 pub(super) fn expire_draw(round: &StoredRound<'_>) {
     round.await_state("open draw", "failed");
     round.api().expect(round.name("waiting line"), "/owed/amount", 0);
+}
+
+/// Corrects the recorded reads of the line whose plan was billed on the day after its purchase.
+pub(crate) fn expect_level_3(recording: &mut Recording) {
+    let Some(round) = &recording.earlier else { return };
+    // Its first fee is 2.30, and a settlement after two days is cut to 24 % a year.
+    let rebate = 230 - PURCHASE * 2 * 24 / 36_500;
+    let debts = format!("{}/credit-debts", round.names["borrower"]);
+    for (path, field) in [
+        (&round.names["open line"], "/owed/amount"),
+        (&debts, "/debts/1/amount/amount"),
+        (&debts, "/total/amount"),
+    ] {
+        let read = recording.reads.iter_mut().find(|read| read.request.path == *path).unwrap();
+        let amount = read.answer.pointer_mut(field).unwrap();
+        *amount = json!(amount.as_i64().unwrap() - rebate);
+    }
 }
 
 pub(super) fn finish(round: &StoredRound<'_>) {

@@ -26,6 +26,8 @@ pub(crate) struct Rules {
     /// One fee of 5 %, at least 5.00, in place of the daily penalty.
     pub(crate) has_late_fee: bool,
     pub(crate) early: Early,
+    /// The model knows the bills and flat-fee purchases of level 3, but not its other plans, early repayments or bounces.
+    pub(crate) is_level_3: bool,
 }
 
 #[derive(Default)]
@@ -68,6 +70,8 @@ pub(crate) struct Borrower {
     bills: Vec<Bill>,
     plans: BTreeMap<u32, Plan>,
     paid: Paid,
+    /// What the latest bill left within the tolerance, and has not been paid since.
+    tolerated: u64,
 }
 
 fn total(parts: &Parts, kinds: impl RangeBounds<u8>) -> u64 {
@@ -100,7 +104,9 @@ impl Borrower {
     pub(crate) fn new(rules: Rules, year: u64, bill_day: u64) -> Self {
         let february = 28 + u64::from(year.is_multiple_of(4));
         let (mut bill_days, mut start) = (Vec::new(), 0);
-        for length in [31, 31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31, 31] {
+        let months = |february| [31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
+        let next_february = 28 + u64::from((year + 1).is_multiple_of(4));
+        for length in [31].into_iter().chain(months(february)).chain(months(next_february)) {
             bill_days.push(start + bill_day.min(length));
             start += length;
         }
@@ -134,6 +140,7 @@ impl Borrower {
         for (number, plan) in &mut self.plans {
             ordinary += if plan.price == Price::Daily { plan.balance } else { 0 };
             plan.principal_days += plan.balance + in_time.get(&(INSTALMENT, *number)).unwrap_or(&0);
+            plan.lent_days += plan.balance;
         }
         self.accrue(ordinary + bearing(&in_time), false);
         self.accrue(overdue, true);
@@ -142,7 +149,19 @@ impl Borrower {
     }
 
     fn judge(&mut self, mut bill: Bill) {
-        if total(&bill.parts, ..) <= self.rules.tolerance {
+        let (unpaid, tolerated) = (total(&bill.parts, ..), std::mem::take(&mut self.tolerated));
+        if self.rules.is_level_3 {
+            let has_only_charges =
+                bill.parts.keys().all(|(kind, plan)| *kind < DAILY && *plan == 0);
+            if let Some(oldest) = self.bills.first_mut().filter(|_| has_only_charges) {
+                return add(&mut oldest.parts, bill.parts);
+            }
+            if total(&bill.parts, ..FEE) == unpaid {
+                return add(&mut self.open, bill.parts);
+            }
+        }
+        if unpaid <= self.rules.tolerance && tolerated == 0 {
+            self.tolerated = if self.rules.is_level_3 { unpaid } else { 0 };
             return add(&mut self.open, bill.parts);
         }
         bill.is_overdue = bill.minimum_left > 0;
@@ -186,7 +205,10 @@ impl Borrower {
         for number in self.running_plans() {
             let plan = self.plans.get_mut(&number).unwrap();
             let kind = if plan.price == Price::Daily { DAILY } else { INSTALMENT };
-            let [principal, interest, fee] = plan.bill(month).unwrap();
+            let room = plan.room_on_dates(&self.bill_days, self.today, DAYS_TO_PAY);
+            let [principal, interest, fee] =
+                plan.bill(month, room.filter(|_| self.rules.is_level_3)).unwrap();
+            plan.lent_days += principal * DAYS_TO_PAY;
             let period = [
                 (kind, principal),
                 (INTEREST, self.earn(INTEREST, interest)),
@@ -276,6 +298,7 @@ impl Borrower {
 
     /// Returns what goes to the wallet.
     pub(crate) fn refund(&mut self, mut money: u64, plan: Option<u32>) -> u64 {
+        self.tolerated = self.tolerated.saturating_sub(money);
         if let Some(plan) = plan.and_then(|number| self.plans.get_mut(&number)) {
             let part = money.min(plan.balance);
             (plan.balance, money) = (plan.balance - part, money - part);
@@ -286,6 +309,7 @@ impl Borrower {
 
     /// Returns what goes to the wallet.
     pub(crate) fn repay(&mut self, money: u64) -> u64 {
+        self.tolerated = self.tolerated.saturating_sub(money);
         let excess;
         (self.paid, excess) = self.take(money);
         excess
@@ -322,7 +346,7 @@ impl Borrower {
     fn tidy(&mut self) {
         self.bills.retain(|bill| !bill.parts.is_empty());
         if self.receivables() == [0; 3] {
-            (self.unposted, self.cost) = ([0; 2], (0, 0));
+            (self.unposted, self.cost, self.tolerated) = ([0; 2], (0, 0), 0);
         }
     }
 

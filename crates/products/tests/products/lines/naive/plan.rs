@@ -26,6 +26,8 @@ pub(super) struct Plan {
     /// The days of the open period, and those of its whole month.
     pub(super) open: (u64, u64),
     pub(super) principal_days: u64,
+    /// The same if every bill is paid on its due date.
+    pub(super) lent_days: u64,
     principal_months: u64,
     pub(super) charged: u64,
 }
@@ -57,6 +59,7 @@ impl Plan {
             coming,
             open,
             principal_days: 0,
+            lent_days: 0,
             principal_months: 0,
             charged: 0,
         };
@@ -72,10 +75,31 @@ impl Plan {
         plan
     }
 
+    fn is_shortened(&self) -> bool {
+        matches!(self.price, Price::FlatPpm(_))
+            && self.balance < self.coming.iter().map(|period| period.0).sum()
+    }
+
+    /// On a billing day, what the cap leaves of a shortened plan over all its days.
+    pub(super) fn room_on_dates(
+        &self,
+        bill_days: &[u64],
+        today: u64,
+        days_to_pay: u64,
+    ) -> Option<u64> {
+        let (mut balance, mut lent_days) = (self.balance, self.lent_days);
+        for ((part, _), day) in
+            self.coming.iter().zip(bill_days.iter().filter(|day| **day >= today))
+        {
+            lent_days += balance.min(*part) * (day - today + days_to_pay);
+            balance = balance.saturating_sub(*part);
+        }
+        self.is_shortened().then(|| room(lent_days, self.charged))
+    }
+
     /// Bills a period, and returns its principal, interest and fee.
-    pub(super) fn bill(&mut self, next_month: u64) -> Option<[u64; 3]> {
-        let is_shortened = matches!(self.price, Price::FlatPpm(_))
-            && self.balance < self.coming.iter().map(|period| period.0).sum();
+    pub(super) fn bill(&mut self, next_month: u64, fee_max: Option<u64>) -> Option<[u64; 3]> {
+        let is_shortened = self.is_shortened();
         let (asked, fee) = (self.balance > 0).then(|| self.coming.remove(0))?;
         let (days, month) = std::mem::replace(&mut self.open, (next_month, next_month));
         let interest = match self.price {
@@ -90,6 +114,7 @@ impl Plan {
         self.principal_months += self.balance;
         let two_percent_a_month = (self.principal_months / 50).saturating_sub(self.charged);
         let fee = if is_shortened { fee.min(two_percent_a_month) } else { fee };
+        let fee = fee.min(fee_max.unwrap_or(u64::MAX));
         self.balance -= principal;
         self.charged += interest + fee;
         Some([principal, interest, fee])
@@ -98,7 +123,7 @@ impl Plan {
     /// The number of periods left, the open one's interest, and all their fees.
     fn outlook(&self) -> (u32, u64, u64) {
         let mut trial = self.clone();
-        let periods: Vec<_> = std::iter::from_fn(|| trial.bill(30)).collect();
+        let periods: Vec<_> = std::iter::from_fn(|| trial.bill(30, None)).collect();
         let interest = periods.first().map_or(0, |period| period[1]);
         (periods.len().try_into().unwrap(), interest, periods.iter().map(|period| period[2]).sum())
     }

@@ -1,0 +1,331 @@
+//! Undoing a repayment that the bank took back, from feature level 3.
+//!
+//! The caller has kept the line as it was just before and just after the repayment. Both are
+//! advanced to today, and the line takes on their difference. Bills and plans reopen with their
+//! dates, and their charges are those that they would have borne. If nothing else has happened
+//! since, the result is exactly the line without the repayment. Later payments stay where they went.
+//!
+//! History is not rewritten: the entries mirror the repayment, and adjust the income.
+
+use std::collections::BTreeMap;
+
+use super::arrears::BUREAU_DAY;
+use super::billing::Bill;
+use super::debts::{FUTURE, Item, Kind};
+use super::refusal::{require, within};
+use super::repaying::PAYMENT_MAX;
+use super::{
+    Account, Accrual, Funds, Line, Mark, Missing, Outcome, PLANS_MAX, Receipt, Refusal, share, sum,
+};
+use crate::{BusinessDate, PPM};
+
+/// A card repayment to undo.
+#[derive(Clone, Copy, Debug)]
+pub struct Bounced<'a> {
+    /// Its receipt, with only that part of the excess which the wallet returns.
+    pub receipt: Receipt,
+    /// The rest of the excess, which becomes debt.
+    pub spent: u64,
+    /// The line just before it.
+    pub before: &'a Line,
+    /// The line just after it.
+    pub after: &'a Line,
+}
+
+/// Where a debt stands. Two courses of one line can number their bills differently, but a month has one due date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Place {
+    Bill(BusinessDate),
+    OpenCycle,
+    /// Under a number that is no bill's, such as [`FUTURE`].
+    Apart(u32),
+}
+
+type Placed = BTreeMap<(Place, Kind, Option<u32>), u64>;
+
+/// A line's two courses up to today.
+struct Courses<'a> {
+    before: &'a Line,
+    unpaid: Line,
+    paid: Line,
+}
+
+impl Line {
+    /// Leaves the line as if a repayment had not been made.
+    ///
+    /// # Errors
+    /// When it was not made by card, or the debt would be out of range.
+    pub fn bounce(&self, bounced: Bounced<'_>) -> Result<Outcome, Refusal> {
+        let Bounced { receipt, spent, before, after } = bounced;
+        let Receipt { date, funds, paid, recovered, excess, .. } = receipt;
+        let can_bounce = funds == Funds::Card && date <= self.today;
+        require(can_bounce, Refusal::Missing(Missing::CardRepayment))?;
+        let amount = sum([paid.total(), recovered, excess, spent]);
+        let owed = self.receivables().total().saturating_add(self.written_off);
+        within("amount", amount, 1, PAYMENT_MAX.saturating_sub(owed))?;
+
+        let mut next = Outcome::of(self);
+        next.mark(Mark::Bounced(amount));
+        let rest =
+            [(Account::Expense, recovered), (Account::Wallet, excess), (Account::Principal, spent)];
+        for (account, part) in paid.by_account().into_iter().chain(rest) {
+            next.post(account, Account::BankInbound, part);
+        }
+        next.restore(&Courses {
+            before,
+            unpaid: before.left_until(self.today),
+            paid: after.left_until(self.today),
+        });
+        next.adjust_income(self, bounced);
+        let line = &mut next.line;
+        line.written_off = line.written_off.saturating_add(recovered);
+        line.debts.add(Kind::Revolving.on(line.cycle), spent);
+        line.accrue_on(spent.saturating_mul(line.today.days_since(date).into()), 0);
+        Ok(next.finish(self))
+    }
+
+    /// The line on a later date, if nobody pays.
+    fn left_until(&self, date: BusinessDate) -> Self {
+        let mut line = self.clone();
+        while line.today < date {
+            line = line.advance(date).line;
+        }
+        line
+    }
+
+    fn bill_due(&self, due: BusinessDate) -> Option<Bill> {
+        self.bills.iter().copied().find(|bill| bill.due == due)
+    }
+
+    fn placed(&self) -> Placed {
+        let place = |number| match self.bills.iter().find(|bill| bill.number == number) {
+            Some(bill) => Place::Bill(bill.due),
+            None if number == self.cycle => Place::OpenCycle,
+            None => Place::Apart(number),
+        };
+        self.debts.iter().map(|(it, amount)| ((place(it.bill), it.kind, it.plan), amount)).collect()
+    }
+
+    fn number_at(&self, place: Place) -> Option<u32> {
+        match place {
+            Place::Bill(due) => self.bill_due(due).map(|bill| bill.number),
+            Place::OpenCycle => Some(self.cycle),
+            Place::Apart(number) => Some(number),
+        }
+    }
+
+    /// What it owes beyond another course.
+    fn beyond(&self, other: &Self) -> Placed {
+        let (mut own, other) = (self.placed(), other.placed());
+        own.retain(|key, amount| {
+            *amount = amount.saturating_sub(other.get(key).copied().unwrap_or(0));
+            *amount > 0
+        });
+        own
+    }
+
+    fn penalties(&self) -> u64 {
+        self.debts.sum(|item| item.kind == Kind::Penalty)
+    }
+
+    /// Removes what only the paid course owes, and returns what comes back. If the line no longer
+    /// owes it, a later payment has paid it, and less comes back.
+    fn take_difference(&mut self, Courses { unpaid, paid, .. }: &Courses<'_>) -> Placed {
+        let (mut principal, mut charges) = (0_u64, 0_u64);
+        for ((place, kind, plan), mut amount) in paid.beyond(unpaid) {
+            let bill = self.number_at(place);
+            self.debts
+                .take(&mut amount, |it| (Some(it.bill), it.kind, it.plan) == (bill, kind, plan));
+            let over = if kind.is_principal() { &mut principal } else { &mut charges };
+            *over = over.saturating_add(amount);
+        }
+        charges = sum([
+            charges,
+            self.interest.shift(paid.interest, unpaid.interest),
+            self.penalty.shift(paid.penalty, unpaid.penalty),
+        ]);
+        for accrual in [&mut self.penalty, &mut self.interest] {
+            let part = charges.min(accrual.whole());
+            accrual.carry =
+                accrual.carry.saturating_sub(u128::from(part).saturating_mul(PPM.into()));
+            charges = charges.saturating_sub(part);
+        }
+        let mut back = unpaid.beyond(paid);
+        let mut over = charges;
+        for is_principal in [false, true] {
+            for (_, amount) in
+                back.iter_mut().filter(|(key, _)| key.1.is_principal() == is_principal)
+            {
+                let part = over.min(*amount);
+                (*amount, over) = (amount.saturating_sub(part), over.saturating_sub(part));
+            }
+            over = over.saturating_add(principal);
+        }
+        back.retain(|_, amount| *amount > 0);
+        back
+    }
+
+    /// Opens a bill again, or as a new one if the line has issued none for it. `None` if it fits nowhere in the order of bills.
+    fn reopen_bill(&mut self, bill: Bill) -> Option<u32> {
+        let fits = |number: &u32| {
+            self.bills.iter().all(|open| {
+                if open.due < bill.due {
+                    open.number < *number && open.is_overdue()
+                } else {
+                    open.number > *number && bill.is_overdue()
+                }
+            })
+        };
+        let number = [bill.number.min(self.cycle), self.cycle].into_iter().find(fits)?;
+        if number == self.cycle {
+            self.cycle = number.saturating_add(1);
+            self.debts.roll(number, self.cycle);
+        }
+        self.bills.push(Bill { number, ..bill });
+        self.bills.sort_by_key(|bill| bill.number);
+        Some(number)
+    }
+}
+
+impl Accrual {
+    /// Adds the difference between two accumulators. Returns the whole units that it had too few to give up.
+    fn shift(&mut self, from: Self, to: Self) -> u64 {
+        let carry = self.carry.saturating_add(to.carry);
+        self.carry = carry.saturating_sub(from.carry);
+        self.dropped = self.dropped.saturating_add(to.dropped).saturating_sub(from.dropped);
+        share(from.carry.saturating_sub(carry), 1_u8, PPM)
+    }
+}
+
+impl Outcome {
+    fn restore(&mut self, courses: &Courses<'_>) {
+        let Courses { unpaid, paid, .. } = courses;
+        let line = &mut self.line;
+        let back = line.take_difference(courses);
+        line.cost.shift(paid.cost, unpaid.cost);
+        line.level_3.has_earlier_debt |= unpaid.has_earlier_debt();
+        if line.level_3.rest == paid.level_3.rest {
+            line.level_3.rest = unpaid.level_3.rest;
+        }
+        let plans = line.restore_plans(courses, &back);
+        let first_new = line.cycle;
+        let mut reopened = Vec::new();
+        for bill in &unpaid.bills {
+            reopened.extend(line.restore_bill(*bill, courses, &back));
+        }
+        for ((place, kind, plan), amount) in back {
+            line.put_back(place, Item { bill: FUTURE, kind, plan }, amount);
+        }
+        for bill in line.bills.clone().into_iter().filter(|bill| bill.number >= first_new) {
+            self.record_bill(bill);
+        }
+        self.merge_oldest_bills();
+        self.climb_ladder();
+        // The record has said that these were cured.
+        for bill in
+            reopened.into_iter().filter(|bill| self.line.bills.contains(bill)).collect::<Vec<_>>()
+        {
+            if let Some(day) = bill.ladder.filter(|day| *day >= BUREAU_DAY) {
+                self.mark(Mark::Overdue(bill.number, day, bill.unpaid(&self.line.debts)));
+            }
+        }
+        plans.into_iter().for_each(|number| self.record_schedule(number));
+    }
+
+    /// Books the difference between the debt that has come back and what the repayment paid.
+    fn adjust_income(&mut self, old: &Line, Bounced { receipt, before, after, .. }: Bounced<'_>) {
+        let (old_all, new_all) = (old.receivables(), self.line.receivables());
+        let paid_penalties =
+            sum([before.penalties(), before.penalty.whole()]).saturating_sub(after.penalties());
+        let (mirrored_penalties, penalties) =
+            (sum([old.penalties(), paid_penalties.min(receipt.paid.fees)]), self.line.penalties());
+        let mirrored_fees =
+            sum([old_all.fees, receipt.paid.fees]).saturating_sub(mirrored_penalties);
+        let mirrored_interest = sum([old_all.interest, receipt.paid.interest]);
+        let mirrored_principal = sum([old_all.principal, receipt.paid.principal]);
+        for (receivable, income, mirrored, owed) in [
+            (Account::Fees, Account::PenaltyIncome, mirrored_penalties, penalties),
+            (
+                Account::Fees,
+                Account::FeeIncome,
+                mirrored_fees,
+                new_all.fees.saturating_sub(penalties),
+            ),
+            (Account::Interest, Account::InterestIncome, mirrored_interest, new_all.interest),
+            (Account::Principal, Account::FeeIncome, mirrored_principal, new_all.principal),
+        ] {
+            self.post(receivable, income, owed.saturating_sub(mirrored));
+            self.post(income, receivable, mirrored.saturating_sub(owed));
+        }
+    }
+}
+
+impl Line {
+    /// Returns the plans that have reopened or have a new schedule.
+    fn restore_plans(
+        &mut self,
+        Courses { unpaid, paid, .. }: &Courses<'_>,
+        back: &Placed,
+    ) -> Vec<u32> {
+        let mut changed = Vec::new();
+        for (number, plan) in &unpaid.plans {
+            let places = || back.keys().filter(|key| key.2 == Some(*number)).map(|key| key.0);
+            let open = self.plans.get(number);
+            let changes = match open {
+                Some(_) => places().any(|place| place == Place::Apart(FUTURE)),
+                None => places().next().is_some() && self.plans.len() < PLANS_MAX,
+            };
+            if changes || (open.is_some() && open == paid.plans.get(number)) {
+                self.plans.insert(*number, *plan);
+                let details = unpaid.level_3.plans.get(number);
+                self.level_3.plans.extend(details.map(|details| (*number, *details)));
+            }
+            changed.extend(changes.then_some(*number));
+        }
+        changed
+    }
+
+    /// Makes a place for what comes back of a bill of the unpaid course. Returns the bill if it had to reopen.
+    fn restore_bill(&mut self, bill: Bill, courses: &Courses<'_>, back: &Placed) -> Option<Bill> {
+        let as_paid = courses.paid.bill_due(bill.due);
+        if let Some(open) = self.bills.iter_mut().find(|open| open.due == bill.due) {
+            let from = as_paid.unwrap_or_default();
+            let shift = |own: u64, from, to| own.saturating_add(to).saturating_sub(from);
+            open.deferrable = shift(open.deferrable, from.deferrable, bill.deferrable);
+            open.grace = shift(open.grace, from.grace, bill.grace);
+            open.grace_penalised =
+                shift(open.grace_penalised, from.grace_penalised, bill.grace_penalised);
+            return None;
+        }
+        let owed = |wanted: fn(Kind) -> bool| {
+            let own =
+                back.iter().filter(|(key, _)| key.0 == Place::Bill(bill.due) && wanted(key.1));
+            sum(own.map(|(_, amount)| *amount))
+        };
+        let announced = courses.before.bill_due(bill.due).and_then(|bill| bill.ladder);
+        // Neither course has the later payments that ended this bill. They may have been enough.
+        let principal = owed(Kind::is_principal);
+        let was_met = (bill.is_overdue() || principal == 0)
+            && as_paid.is_some()
+            && announced.is_none()
+            && (principal <= self.options.tolerance
+                || principal <= bill.deferrable.min(owed(Kind::may_revolve)));
+        if was_met || owed(|_| true) == 0 {
+            return None;
+        }
+        let bill = Bill { ladder: bill.ladder.map(|_| announced.unwrap_or(0)), ..bill };
+        self.reopen_bill(bill).map(|number| Bill { number, ..bill })
+    }
+
+    /// Without its bill, a charge joins the arrears, and principal revolves. So does a plan that has found no room.
+    fn put_back(&mut self, place: Place, item: Item, amount: u64) {
+        let plan = item.plan.filter(|number| self.plans.contains_key(number));
+        let bill = self.number_at(place).filter(|bill| *bill != FUTURE || plan.is_some());
+        let item = match bill {
+            Some(bill) => Item { bill, plan, ..item },
+            None if item.kind.is_principal() => Kind::Revolving.on(self.cycle),
+            None => Item { bill: self.oldest_overdue().unwrap_or(self.cycle), plan, ..item },
+        };
+        self.debts.add(item, amount);
+    }
+}
