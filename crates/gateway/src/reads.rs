@@ -3,6 +3,7 @@
 //! A read changes nothing, so it is asked again, at whoever leads now, until somebody answers or its caller stops
 //! waiting.
 
+mod activity;
 mod annotations;
 mod charges;
 mod children;

@@ -214,6 +214,7 @@ impl Part {
             | customer::Action::Wallet(_)
             | customer::Action::Service(_)
             | customer::Action::IdentifyAs(..)
+            | customer::Action::Own(_)
             | customer::Action::Remind(..) => None,
         }
     }

@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures::{Stream, StreamExt};
-use ledger::directory::LEVEL_2;
+use ledger::directory::LEVEL_3;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
@@ -158,7 +158,7 @@ impl Reader {
         if has_reversal
             || self.risk.is_some()
             || operator.is_some()
-            || !self.reads.is_level_proven(LEVEL_2)
+            || !self.reads.is_level_proven(LEVEL_3)
         {
             let mut intents: Vec<_> = read.collect();
             self.reads.fit_to_level(&mut intents, deadline).await;

@@ -17,6 +17,7 @@ use wire::proto::v1::charges_server::ChargesServer;
 use wire::proto::v1::clock_server::ClockServer;
 use wire::proto::v1::closures_server::ClosuresServer;
 use wire::proto::v1::cluster_server::ClusterServer;
+use wire::proto::v1::credit_applications_server::CreditApplicationsServer;
 use wire::proto::v1::credit_server::CreditServer;
 use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
@@ -58,6 +59,7 @@ pub(crate) fn others(
         .add_service(TransactionsServer::from_arc(api()))
         .add_service(RepaymentsServer::from_arc(api()))
         .add_service(ChargesServer::from_arc(api()))
+        .add_service(CreditApplicationsServer::from_arc(api()))
         .add_service(CreditServer::from_arc(api()))
         .add_service(CustomersServer::from_arc(api()))
         .add_service(CardsServer::from_arc(api()))

@@ -398,6 +398,9 @@ impl Ledger {
             Command::Open { account, currency, kind, opening } => {
                 let protected = request.command.attachments().and_then(|it| it.protected);
                 self.open(position, *tenant, (*account, *currency, *kind), (*opening, protected))?;
+                if let Some(owner) = request.command.attachments().and_then(|it| it.owner) {
+                    self.record_owner(*tenant, *account, owner, *currency);
+                }
             }
             Command::Freeze { account, scope, authority } => {
                 self.freeze_account(*tenant, *account, *authority, *scope)?;

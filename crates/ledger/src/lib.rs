@@ -82,6 +82,7 @@ pub use accounts::extend::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};
 pub use accounts::funding::{Funding, collected_income, credit_net};
 pub use accounts::hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use accounts::isolation::Origin;
+pub use accounts::owner::OwnerRecord;
 pub use accounts::payment_meter::MeterReading;
 pub use accounts::protection::{Debit, DebitId, Guard};
 pub use apply::TIMERS_PER_BATCH_MAX;

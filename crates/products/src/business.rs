@@ -28,6 +28,7 @@ const REGISTRY: &[(OrderKind, &dyn Product)] = &[
     (OrderKind::Sub(SubKind::ServiceOrder), &ServiceOrders),
     (OrderKind::Sub(SubKind::ServiceAuthorization), &Authorizations),
     (OrderKind::Sub(SubKind::CreditLine), &credit::order::CreditLines),
+    (OrderKind::Sub(SubKind::CreditApplication), &credit::application::Applications),
     (OrderKind::Sub(SubKind::Score), &score::Scores),
 ];
 

@@ -28,6 +28,7 @@ mod level;
 pub mod lists;
 pub mod merchant;
 pub mod offer;
+mod person;
 mod privileged;
 mod rate;
 mod refused;

@@ -20,6 +20,9 @@ pub(crate) fn owner(order: &Order) -> Option<AccountId> {
         }
         OrderKind::Sub(SubKind::Closure) => closure::Body::read(order)?.account,
         OrderKind::Sub(SubKind::CreditLine) => credit::order::Body::read(order)?.account,
+        OrderKind::Sub(SubKind::CreditApplication) => {
+            credit::application::Body::read(order)?.account
+        }
         OrderKind::Sub(SubKind::Score) => score::Body::read(&order.body)?.account,
         OrderKind::Sub(SubKind::ServiceAuthorization) => {
             authorization::Body::read(order)?.parties.customer

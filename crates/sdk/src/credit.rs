@@ -14,10 +14,12 @@
 //! # }
 //! ```
 
+mod applications;
 mod calls;
 mod instalments;
 mod request;
 
+pub use applications::NewApplication;
 pub use calls::minor;
 pub use instalments::Instalments;
 pub use request::CreditRequest;
@@ -29,3 +31,4 @@ pub use wire::proto::v1::{
     CreditQuote, CreditRates, CreditReceipt, CreditReport, DayCount, GetInstalmentQuoteRequest,
     InstalmentPeriod, InstalmentSchedule,
 };
+pub use wire::proto::v1::{CreditApplication, CreditApplicationReason, CreditApplicationState};

@@ -71,7 +71,7 @@ pub use bookmarks::bookmark_id;
 pub use closures::{ClosureCall, ClosureRequest, closure};
 pub use customers::{
     BoundCard, CardNumber, NewCard, bill, customer, customer_intent, named_card, new_card,
-    new_customer,
+    new_customer, owner_intents,
 };
 pub use derive::{
     clearing_id, correction_ids, customer_of, derived_account, derived_charge, derived_envelope,

@@ -1,5 +1,6 @@
 //! `paycore credit`: consumer credit.
 
+mod application;
 mod change;
 mod export;
 pub(super) mod flags;
@@ -28,6 +29,8 @@ enum Command {
     Change(Box<change::Command>),
     #[command(flatten)]
     Read(Box<read::Command>),
+    #[command(flatten)]
+    Application(Box<application::Command>),
     Quote(Box<quote::Args>),
 }
 
@@ -37,6 +40,7 @@ impl Args {
         match &self.command {
             Command::Change(command) => Some(&command.flags().0.line.reach),
             Command::Read(command) => Some(command.reach()),
+            Command::Application(command) => Some(command.reach()),
             Command::Quote(_) => None,
         }
     }
@@ -50,6 +54,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Change(command) => send::run(command, &CliContext::new(around)?),
         Command::Read(command) => command.run(&CliContext::new(around)?),
+        Command::Application(command) => command.run(&CliContext::new(around)?),
         Command::Quote(args) => quote::run(args, around),
     }
 }

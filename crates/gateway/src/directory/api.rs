@@ -310,6 +310,12 @@ impl Directory for DirectoryApi {
                 format!("is not a JSON document: {why}"),
             )));
         }
+        if let Some(table) = &call.get_ref().table
+            && products::tables::needs_level_3(&table.name, content)
+        {
+            let deadline = self.api.caller(&grant, &call).deadline;
+            self.api.reads.require_level(ledger::directory::LEVEL_3, deadline).await?;
+        }
         // An initial table is in force at once, so every shard must have it before the caller goes on.
         if let Some(table) = &call.get_ref().table
             && table.effective_time.as_ref().and_then(wire::convert::read_time)

@@ -4,13 +4,13 @@
 //! not: the copy may be unread or old. In that case the gateway asks. Any group can answer, so payments do not wait for
 //! the meta group.
 //!
-//! Requests are built in their newest form. Just before it is sent, a request that also has a level-1 form is given
-//! that form if the cluster is at level 1. Both forms have one fingerprint, so a retry is recognised across a raise.
+//! Requests are built in their newest form. Just before it is sent, a request that also has an older form is given
+//! that form if the cluster is at an older level. All its forms have one fingerprint, so a retry is recognised across a raise.
 
 use std::collections::BTreeSet;
 
 use futures::future::select_ok;
-use ledger::directory::{LEVEL_2, LEVEL_FIRST};
+use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
 use ledger::{Command, Request, Slot};
 use runtime::Instant;
 use tonic::Status;
@@ -59,7 +59,8 @@ impl Reads {
     /// Whether a request must pass through [`Self::fit_to_level`].
     #[inline]
     pub(crate) fn needs_fitting(&self, request: &Request) -> bool {
-        has_level_1_form(&request.command) && !self.is_level_proven(LEVEL_2)
+        (has_level_1_form(&request.command) && !self.is_level_proven(LEVEL_2))
+            || (has_level_2_form(&request.command) && !self.is_level_proven(LEVEL_3))
     }
 
     /// Gives requests the form that the cluster's level takes. If no group answers, only those that depend on it fail.
@@ -68,19 +69,38 @@ impl Reads {
         intents: &mut [Result<Intent, Halt>],
         deadline: Instant,
     ) {
-        if self.is_level_proven(LEVEL_2) {
+        if self.is_level_proven(LEVEL_3) {
             return;
         }
+        self.lower(intents, LEVEL_3, has_level_2_form, lower_to_level_2, deadline).await;
+        if !self.is_level_proven(LEVEL_2) {
+            self.lower(intents, LEVEL_2, has_level_1_form, lower_to_level_1, deadline).await;
+        }
+    }
+
+    /// Lowers the requests that have an older form, unless a level is in force.
+    async fn lower(
+        &self,
+        intents: &mut [Result<Intent, Halt>],
+        level: u32,
+        has_older_form: fn(&Command) -> bool,
+        lower: fn(&mut Request),
+        deadline: Instant,
+    ) {
+        let slot_to_ask = |intent: &Result<Intent, Halt>| {
+            let command = &intent.as_ref().ok()?.request.command;
+            has_older_form(command).then(|| Slot::of(command.subject()))
+        };
         let slots: Vec<Slot> = intents.iter().filter_map(slot_to_ask).collect();
         if slots.is_empty() {
             return;
         }
-        let has_level_2 = self.has_level(LEVEL_2, &slots, deadline).await;
-        let has_level_2 =
-            has_level_2.map_err(|why| Said::read(&why).failure().unwrap_or(Failure::NoLeader));
+        let is_in_force = self.has_level(level, &slots, deadline).await;
+        let is_in_force =
+            is_in_force.map_err(|why| Said::read(&why).failure().unwrap_or(Failure::NoLeader));
         for intent in intents.iter_mut().filter(|intent| slot_to_ask(intent).is_some()) {
-            match (has_level_2, intent) {
-                (Ok(false), Ok(intent)) => lower_to_level_1(&mut intent.request),
+            match (is_in_force, intent) {
+                (Ok(false), Ok(intent)) => lower(&mut intent.request),
                 (Err(failure), intent) => *intent = Err(Halt::Failed(failure)),
                 (Ok(_), _) => {}
             }
@@ -97,10 +117,13 @@ impl Reads {
     }
 }
 
-/// The slot of a request whose form depends on the level.
-fn slot_to_ask(intent: &Result<Intent, Halt>) -> Option<Slot> {
-    let command = &intent.as_ref().ok()?.request.command;
-    has_level_1_form(command).then(|| Slot::of(command.subject()))
+#[inline]
+fn has_level_2_form(command: &Command) -> bool {
+    command.attachments().is_some_and(|it| it.owner.is_some())
+}
+
+fn lower_to_level_2(request: &mut Request) {
+    request.attach(|attachments| attachments.owner = None);
 }
 
 #[inline]

@@ -2,22 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use ledger::directory::LEVEL_3;
 use ledger::{ChildScan, Direction, Order, Rejection, TenantId, codec};
+use products::credit::order::ActivityKind;
 use products::score::{self, Body, DailyCounts};
 use runtime::Instant;
 use tonic::{Code, Status};
-use wire::convert::{self, Page, PageToken, Refusal, TenantContext};
-use wire::limits::PAGE_SIZE_MAX;
-use wire::proto::cluster::StatementQuestion;
-use wire::proto::cluster::read_reply::Answer;
-use wire::proto::cluster::read_request::Question;
+use wire::convert::{self, PageToken, Refusal, TenantContext};
 use wire::proto::v1;
 use wire::status;
 
-use super::{Ask, Reads, read, refused, sixteen};
-
-/// Statement pages that an opening reads. 10,000 postings are 55 a day for six months.
-const EARLIER_PAGES_MAX: usize = 10;
+use super::{Reads, read, refused};
 
 impl Reads {
     /// The score record of the account with this name.
@@ -78,29 +73,27 @@ impl Reads {
     ) -> Result<DailyCounts, Status> {
         let mut counts = DailyCounts::default();
         let Some(opening) = uncounted_before else { return Ok(counts) };
-        let (since, mut days) = (score::window_start(opened_at), BTreeMap::new());
-        let mut next = StatementQuestion {
-            account: sixteen(account.to_u128()),
-            tenant: tenant.0,
-            limit: PAGE_SIZE_MAX,
-            until_ms: opened_at.plus_ms(1).0,
-            ..StatementQuestion::default()
+        let is_level_3 = self.has_level(LEVEL_3, &[account.slot()], deadline).await?;
+        let mut days: BTreeMap<_, i16> = BTreeMap::new();
+        let mut count = |at, change| {
+            let sum = days.entry(score::score_day(at)).or_default();
+            *sum = sum.saturating_add(change);
         };
-        for _ in 0..EARLIER_PAGES_MAX {
-            let (link, question) = (self.link(account.slot()), Question::Statement(next.clone()));
-            let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
-            let Some(Answer::Statement(page)) = reply.answer else { return read(None) };
-            let postings = read(Page::read(&page, account))?.postings;
-            for posting in postings.iter().filter(|posting| posting.at >= since) {
-                if (posting.key.index, posting.key.position) < (opening.index, opening.position) {
-                    let sum: &mut i16 = days.entry(score::score_day(posting.at)).or_default();
-                    *sum = sum.saturating_add(posting.meter_change());
+        for posting in self.recent_postings(tenant, account, opened_at, deadline).await? {
+            if (posting.key.index, posting.key.position) < (opening.index, opening.position)
+                && (!is_level_3 || posting.is_with_others())
+            {
+                count(posting.at, posting.meter_change());
+            }
+        }
+        if is_level_3 {
+            for (place, activity) in
+                self.recent_credit(tenant, account, opened_at, deadline).await?
+            {
+                if activity.kind == ActivityKind::Purchase && place.index < opening.index {
+                    count(place.at, 1);
                 }
             }
-            if page.next.is_empty() || postings.last().is_some_and(|oldest| oldest.at < since) {
-                break;
-            }
-            next.before = page.next;
         }
         for (day, sum) in days {
             counts.add(day, sum.max(0).try_into().unwrap_or(u8::MAX));

@@ -9,11 +9,13 @@ use wire::convert::credit::{self, LineId, LineView, Quoted};
 use wire::convert::{ToIntent, named_account};
 use wire::lists::Page;
 use wire::proto::v1;
+use wire::proto::v1::credit_operation::Request as Operation;
 use wire::proto::v1::credit_server::Credit;
 use wire::status;
 
 use self::reads::Reader;
 use crate::api::{Api, check_batch, refused};
+use crate::auth::Grant;
 use crate::session::read_all;
 
 type Reply<T> = Result<Response<T>, Status>;
@@ -41,6 +43,28 @@ impl Api {
     }
 }
 
+impl Api {
+    /// Links the borrowers of a batch's new lines, and the payees that may be a borrower's own.
+    async fn link_batch(
+        &self,
+        grant: &Grant,
+        operations: &[v1::CreditOperation],
+        deadline: runtime::Instant,
+    ) -> Result<(), Status> {
+        let mut borrowers = Vec::new();
+        for request in operations.iter().filter_map(|it| it.request.as_ref()) {
+            if let Operation::Open(open) = request {
+                borrowers.push(&open.account);
+            } else if let Operation::Pay(pay) = request
+                && let Ok(new) = credit::new_purchase(pay, grant.context(), self.tariff)
+            {
+                self.link_payee(grant, new.payer, new.payee(), None, deadline).await?;
+            }
+        }
+        self.link_named_owners(grant, borrowers, deadline).await
+    }
+}
+
 fn with_activity(posted: v1::Posted, line: &LineId) -> Response<v1::Posted> {
     let resource = line.activity_name(posted.transfer.trim_start_matches("transfers/"));
     Response::new(v1::Posted { resource, ..posted })
@@ -55,10 +79,9 @@ impl Credit for Api {
         let ((grant, caller), asked) = (self.authorize_lender(&call)?, call.get_ref());
         let account = named_account("account", &asked.account, grant.context()).map_err(refused)?;
         let resource = LineId::new(account, &asked.product).to_string();
-        Ok(Response::new(v1::Posted {
-            resource,
-            ..self.carry_out(grant.read(asked), caller).await?
-        }))
+        let intent = grant.read(asked).map_err(refused)?;
+        self.link_owners(&grant, vec![account], caller.deadline).await?;
+        Ok(Response::new(v1::Posted { resource, ..self.carry_out(Ok(intent), caller).await? }))
     }
 
     async fn set_credit_limit(
@@ -98,6 +121,8 @@ impl Credit for Api {
         let line = LineId::read(&asked.name, grant.context()).map_err(refused)?;
         let mut new = credit::new_purchase(asked, grant.context(), self.tariff).map_err(refused)?;
         new.order.pay = grant.allow(new.order.pay).map_err(refused)?;
+        let make = new.order.make.as_ref();
+        self.link_payee(&grant, line.account, new.payee(), make, caller.deadline).await?;
         let posted = self.make_payment(&grant, &asked.idempotency_key, new, caller).await?;
         Ok(with_activity(posted, &line))
     }
@@ -173,6 +198,7 @@ impl Credit for Api {
         let caller = self.caller(&grant, &call);
         let operations = call.into_inner().operations;
         check_batch(operations.len()).map_err(refused)?;
+        self.link_batch(&grant, &operations, caller.deadline).await?;
         let outcomes = self.carry_out_all(read_all(&grant, operations), caller).await?;
         Ok(Response::new(v1::SubmitCreditBatchResponse { outcomes }))
     }
@@ -259,9 +285,22 @@ impl Credit for Api {
     ) -> Reply<v1::ListCreditMarksResponse> {
         let (reader, asked) = (Reader::new(self, &call)?, call.get_ref());
         let (line, query) = (reader.named(&asked.name).await?, asked.query.as_ref());
+        let amendments = reader.amendments(&line).await?;
+        let row = |line: &LineView, child: &_| line.amended_mark(child, &amendments);
         let Page { rows: marks, next_page_token, .. } =
-            reader.page(&line, History::Marks, query, LineView::mark).await?;
+            reader.page(&line, History::Marks, query, row).await?;
         Ok(Response::new(v1::ListCreditMarksResponse { marks, next_page_token }))
+    }
+
+    async fn amend_credit_mark(
+        &self,
+        call: Request<v1::AmendCreditMarkRequest>,
+    ) -> Reply<v1::Posted> {
+        let (grant, caller) = self.authorize_lender(&call)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        let reader = Reader::of(self, grant, caller.deadline.into());
+        reader.check_amendable(&call.get_ref().name).await?;
+        self.carry_out(Ok(intent), caller).await.map(Response::new)
     }
 
     async fn export_credit_reports(

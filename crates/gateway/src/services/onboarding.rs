@@ -67,7 +67,14 @@ impl Api {
 #[tonic::async_trait]
 impl Onboarding for Api {
     async fn create_service(&self, call: Request<v1::CreateServiceRequest>) -> Reply<v1::Posted> {
-        self.onboard_as_tenant(call).await
+        let (grant, caller) = self.authorize_write(&call)?;
+        let intent = grant.read(call.get_ref()).map_err(refused)?;
+        // A merchant may have more accounts than a person, and is then no borrower's own.
+        let merchant = [&call.get_ref().merchant_account];
+        match self.link_named_owners(&grant, merchant, caller.deadline).await {
+            Err(why) if why.code() != tonic::Code::FailedPrecondition => Err(why),
+            Ok(()) | Err(_) => self.change_service(intent, caller).await,
+        }
     }
 
     async fn review_service(&self, call: Request<v1::ReviewServiceRequest>) -> Reply<v1::Posted> {

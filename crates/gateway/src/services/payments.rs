@@ -158,6 +158,8 @@ impl Api {
             && !product.is_empty()
         {
             new = new.with_credit(product, None);
+            let make = new.order.make.as_ref();
+            self.link_payee(grant, new.payer, new.payee(), make, caller.deadline).await?;
         }
         self.know_payer(grant, (&asked.idempotency_key, new.payer), &caller).await?;
         let (paid, close) = self.charge_and_pay(("merchant_account", new.order), caller).await?;

@@ -36,7 +36,9 @@ impl Scores for Api {
         let (grant, caller) = self.authorize_write(&call)?;
         let (asked, deadline) = (call.get_ref(), caller.deadline);
         let today = BusinessDate::at(self.now(deadline).await?);
-        let opened = self.carry_out(grant.read(&NewScore { asked, today }), caller).await;
+        let intent = grant.read(&NewScore { asked, today }).map_err(refused)?;
+        self.link_named_owners(&grant, [&asked.account], deadline).await?;
+        let opened = self.carry_out(Ok(intent), caller).await;
         if opened.is_ok() || is_rejected(&opened) == Some(Rejection::ScoreExists.code()) {
             self.count_earlier(&grant, &asked.account, deadline).await.map_err(unfinished)?;
         }
@@ -58,6 +60,7 @@ impl Scores for Api {
         let today = BusinessDate::at(self.now(deadline).await?);
         let new: Vec<_> = requests.iter().map(|asked| NewScore { asked, today }).collect();
         let intents: Vec<_> = read_all(&grant, new).collect();
+        self.link_named_owners(&grant, requests.iter().map(|it| &it.account), deadline).await?;
         let outcomes = self.carry_out_all(intents.into_iter(), caller).await?;
         let open = requests.iter().zip(&outcomes).filter(|(_, outcome)| is_open(outcome));
         let open: Vec<_> = open.map(|(asked, _)| asked.account.clone()).collect();

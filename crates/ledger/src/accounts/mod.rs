@@ -18,6 +18,7 @@ pub(crate) mod hold;
 mod hold_commands;
 pub(crate) mod isolation;
 mod lifecycle;
+pub(crate) mod owner;
 pub(crate) mod payment_meter;
 pub(crate) mod protection;
 mod reverse;

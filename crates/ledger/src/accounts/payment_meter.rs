@@ -3,8 +3,12 @@
 //! A product that wants to know how often a customer pays starts the meter with
 //! [`crate::Effect::Meter`], and compares readings. A payment thus wakes no order and reads no disk.
 //! An account without a meter stores nothing, and its payments cost one branch.
+//!
+//! From feature level 3 it counts only payments to others. An owner's accounts share a slot, so the
+//! meter tells them by that without a lookup. It thus also misses one stranger in 4,096.
 
 use crate::accounts::account::{Account, AccountKind};
+use crate::directory::LEVEL_3;
 use crate::history::journal::{Journal, JournalKind, Posting};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, OrderId};
@@ -44,11 +48,27 @@ fn meter_change(kind: JournalKind, is_credit: bool, counter: AccountId) -> i16 {
     }
 }
 
+/// Envelopes and offers are left out, because their sender can get the money back.
+fn is_with_others(account: AccountId, counter: AccountId) -> bool {
+    let order = OrderId::of_payee(counter).and_then(OrderId::kind);
+    account.slot() != counter.slot()
+        && !matches!(
+            order,
+            Some(AccountKind::Envelope | AccountKind::Offer | AccountKind::Repayment)
+        )
+}
+
 impl Posting {
-    /// What this posting adds to its account's payment meter, or would add if there were one.
+    /// What this posting adds to its account's payment meter below feature level 3, or would add if there were one.
     #[must_use]
     pub fn meter_change(&self) -> i16 {
         meter_change(self.kind, self.key.is_credit(), self.counter)
+    }
+
+    /// Whether its other side is somebody else's account or charge. From feature level 3, only such a posting moves the meter.
+    #[must_use]
+    pub fn is_with_others(&self) -> bool {
+        is_with_others(self.key.account, self.counter)
     }
 }
 
@@ -65,12 +85,23 @@ impl Ledger {
             let payee = leg.remote.map_or(leg.credit.id, |remote| remote.account);
             for (account, is_credit) in [(&leg.debit, false), (&leg.credit, true)] {
                 let change = meter_change(journal.kind, is_credit, payee);
-                if account.payments.is_some() && change != 0 {
+                let counts = self.directory.level() < LEVEL_3
+                    || is_credit
+                    || is_with_others(account.id, payee);
+                if account.payments.is_some() && change != 0 && counts {
                     self.set_meter(account.id, |reading| {
                         Some(reading?.wrapping_add_signed(change))
                     });
                 }
             }
+        }
+    }
+
+    /// Runs [`crate::Effect::CountPayment`].
+    pub(crate) fn count_payment(&mut self, id: AccountId) {
+        let is_metered = self.accounts.get(&id).is_some_and(|it| it.account.payments.is_some());
+        if is_metered && self.directory.level() >= LEVEL_3 {
+            self.set_meter(id, |reading| Some(reading?.wrapping_add(1)));
         }
     }
 

@@ -2,12 +2,12 @@
 //! that lack it.
 //!
 //! The struct's last released field must be an `Option`. Its tag byte was 0 or 1, and the second
-//! bit now says whether the added field follows. The third and fourth bits do so for two more.
+//! bit now says whether the added field follows. The next bits do so for two more, or with `codec` for three.
 
 /// Implements `Encode`, `Decode` and `Hash` for `Name { released fields; last option + added option }`.
 /// With `codec` in front it leaves out `Hash`, and one more released field may follow.
 macro_rules! extended {
-    (codec $name:ident { $($field:ident),+; $last:ident + $added:ident $(+ $more:ident $(+ $fourth:ident)?)? $(; $tail:ident)? }) => {
+    (codec $name:ident { $($field:ident),+; $last:ident + $added:ident $(+ $more:ident $(+ $fourth:ident $(+ $fifth:ident)?)?)? $(; $tail:ident)? }) => {
         impl bincode::Encode for $name {
             fn encode<E: bincode::enc::Encoder>(
                 &self,
@@ -15,7 +15,8 @@ macro_rules! extended {
             ) -> Result<(), bincode::error::EncodeError> {
                 $(bincode::Encode::encode(&self.$field, encoder)?;)+
                 let tag = u8::from(self.$last.is_some()) | u8::from(self.$added.is_some()) << 1
-                    $(| u8::from(self.$more.is_some()) << 2 $(| u8::from(self.$fourth.is_some()) << 3)?)?;
+                    $(| u8::from(self.$more.is_some()) << 2 $(| u8::from(self.$fourth.is_some()) << 3
+                    $(| u8::from(self.$fifth.is_some()) << 4)?)?)?;
                 bincode::Encode::encode(&tag, encoder)?;
                 if let Some(last) = &self.$last {
                     bincode::Encode::encode(last, encoder)?;
@@ -29,7 +30,10 @@ macro_rules! extended {
                 }
                 $(if let Some(fourth) = &self.$fourth {
                     bincode::Encode::encode(fourth, encoder)?;
-                })?)?
+                }
+                $(if let Some(fifth) = &self.$fifth {
+                    bincode::Encode::encode(fifth, encoder)?;
+                })?)?)?
                 Ok(())
             }
         }
@@ -40,15 +44,16 @@ macro_rules! extended {
             ) -> Result<Self, bincode::error::DecodeError> {
                 $(let $field = bincode::Decode::decode(decoder)?;)+
                 let tag: u8 = bincode::Decode::decode(decoder)?;
-                if tag >> [stringify!($last), stringify!($added) $(, stringify!($more) $(, stringify!($fourth))?)?].len() != 0 {
+                if tag >> [stringify!($last), stringify!($added) $(, stringify!($more) $(, stringify!($fourth) $(, stringify!($fifth))?)?)?].len() != 0 {
                     return Err(bincode::error::DecodeError::Other("unknown optional field"));
                 }
                 let $last = (tag & 0b01 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;
                 let $added = (tag & 0b10 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;
                 $(let $tail = bincode::Decode::decode(decoder)?;)?
                 $(let $more = (tag & 0b100 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;
-                $(let $fourth = (tag & 0b1000 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;)?)?
-                Ok(Self { $($field,)+ $last, $added $(, $tail)? $(, $more $(, $fourth)?)? })
+                $(let $fourth = (tag & 0b1000 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;
+                $(let $fifth = (tag & 0b1_0000 != 0).then(|| bincode::Decode::decode(decoder)).transpose()?;)?)?)?
+                Ok(Self { $($field,)+ $last, $added $(, $tail)? $(, $more $(, $fourth $(, $fifth)?)?)? })
             }
         }
 

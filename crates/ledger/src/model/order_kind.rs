@@ -24,6 +24,8 @@ pub enum SubKind {
     Closure = 10,
     /// A credit line.
     CreditLine = 20,
+    /// An application for a credit line. Needs feature level 3.
+    CreditApplication = 21,
     /// A customer's Pay Score.
     Score = 30,
     /// An order that is used first and paid afterwards.
@@ -38,7 +40,7 @@ pub enum SubKind {
 
 impl SubKind {
     /// Every sub-kind.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Bookmark,
         Self::Closure,
         Self::Score,
@@ -47,6 +49,7 @@ impl SubKind {
         Self::Service,
         Self::ServiceUser,
         Self::CreditLine,
+        Self::CreditApplication,
     ];
 }
 
@@ -63,7 +66,11 @@ impl OrderKind {
             Self::Sub(SubKind::CreditLine) => AccountKind::CreditLine,
             // None of these holds money.
             Self::Sub(
-                SubKind::Bookmark | SubKind::Service | SubKind::ServiceUser | SubKind::Score,
+                SubKind::Bookmark
+                | SubKind::Service
+                | SubKind::ServiceUser
+                | SubKind::Score
+                | SubKind::CreditApplication,
             ) => AccountKind::Endpoint,
         }
     }

@@ -849,5 +849,29 @@ generate::rejections! {
             /// What was asked for, in minor units.
             requested: u64,
         },
+        #[code("BORROWER_IN_ARREARS", 230, PRECONDITION)]
+        #[error("the borrower has overdue, restructured or written-off debt on another credit line, or an overdue service order")]
+        #[action("Repay that debt, on every wallet of the same owner, then use a new idempotency key.")]
+        BorrowerInArrears,
+        #[code("BORROWER_SANCTIONED", 231, PRECONDITION)]
+        #[error("a Pay Score of the borrower is frozen or blacklisted")]
+        #[action("Wait until the freeze ends, or appeal against the incident. Check every wallet of the same owner.")]
+        BorrowerSanctioned,
+        #[code("PURCHASE_FROM_SELF", 232, PRECONDITION)]
+        #[error("the payee belongs to the borrower, so the purchase would be cash")]
+        #[action("Draw the amount instead, or pay from the wallet.")]
+        PurchaseFromSelf,
+        #[code("APPLICATIONS_NOT_OFFERED", 233, PRECONDITION)]
+        #[error("the credit product takes no applications")]
+        #[action("Ask the lender to open the line, or to publish the product's table with an `application` policy.")]
+        ApplicationsNotOffered,
+        #[code("APPLICATION_NOT_REFERRED", 234, PRECONDITION)]
+        #[error("the application does not wait for the lender")]
+        #[action("Read the application. One that was granted or refused is final.")]
+        ApplicationNotReferred,
+        #[code("MARK_NOT_FOUND", 235, NOT_FOUND)]
+        #[error("the credit record has no such mark that can be amended")]
+        #[action("Take the id from the line's marks. Only a mark against the borrower can be amended.")]
+        MarkNotFound,
     }
 }

@@ -50,6 +50,8 @@ pub enum Effect {
     Protect(AccountId, bool),
     /// Starts an account's [payment meter](crate::Account::payments), after the check of [`Self::RequireOwner`].
     Meter(AccountId),
+    /// Counts a payment with credit on the borrower's meter, if there is one. Below feature level 3 it is dropped.
+    CountPayment(AccountId),
     /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's money has moved.
     Closing(AccountId, crate::Closing),
     /// Moves money into and out of the order.
@@ -280,7 +282,7 @@ impl Effect {
             Self::Child(_, value) => value.len() <= CHILD_BYTES_MAX,
             Self::Send(_, message) => message.len() <= MESSAGE_BYTES_MAX,
             Self::AnswerLater => is_asked || matches!(trigger, Trigger::Made { .. }),
-            Self::ExternalCall | Self::Answer(..) => true,
+            Self::ExternalCall | Self::Answer(..) | Self::CountPayment(..) => true,
             Self::Meter(_) => matches!(trigger, Trigger::Made { .. }),
             Self::Share(_) | Self::Reject(_) | Self::Protect(..) => is_asked,
         }

@@ -12,5 +12,6 @@ mod berka;
 mod cards;
 mod http;
 mod ids;
+mod person;
 mod rates;
 mod scene;

@@ -5,6 +5,7 @@
 //! [`line::Line`] holds what a borrower owes, and bills it. [`order`] puts a line on the ledger.
 
 mod annual_rate;
+pub mod application;
 mod day_count;
 pub mod line;
 pub mod order;

@@ -90,6 +90,10 @@ impl<'a> Borrower<'a> {
         Cards::at(self.present.directory, self.present.now).order_max(false)
     }
 
+    pub(crate) fn withdrawal_fee(&self) -> crate::Fee {
+        Cards::at(self.present.directory, self.present.now).withdrawal()
+    }
+
     /// A rejection changes nothing.
     pub(crate) fn approve(
         &mut self,
@@ -166,11 +170,13 @@ impl<'a> Borrower<'a> {
                 of_class = body.top_up_limits(&table);
                 [None, None]
             }
-            CreditUse::Repayment { card: None, .. } | CreditUse::Autopay(None) => {
+            CreditUse::Repayment { card: None, .. } | CreditUse::Autopay(None)
+                if self.present.level() < LEVEL_3 =>
+            {
                 [own.filter(|_| is_protected), None]
             }
-            // A borrower who has used up the wallet's limits can still repay.
-            CreditUse::Repayment { .. } | CreditUse::Autopay(Some(_)) => return Vec::new(),
+            // No spending limit stops the repayment of one's own debt.
+            CreditUse::Repayment { .. } | CreditUse::Autopay(_) => return Vec::new(),
         };
         limits.into_iter().flatten().chain(of_class.into_iter().filter(|_| is_protected)).collect()
     }

@@ -36,6 +36,7 @@ pub use cycle::DECLINES_MAX;
 pub use identity::{CLASS_MAX, Identity};
 pub(crate) use order::Customers;
 pub use order::{Action, Portion, Terms, Wanted};
+pub(crate) use owner::wallets_of_owner;
 pub use owner::{OWNER_ACCOUNTS_MAX, Owner};
 pub use password::{LOCKED_MS, Password, Proof, SHOWN_MS, TRIES_MAX as PASSWORD_TRIES_MAX};
 pub use payment::{Payment, Way};

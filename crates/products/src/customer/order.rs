@@ -12,7 +12,7 @@ use super::counters::{Counted, Origin};
 use super::identity::Identity;
 use super::owner::owner_of;
 use super::password::{self, Proof};
-use super::payment::{self, Payment, Way};
+use super::payment::{self, Limits, Payment, Way};
 use super::services::{self, ServiceAction};
 use super::wallet::{Payee, RequestDigest, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
@@ -77,6 +77,8 @@ pub enum Action {
     Card(CardAction),
     /// Authorizes a service, or sets the funding order.
     Service(ServiceAction),
+    /// Records the owner that the account was opened with. Only a gateway sends it.
+    Own(Owner),
 }
 
 /// How a customer came to the amount of a repayment 全额或部分还款. It is his word: a bill may have changed since he saw it.
@@ -194,6 +196,7 @@ fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::IdentifyAs(..)
         | Action::Wallet(_)
         | Action::Service(_)
+        | Action::Own(_)
         | Action::Remind(..) => None,
     }
 }
@@ -317,7 +320,9 @@ fn ask(
         Action::Password { old, new } => return Ok(password::change(body, (old, new), now)),
         Action::Wallet(action) => return action.run(body, (order, present)),
         Action::Prove(proof) => return password::prove(body, proof, now),
-        Action::Pay(wanted) => return payment::pay(&mut body, (wanted, None), (order, present)),
+        Action::Pay(wanted) => {
+            return payment::pay(&mut body, (wanted, None), Limits::Enforce, (order, present));
+        }
         Action::Identify(identity) => {
             if !identity.is_sound() {
                 return Err(Rejection::InvalidCommand);
@@ -328,6 +333,7 @@ fn ask(
             body.own(owner, (order, present))?;
             return ask(body, Action::Identify(identity), (order, present));
         }
+        Action::Own(owner) => body.own(owner, (order, present))?,
         Action::Card(action) => return cards::ask(body, action, (order, present)),
         Action::Service(action) => return services::ask(body, action, (order, present)),
         Action::Remind(card, days) => body.set_reminder(card, days, now)?,
@@ -384,6 +390,7 @@ const fn changed(action: &Action) -> Option<EventKind> {
         | Action::Wallet(_)
         | Action::Service(_)
         | Action::Card(_)
+        | Action::Own(_)
         | Action::Pay(_) => None,
     }
 }

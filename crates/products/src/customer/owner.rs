@@ -3,10 +3,11 @@
 //! An owner's accounts live on one shard. Each record counts what it has made itself, and reads the others in the entry in which it decides.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Limit, Order, Present, Rejection, codec};
+use ledger::{AccountId, AccountKind, Limit, Order, Present, Rejection, TenantId, codec};
 
 use super::Body;
 use super::counters::{Count, Counted};
+use super::wallet::record_id;
 use crate::calendar::BusinessDate;
 use crate::refused::Refused;
 use crate::used::Used;
@@ -26,15 +27,34 @@ pub(super) fn owner_of(order: &Order) -> Option<Owner> {
     codec::get_hot(order.body.get(..OWNER_BYTES)?).ok()?
 }
 
+/// An owner's customer records. Other kinds of order choose their groups by ids that callers pick.
+fn records(
+    owner: Option<Owner>,
+    tenant: TenantId,
+    present: Present<'_>,
+) -> impl Iterator<Item = &Order> {
+    let all = owner.into_iter().flat_map(move |Owner(name)| present.group(name));
+    all.filter(move |it| it.tenant == tenant && it.id.kind() == Some(AccountKind::Customer))
+}
+
+/// A wallet, and its owner's other wallets in every currency.
+pub(crate) fn wallets_of_owner(
+    tenant: TenantId,
+    wallet: AccountId,
+    present: Present<'_>,
+) -> Vec<AccountId> {
+    let id = record_id(tenant, wallet);
+    let others = records(present.open_order(id).and_then(owner_of), tenant, present);
+    others.filter(|it| it.id != id).map(|it| Body::of(it).account).chain([wallet]).collect()
+}
+
 /// The records of an owner's other accounts.
 pub(super) struct Others(Vec<Body>);
 
 impl Others {
     pub(super) fn of(owner: Option<Owner>, (own, present): (&Order, Present<'_>)) -> Self {
-        let all = owner.into_iter().flat_map(|Owner(name)| present.group(name));
-        let others = all.filter(|other| {
-            other.id != own.id && (other.tenant, other.currency) == (own.tenant, own.currency)
-        });
+        let all = records(owner, own.tenant, present);
+        let others = all.filter(|other| other.id != own.id && other.currency == own.currency);
         Self(others.map(Body::of).collect())
     }
 

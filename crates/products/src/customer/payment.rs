@@ -62,11 +62,20 @@ pub struct Payment {
     pub until: Option<Time>,
 }
 
+/// What the customer's limits do to a payment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Limits {
+    Enforce,
+    /// It pays a debt, which no limit may turn into a default.
+    CountOnly,
+}
+
 /// What he pays from his account leaves it in the entry that counts it. What a card pays is asked of its bank first.
 /// A service order, which has a ticket, got its consent when it was confirmed.
 pub(super) fn pay(
     body: &mut Body,
     (payment, ticket): (Payment, Option<Ticket>),
+    limits_apply: Limits,
     (customer, present): (&Order, Present<'_>),
 ) -> Result<Step, Rejection> {
     let Payment { payee, amount, currency, way, is_confirmed, from, until } = payment;
@@ -94,6 +103,9 @@ pub(super) fn pay(
         limits.extend(body.class_limits(&table));
     }
     limits.extend(consent.limit);
+    if limits_apply == Limits::CountOnly {
+        limits.iter_mut().for_each(|(_, (_, most))| *most = u64::MAX);
+    }
     let mut counted = body.count((BusinessDate::at(now), amount.minor()), &limits, &others)?;
     counted.origin.0 = ticket.map(Origin::service_order).unwrap_or_default();
 

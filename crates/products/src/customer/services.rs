@@ -2,12 +2,13 @@
 //!
 //! Confirming an order or authorizing a service is like setting a schedule: it takes the password
 //! once, and later debits need none. They count against the limits, and wait while the password is locked.
+//! A limit stops only the first attempt to collect an order: after that, the total is a debt.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, Step};
 
 use super::counters::Counted;
-use super::payment::{self, Payment, Way};
+use super::payment::{self, Limits, Payment, Way};
 use super::wallet::RequestDigest;
 use super::{Action, Body, money};
 use crate::appended::Appended;
@@ -111,7 +112,8 @@ pub(super) fn receive(
     (record, present): (&Order, Present<'_>),
 ) -> Result<Step, Rejection> {
     let (mut body, unchanged) = (Body::of(record), Step::unchanged(record));
-    match ToCustomer::read(message)? {
+    let message = ToCustomer::read(message)?;
+    match message {
         ToCustomer::Consent => {
             body.use_consent_for_order(from, present)?;
             Ok(body.step().with(Reply::Consented.to(from)))
@@ -124,7 +126,9 @@ pub(super) fn receive(
             body.check_unlocked(present.now)?;
             Ok(unchanged.with(Reply::Sources(body.funding_order()).to(from)))
         }
-        ToCustomer::Pay { amount, card, number } => {
+        ToCustomer::Pay { amount, card, number } | ToCustomer::PayDebt { amount, card, number } => {
+            let is_debt = matches!(message, ToCustomer::PayDebt { .. });
+            let limits = if is_debt { Limits::CountOnly } else { Limits::Enforce };
             body.check_unlocked(present.now)?;
             let payment = Payment {
                 payee: from.payee(),
@@ -136,7 +140,7 @@ pub(super) fn receive(
                 until: None,
             };
             let ticket = Some(Ticket { order: from, number });
-            let step = payment::pay(&mut body, (payment, ticket), (record, present))?;
+            let step = payment::pay(&mut body, (payment, ticket), limits, (record, present))?;
             Ok(step.with(card.map(|_| Reply::BankAsked.to(from))))
         }
         ToCustomer::Granted(request) => Ok(unchanged.with(Effect::Answer(request, Ok(())))),

@@ -207,6 +207,11 @@ fn pay(
     let today = BusinessDate::at(now);
     let mut fee = fee.of(amount.minor());
     if let Purpose::Financed { lender, fee: instalment_fee } = purpose {
+        if present.level() >= ledger::directory::LEVEL_3
+            && crate::person::is_same(order.tenant, payer, merchant, present)
+        {
+            return Err(Rejection::PurchaseFromSelf);
+        }
         body.set_lender(lender);
         // A shard that has not heard of level 2 yet could not send refunds to the line.
         body.lender().ok_or(Rejection::OrderNotPayable)?;

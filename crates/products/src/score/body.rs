@@ -11,6 +11,7 @@ use super::incident::{Cause, Incident};
 use super::message::{Benefit, Gate, ReasonClass};
 use super::opening::Terms;
 use super::sanctions::Sanctions;
+use crate::appended::Appended;
 use crate::tables::ScoreTable;
 
 /// What the ledger keeps of a customer's score.
@@ -47,6 +48,18 @@ pub struct Body {
     pub(super) meter: u16,
     pub(super) payments: DailyCounts,
     pub(super) on_time: DailyCounts,
+    pub(super) level_3: Appended<Level3>,
+}
+
+/// The fields of feature level 3.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Level3 {
+    /// Whether it stands against its [person](crate::person).
+    pub(super) is_watched: bool,
+    /// Whether it is in the list of appeals, which it never leaves.
+    pub(super) is_listed: bool,
+    /// The defaults whose debt was unpaid at the last step. They do not expire.
+    pub(super) unpaid: Vec<u32>,
 }
 
 encoded!(Body);
@@ -76,6 +89,7 @@ impl Body {
             meter: 0,
             payments: DailyCounts::default(),
             on_time: DailyCounts::default(),
+            level_3: Appended::default(),
         }
     }
 
@@ -142,13 +156,22 @@ impl Body {
     fn with_incidents(&self, activity: Evidence, counts: fn(&Incident) -> bool) -> Evidence {
         let counted = || {
             let standing = self.incidents.iter().filter(|it| it.stands() && counts(it));
-            standing.filter(|it| it.at >= window_start(self.updated_at))
+            standing.filter(|it| it.at >= window_start(self.updated_at) || self.is_unpaid(it))
         };
         Evidence {
             defaults: count(counted().filter_map(Incident::defaulted)),
             complaints: count(counted().filter(|it| matches!(it.cause, Cause::Complaint(_)))),
             ..activity
         }
+    }
+
+    pub(super) fn contests(&self, debt: ledger::OrderId) -> bool {
+        let mut contested = self.incidents.iter().filter(|it| it.is_contested());
+        contested.any(|it| matches!(it.cause, Cause::Default { source, .. } if source == debt))
+    }
+
+    pub(super) fn is_unpaid(&self, incident: &Incident) -> bool {
+        incident.stands() && self.level_3.0.unpaid.contains(&incident.number)
     }
 
     pub(super) fn deadline(&self) -> Time {

@@ -72,7 +72,7 @@ pub enum ReasonClass {
     BelowThreshold,
     /// The customer may only place smaller orders.
     AmountRestricted,
-    /// The red zone, a freeze or the blacklist.
+    /// The red zone, a freeze, the blacklist, or overdue debt.
     Suspended,
 }
 
@@ -88,6 +88,13 @@ pub enum CreditMessage {
     Uplift {
         /// How far the limit may exceed the approved one, in parts per million.
         ppm: u32,
+    },
+    /// An appeal against one of the line's defaults was upheld, so its marks are withdrawn. From feature level 3.
+    Upheld {
+        /// The incident's number.
+        incident: u32,
+        /// When the bill defaulted.
+        at: Time,
     },
 }
 

@@ -10,6 +10,7 @@
 //! Invariants:
 //! - Only the record and its history contain the number. No event or message does.
 //! - While an appeal is open, no freeze or restriction refuses a benefit, and none is announced.
+//! - A default counts, and keeps the score out of the green zone, for as long as its debt is unpaid.
 //! - History only grows: a reversal is a new row.
 
 mod action;
@@ -34,4 +35,5 @@ pub use incident::{Appeal, AppealState, Cause, INCIDENTS_MAX, Incident, REVIEWS_
 pub use message::{Benefit, CreditMessage, Decision, Gate, Message, ReasonClass, record_id};
 pub use opening::{BirthDate, Terms};
 pub(crate) use order::Scores;
+pub use order::{APPEAL_OPEN, APPEALED};
 pub use sanctions::Sanctions;

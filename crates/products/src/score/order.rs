@@ -1,15 +1,25 @@
 //! The score record as an order of the ledger.
 
 use ledger::directory::LEVEL_2;
+use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
-    AuditAction, Currency, Input, Order, Present, Privileged, Product, Rejection, Step, Trigger,
+    AuditAction, Currency, Input, Links, Order, Present, Privileged, Product, Rejection, Step,
+    Trigger,
 };
 
 use super::action::Action;
 use super::body::Body;
+use super::incident::Incident;
 use super::message::Message;
 use super::opening::Terms;
 use super::update::Update;
+use crate::person;
+
+/// The list of the scores that have had an appeal since feature level 3, by wallet.
+pub const APPEALED: ListKind = ListKind(130);
+/// A score with an open appeal.
+pub const APPEAL_OPEN: ListState = ListState::Live(1);
+const APPEALS_DECIDED: ListState = ListState::Live(2);
 
 /// The rules of score records.
 pub(crate) struct Scores;
@@ -52,6 +62,18 @@ impl Product for Scores {
 
     fn level(&self, _: Input<'_>) -> u32 {
         LEVEL_2
+    }
+
+    fn links(&self, order: &Order) -> Links {
+        let watched = Body::read(&order.body).filter(|body| body.level_3.0.is_watched);
+        Links { group: watched.map(|body| person::group_of(body.account)), ..Links::default() }
+    }
+
+    fn listing(&self, order: &Order) -> Option<Listing> {
+        let body = Body::read(&order.body).filter(|body| body.level_3.0.is_listed)?;
+        let is_open = body.incidents.iter().any(Incident::is_contested);
+        let state = if is_open { APPEAL_OPEN } else { APPEALS_DECIDED };
+        Some(Listing { kind: APPEALED, state, accounts: [body.account; 2] })
     }
 
     fn may_sleep(&self, _: &Order) -> bool {

@@ -1,5 +1,6 @@
 //! One step of a score record: it catches up with the time, takes its input, and announces the result.
 
+use ledger::directory::LEVEL_3;
 use ledger::{Effect, Order, OrderId, Present, Rejection, Step, Time};
 
 use super::action::Action;
@@ -8,11 +9,12 @@ use super::body::Body;
 use super::event::{Change, Reason, ScoreEvent, history};
 use super::formula::{SubScores, Zone};
 use super::incident::{Appeal, Cause, INCIDENTS_MAX, Incident, OPEN_APPEALS_MAX};
-use super::message::{CreditMessage, Decision, Gate, Message};
+use super::message::{CreditMessage, Decision, Gate, Message, ReasonClass};
 use super::opening::Terms;
 use super::sanctions::Sanctions;
 use crate::credit::order::line_id;
 use crate::event::EventKind;
+use crate::person::Standing;
 use crate::tables::{CASH_LOAN, PAY_LATER, ScoreTable};
 
 /// A step in the making.
@@ -21,6 +23,8 @@ pub(super) struct Update<'a> {
     present: Present<'a>,
     table: ScoreTable,
     body: Body,
+    /// What the person's other records say. Nothing below feature level 3.
+    standing: Standing,
     /// The score before this step.
     previous: u16,
     effects: Vec<Effect>,
@@ -29,7 +33,10 @@ pub(super) struct Update<'a> {
 impl<'a> Update<'a> {
     fn new(order: &'a Order, body: Body, present: Present<'a>) -> Self {
         let table = ScoreTable::at(present.directory, present.now);
-        Self { order, present, table, previous: body.score, body, effects: Vec::new() }
+        let standing =
+            (present.level() >= LEVEL_3).then(|| Standing::of(order, body.account, present));
+        let (standing, previous) = (standing.unwrap_or_default(), body.score);
+        Self { order, present, table, body, standing, previous, effects: Vec::new() }
     }
 
     pub(super) fn open(order: &'a Order, terms: Terms, present: Present<'a>) -> Self {
@@ -49,6 +56,7 @@ impl<'a> Update<'a> {
     pub(super) fn resume(order: &'a Order, body: Body, present: Present<'a>) -> Self {
         let mut update = Self::new(order, body, present);
         update.read_meter();
+        update.note_unpaid();
         if update.body.next_update() <= present.now {
             update.forget_old();
             update.rescore(Reason::Daily);
@@ -70,11 +78,19 @@ impl<'a> Update<'a> {
         }
     }
 
+    fn note_unpaid(&mut self) {
+        let is_unpaid = |it: &&Incident| matches!(it.cause, Cause::Default { source, .. } if self.standing.is_unpaid(source));
+        let unpaid = self.body.incidents.iter().filter(is_unpaid).map(|it| it.number);
+        self.body.level_3.0.unpaid = unpaid.collect();
+    }
+
     fn forget_old(&mut self) {
         let start = window_start(self.present.now);
         self.body.payments.forget_before(score_day(start));
         self.body.on_time.forget_before(score_day(start));
-        self.body.incidents.retain(|incident| incident.at >= start || incident.is_pinned());
+        let Body { incidents, level_3, .. } = &mut self.body;
+        incidents
+            .retain(|it| it.at >= start || it.is_pinned() || level_3.0.unpaid.contains(&it.number));
     }
 
     fn mark_overdue_appeals(&mut self) {
@@ -110,12 +126,22 @@ impl<'a> Update<'a> {
         let (now, place) = (self.present.now, self.present.transfer());
         let decision = Decision {
             id: place.index << u16::BITS | u64::from(place.position),
-            refused: self.body.refusal(gate, &self.table, now),
+            refused: self.refusal(gate),
             valid_until: self.body.next_update(),
         };
         let decision = if self.is_closed() { Decision::not_opened(now) } else { decision };
         self.write_history(Reason::Checked(from, decision), self.body.score);
         self.effects.push(Effect::Send(from, decision.encode()));
+    }
+
+    /// Overdue debt refuses a benefit, unless its default is under appeal. The person's other scores add
+    /// their sanctions, but not their numbers.
+    fn refusal(&self, gate: Gate) -> Option<ReasonClass> {
+        let of = |body: &Body, gate| body.refusal(gate, &self.table, self.present.now);
+        let mut others = self.standing.scores.iter();
+        let has_debt = self.standing.debts().any(|debt| !self.body.contests(debt));
+        let own = has_debt.then_some(ReasonClass::Suspended).or_else(|| of(&self.body, gate));
+        own.or_else(|| others.find_map(|other| of(other, Gate { threshold: 0, ..gate })))
     }
 
     pub(super) fn act(&mut self, action: Action) -> Result<(), Rejection> {
@@ -158,12 +184,24 @@ impl<'a> Update<'a> {
                 self.change_appeal(incident, |it| it.decide(is_upheld, decision))?;
                 if is_upheld {
                     self.report(ScoreEvent::Reversed(incident));
+                    self.withdraw_marks(incident);
                     self.rescore(Reason::AppealUpheld(incident));
                     self.body.sanctions = self.body.sanctions.shorter(self.justified());
                 }
             }
         }
         Ok(())
+    }
+
+    fn withdraw_marks(&mut self, incident: u32) {
+        let found = self.body.incidents.iter().find(|it| it.number == incident);
+        if let Some(&Incident { at, cause: Cause::Default { source, .. }, .. }) = found
+            && source.is_lender()
+            && self.present.level() >= LEVEL_3
+        {
+            self.effects
+                .push(Effect::Send(source, CreditMessage::Upheld { incident, at }.encode()));
+        }
     }
 
     fn count_earlier(&mut self, payments: &DailyCounts) {
@@ -196,6 +234,7 @@ impl<'a> Update<'a> {
             incidents.retain(|it| Some(it.number) != lightest);
         }
         incidents.push(Incident { number, at, cause, appeal: None });
+        self.note_unpaid();
         self.report(event);
         self.rescore(reason);
     }
@@ -224,6 +263,9 @@ impl<'a> Update<'a> {
         // Hysteresis must not keep a customer in a zone that a mistake led to.
         let from = if matches!(reason, Reason::AppealUpheld(_)) { Zone::Green } else { old_zone };
         body.zone = from.after(body.score, table);
+        if body.incidents.iter().any(|it| body.is_unpaid(it)) {
+            body.zone = body.zone.min(Zone::Yellow);
+        }
 
         let after @ (score, zone, _) = (body.score, body.zone, body.sub_scores);
         let previous = if reason == Reason::Opened { score } else { previous };
@@ -241,7 +283,15 @@ impl<'a> Update<'a> {
     pub(super) fn finish(mut self) -> Step {
         self.announce_sanctions();
         self.lift_credit_limit();
-        let due = (!self.is_closed()).then(|| self.body.deadline());
+        if self.present.level() >= LEVEL_3 {
+            let body = &mut self.body;
+            let is_sanctioned = body.sanctions != Sanctions::default() || body.is_blacklisted();
+            body.level_3.0.is_watched = is_sanctioned || body.zone == Zone::Red;
+            body.level_3.0.is_listed |= body.incidents.iter().any(Incident::is_contested);
+        }
+        // The sanctions and the zone of a closed wallet must still end, because they follow the person.
+        let can_improve = self.body.level_3.0.is_watched && !self.body.is_blacklisted();
+        let due = (!self.is_closed() || can_improve).then(|| self.body.deadline());
         Step { effects: self.effects, ..Step::new(self.body.encode(), due) }
     }
 
@@ -268,7 +318,10 @@ impl<'a> Update<'a> {
 
     fn lift_credit_limit(&mut self) {
         let Body { score, zone, sanctions, .. } = self.body;
-        let is_clean = sanctions == Sanctions::default() && !self.body.is_blacklisted();
+        let is_clean = sanctions == Sanctions::default()
+            && !self.body.is_blacklisted()
+            && !self.standing.is_in_arrears()
+            && self.standing.scores.is_empty();
         let reached = self.table.uplifts.iter().filter(|uplift| uplift.score <= score);
         if score > self.previous
             && zone == Zone::Green

@@ -4,7 +4,7 @@
 //! creates it. A grant comes through the customer's record, which checks the password.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_2;
+use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::lists::Listing;
 use ledger::{
     AccountId, Amount, Effect, Input, Limit, Links, Order, OrderId, Present, Product, Rejection,
@@ -15,8 +15,8 @@ use super::day_total::DayTotal;
 use super::event::{Change, ServiceOrderEvent};
 use super::message::{Reply, ToAuthorization, ToCustomer, decode, encode};
 use crate::appended::Appended;
-use crate::lists;
 use crate::versioned::Version2;
+use crate::{lists, person};
 
 /// Open orders of one customer for one service. They take 1 KiB of the record.
 pub const OPEN_ORDERS_MAX: usize = 64;
@@ -39,6 +39,8 @@ struct Level3 {
     bounds: Bounds,
     /// A new grant does not reset it.
     day: DayTotal,
+    /// The open orders that are overdue.
+    overdue: Vec<OrderId>,
 }
 
 /// Whom an authorization concerns.
@@ -143,6 +145,10 @@ impl Body {
         short.map_or(Ok(()), |left| Err(Rejection::LimitExceeded { left, limit: Limit::Day }))
     }
 
+    pub(crate) fn overdue_orders(&self) -> impl Iterator<Item = OrderId> {
+        self.level_3.0.overdue.iter().copied()
+    }
+
     fn step(&self) -> Step {
         Step::new(encode(self), self.expires_at().filter(|_| self.withdrawn_at.is_none()))
     }
@@ -196,7 +202,13 @@ impl Product for Authorizations {
 
     fn links(&self, order: &Order) -> Links {
         let in_use = Body::read(order).filter(|body| !body.open_orders.is_empty());
-        Links { awaits: in_use.map(|body| body.parties.customer), ..Links::default() }
+        let awaits = in_use.as_ref().map(|body| body.parties.customer);
+        let is_overdue = in_use.is_some_and(|body| body.overdue_orders().next().is_some());
+        Links {
+            awaits,
+            group: awaits.filter(|_| is_overdue).map(person::group_of),
+            ..Links::default()
+        }
     }
 
     fn listing(&self, order: &Order) -> Option<Listing> {
@@ -251,6 +263,13 @@ fn receive(
         }
         ToAuthorization::Leave => leave(known, from, 0),
         ToAuthorization::LeavePaid(paid) => leave(known, from, paid),
+        ToAuthorization::Overdue(is_overdue) => {
+            let mut body = known.ok_or(Rejection::OrderNotFound)?;
+            let is_open = body.open_orders.contains(&from);
+            body.level_3.0.overdue.retain(|order| *order != from);
+            body.level_3.0.overdue.extend((is_overdue && is_open).then_some(from));
+            Ok(body.step())
+        }
     }
 }
 
@@ -264,6 +283,12 @@ fn join(
     if present.freeze(customer, record.tenant).is_some() {
         return Err(Rejection::AccountFrozen);
     }
+    // Paying one's own wallet later, or with credit, would be free cash.
+    if present.level() >= LEVEL_3
+        && person::is_same(record.tenant, customer, body.parties.merchant, present)
+    {
+        return Err(Rejection::PurchaseFromSelf);
+    }
     if body.open_orders.len() >= OPEN_ORDERS_MAX {
         return Err(Rejection::TooManyServiceOrders);
     }
@@ -274,6 +299,7 @@ fn join(
 fn leave(known: Option<Body>, order: OrderId, paid: u64) -> Result<Step, Rejection> {
     let mut body = known.ok_or(Rejection::OrderNotFound)?;
     body.open_orders.retain(|open| *open != order);
+    body.level_3.0.overdue.retain(|overdue| *overdue != order);
     body.level_3.0.day.end(order, paid);
     Ok(body.step())
 }

@@ -23,6 +23,8 @@ pub(crate) enum ToCustomer {
     Granted(TransferId),
     /// Uses up the consent to this request, if the customer has a password.
     ConsentTo(RequestDigest),
+    /// [`Self::Pay`] for a total that an earlier attempt left unpaid, from feature level 3. No limit stops it.
+    PayDebt { amount: Amount, card: Option<CardId>, number: u32 },
 }
 
 /// A message to a customer's authorization of a service.
@@ -38,6 +40,8 @@ pub(crate) enum ToAuthorization {
     JoinUnconfirmed { parties: Parties, risk_fund: Amount },
     /// [`Self::Leave`] for an order that counts against a daily total, and has cost so many minor units.
     LeavePaid(u64),
+    /// Whether the sender is overdue and unpaid, from feature level 3.
+    Overdue(bool),
 }
 
 /// A message to a service order.

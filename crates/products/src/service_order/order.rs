@@ -220,6 +220,7 @@ impl Transition<'_> {
                     }
                     ToAuthorization::Leave
                     | ToAuthorization::LeavePaid(_)
+                    | ToAuthorization::Overdue(_)
                     | ToAuthorization::Grant { .. } => Ok(()),
                 }
             }

@@ -30,7 +30,8 @@ pub(super) struct Transition<'a> {
 
 impl Transition<'_> {
     /// The step, with the deadline that follows from the stage.
-    pub(super) fn into_step(self) -> Step {
+    pub(super) fn into_step(mut self) -> Step {
+        self.tell_overdue();
         let Self { order, present: Present { now, .. }, body, effects } = self;
         let next = match body.stage {
             Stage::Created => Next::Wait(Some(body.expires_at())),
@@ -45,6 +46,17 @@ impl Transition<'_> {
             }
         };
         Step { body: Some(encode(&body)), next, effects }
+    }
+
+    /// Repeated at each step between attempts, which also covers an order that fell overdue below feature level 3.
+    fn tell_overdue(&mut self) {
+        let is_unpaid = self.body.stage == Stage::Unpaid;
+        if self.present.level() >= LEVEL_3
+            && self.body.collection.is_some_and(|it| it.overdue_day > 0)
+            && (is_unpaid || matches!(self.body.stage, Stage::Collected { .. }))
+        {
+            self.tell_authorization(&ToAuthorization::Overdue(is_unpaid));
+        }
     }
 
     /// The rejection of an action that the state forbids.
@@ -121,7 +133,13 @@ impl Transition<'_> {
     pub(super) fn ask_for_money(&mut self, card: Option<CardId>) -> Ruling {
         self.body.payments = self.body.payments.wrapping_add(1);
         let amount = Amount::from_minor(self.amount())?;
-        self.ask_customer(ToCustomer::Pay { amount, card, number: self.body.payments })
+        let (number, is_retry) =
+            (self.body.payments, self.body.collection.is_some_and(|it| it.attempts > 1));
+        self.ask_customer(if is_retry && self.present.level() >= LEVEL_3 {
+            ToCustomer::PayDebt { amount, card, number }
+        } else {
+            ToCustomer::Pay { amount, card, number }
+        })
     }
 
     pub(super) fn tell_authorization(&mut self, message: &ToAuthorization) {

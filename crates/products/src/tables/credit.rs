@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_MAX};
 use ledger::{Directory, Time};
 use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::{Map, Value};
 
+use crate::credit::application::Policy;
 use crate::credit::line::{Due, EarlySettlement, LateCharge, Options};
 use crate::credit::{Division, PERIODS_MAX, Parts, Remainder, Rounding};
 use crate::rate::Rate;
@@ -53,6 +55,8 @@ pub struct CreditProduct {
     exposure_cap_minor: u64,
     /// When absent, true for every product but [`CASH_LOAN`].
     allows_purchases: Option<bool>,
+    /// From feature level 3. When absent, only the shipped products take applications.
+    application: Option<Policy>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -107,6 +111,7 @@ impl Default for CreditProduct {
             cost_cap_ppm: 240_000,
             exposure_cap_minor: 20_000_000,
             allows_purchases: None,
+            application: None,
         }
     }
 }
@@ -118,6 +123,18 @@ impl CreditProduct {
         let published = super::in_force(directory, &format!("{CREDIT_PREFIX}{name}"), now);
         let shipped = || Self::is_shipped(name).then(Self::default);
         published.or_else(shipped)?.options(name, directory.level()).ok()
+    }
+
+    /// The application policy of a product at a log time, and the version of its table. `None` if it takes no applications.
+    #[must_use]
+    pub fn policy_at(directory: &Directory, name: &str, now: Time) -> Option<(Policy, u64)> {
+        let table = directory.table_at(&format!("{CREDIT_PREFIX}{name}"), now);
+        let table =
+            table.and_then(|(_, version, it)| Some((super::read::<Self>(it).ok()?, version)));
+        let (published, version) =
+            table.map_or((None, 0), |(it, version)| (it.application, version));
+        let policy = published.or_else(|| Self::defaults(name).application)?;
+        (policy.is_open && policy.check().is_ok()).then_some((policy, version))
     }
 
     /// The names of the shipped products, and of all that have a table.
@@ -133,12 +150,19 @@ impl CreditProduct {
     /// The values that a product's table may leave out.
     pub(super) fn defaults(name: &str) -> Self {
         let instalment_fees_ppm = Some(shipped_fees(LEVEL_MAX));
-        Self { instalment_fees_ppm, allows_purchases: Some(name != CASH_LOAN), ..Self::default() }
+        let application = Some(Policy { is_open: Self::is_shipped(name), ..Policy::default() });
+        Self {
+            instalment_fees_ppm,
+            allows_purchases: Some(name != CASH_LOAN),
+            application,
+            ..Self::default()
+        }
     }
 
     /// Checks that a line could be opened, on some billing day.
     pub(super) fn check(&self, name: &str) -> Result<(), String> {
         let options = self.options(name, LEVEL_MAX)?;
+        self.application.as_ref().map_or(Ok(()), Policy::check)?;
         if (2..=31).any(|bill_day| options.check(bill_day).is_ok()) {
             return Ok(());
         }
@@ -199,4 +223,25 @@ impl CreditProduct {
             allows_purchases: self.allows_purchases.unwrap_or(name != CASH_LOAN),
         })
     }
+}
+
+/// The key of a product's table that releases before feature level 3 cannot read.
+const APPLICATION: &str = "application";
+
+/// Whether a table can be published only from feature level 3.
+#[must_use]
+pub fn needs_level_3(name: &str, content: &str) -> bool {
+    name.starts_with(CREDIT_PREFIX)
+        && super::read::<Map<String, Value>>(content).is_ok_and(|it| it.contains_key(APPLICATION))
+}
+
+/// A table without the keys that a feature level does not know.
+#[must_use]
+pub fn at_level(name: &str, content: String, level: u32) -> String {
+    if level >= LEVEL_3 || !needs_level_3(name, &content) {
+        return content;
+    }
+    let mut values: Map<String, Value> = super::read(&content).unwrap_or_default();
+    values.remove(APPLICATION);
+    serde_json::to_string_pretty(&values).unwrap_or(content)
 }

@@ -63,7 +63,7 @@ impl CreditRequest {
         }))
     }
 
-    /// Closes the line for good. Its debt stays payable.
+    /// Closes the line. Its debt stays payable.
     pub fn close(line: impl Borrow<LineId>) -> Self {
         Self(Request::Close(v1::CloseCreditLineRequest {
             idempotency_key: new_key(),

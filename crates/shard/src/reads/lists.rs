@@ -38,6 +38,10 @@ pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows,
                 SERVICE_ORDERS => reader.service_orders().await.map(ListRows::new),
                 SERVICE_AUTHORIZATIONS => reader.service_authorizations().await.map(ListRows::new),
                 LINES => reader.credit_lines().await.map(ListRows::new),
+                products::credit::application::APPLICATIONS => {
+                    reader.credit_applications().await.map(ListRows::new)
+                }
+                products::score::APPEALED => reader.scores().await.map(ListRows::new),
                 CHARGES => reader.charges().await.map(ListRows::new),
                 products::service::LIST => reader.services().await.map(ListRows::new),
                 ENVELOPES => reader.envelopes().await.map(ListRows::new),

@@ -24,6 +24,8 @@ const AMOUNT_MAX: u64 = LIMIT / 3;
 struct Borrower {
     line: OrderId,
     card: Option<CardId>,
+    /// Such a borrower repays only by card, because the model does not know the withdrawal fee.
+    draws_to_card: bool,
     /// The charges that it has tried to pay.
     charges: Vec<OrderId>,
 }
@@ -73,7 +75,8 @@ impl Client {
         let autopay = self.session.rng.pick(&[Autopay::Off, Autopay::Minimum, Autopay::Full])?;
         let action = Action::SetAutopay { autopay, card }.encode();
         self.ask(Command::Act { order: line, action }).await;
-        Some(Borrower { line, card, charges: Vec::new() })
+        let draws_to_card = self.session.rng.happens(500);
+        Some(Borrower { line, card, draws_to_card, charges: Vec::new() })
     }
 
     fn on_line(&mut self, borrower: &Borrower, action: &Action) -> Request {
@@ -89,7 +92,8 @@ impl Client {
         borrower.charges.push(charge);
         let plan = Instalments { periods: PERIODS, pricing: Pricing::Listed };
         let pay = purchase(charge.payee(), amount, self.session.rng.happens(300).then_some(plan));
-        let card = borrower.card.filter(|_| self.session.rng.happens(500));
+        let card =
+            borrower.card.filter(|_| borrower.draws_to_card && self.session.rng.happens(800));
         let draw = Action::Draw { amount: self.amount(AMOUNT_MAX), card, plan: None };
         let actions = [pay.clone(), pay, draw, self.any_purchase()];
         let requests = actions.map(|action| self.on_line(borrower, &action));
@@ -112,7 +116,8 @@ impl Client {
                 racing.push(self.request(Command::Act { order, action }));
             }
         } else if self.session.rng.happens(700) {
-            let card = borrower.card.filter(|_| self.session.rng.happens(500));
+            let card =
+                borrower.card.filter(|_| borrower.draws_to_card || self.session.rng.happens(300));
             let (amount, allocation) = (self.amount(AMOUNT_MAX), Allocation::OldestFirst);
             racing.push(self.on_line(borrower, &Action::Repay { amount, card, allocation }));
         }

@@ -77,7 +77,7 @@ impl Statement {
             self.check_bank(oracle, bank, activity);
             match (activity.id, activity.kind, activity.state) {
                 (_, ActivityKind::Refund, _) => refunds = refunds.saturating_add(activity.amount),
-                (ActivityId::Autopay(_), ..)
+                (ActivityId::Autopay(_) | ActivityId::AutopayRetry(..), ..)
                 | (_, ActivityKind::Purchase, ActivityState::Failed) => {}
                 (ActivityId::Request(transfer), ..) => found.push((transfer, activity.amount)),
             }

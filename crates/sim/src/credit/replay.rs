@@ -55,7 +55,14 @@ impl Statement {
                 autopays.push(activity.amount);
             }
             if activity.state == ActivityState::Done {
-                replay.reach(activity.date);
+                replay.reach(oracle, activity.date);
+                if let (ActivityId::AutopayRetry(..), None) = (activity.id, activity.card) {
+                    self.expect(
+                        oracle,
+                        "a later try of autopay",
+                        [activity.amount, replay.collectable()],
+                    );
+                }
                 replay.count_race(oracle, place.at, activity);
                 replay.book(activity);
                 let [principal, ..] = replay.model.receivables();
@@ -66,7 +73,7 @@ impl Statement {
                 );
             }
         }
-        replay.reach(self.body.line.today());
+        replay.reach(oracle, self.body.line.today());
 
         let Replay { model, wallet, bills, .. } = replay;
         let mut expected: Vec<u64> = replay.autopays.iter().map(|(_, minor)| *minor).collect();
@@ -112,9 +119,27 @@ impl<'a> Replay<'a> {
         Self { statement, model, today, wallet: WALLET, plans, bills, autopays }
     }
 
-    fn reach(&mut self, date: BusinessDate) {
+    /// What autopay could take from the wallet now, for a bill that is due.
+    fn collectable(&self) -> u64 {
+        let body = &self.statement.body;
+        let autopay = body.line.autopay();
+        let applies =
+            autopay != Autopay::Off && body.autopay_card.is_none() && body.line.is_level_3();
+        if applies {
+            self.model.autopay_lacks(autopay == Autopay::Full).min(self.wallet)
+        } else {
+            0
+        }
+    }
+
+    fn reach(&mut self, oracle: &Oracle, date: BusinessDate) {
         let body = &self.statement.body;
         while self.today < date {
+            self.statement.expect(
+                oracle,
+                "what autopay left in the wallet",
+                [self.collectable(), 0],
+            );
             self.today = self.today.plus_days(1);
             self.bills.extend(self.model.start_day().map(|bill| (self.today, bill)));
             let owed = self.model.autopay(body.line.autopay() == Autopay::Full);

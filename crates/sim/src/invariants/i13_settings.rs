@@ -109,6 +109,7 @@ fn of_customer(action: Action) -> Option<EventKind> {
         | Action::Wallet(_)
         | Action::Service(_)
         | Action::Card(_)
+        | Action::Own(_)
         | Action::Owes(..) => None,
     }
 }

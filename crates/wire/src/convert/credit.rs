@@ -3,14 +3,18 @@
 //! A command depends only on its request, never on the date or the line, so a retry replays on any
 //! day. A quote applies the line's own rules to a copy of it, so it cannot differ from the result.
 
+mod applications;
 mod events;
 mod history;
 mod instalments;
+mod marks;
 mod names;
 mod quote;
 mod requests;
 mod views;
 
+pub(crate) use applications::APPLICATION_STATES;
+pub use applications::{ApplicationId, application, assess, new_application};
 pub(super) use events::{event, event_word};
 pub use instalments::instalment_quote;
 pub(super) use instalments::{optional as optional_instalments, shown_instalments};

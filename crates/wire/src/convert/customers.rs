@@ -193,6 +193,20 @@ pub fn customer_intent(
     intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] })
 }
 
+/// The requests that make an account's customer record, and give it the owner that the account was opened with.
+#[must_use]
+pub fn owner_intents(
+    tenant: TenantId,
+    account: AccountId,
+    record: ledger::OwnerRecord,
+) -> (Intent, Intent) {
+    let order = customer_of(tenant, account);
+    let key = Key::from_digest(order.to_u128().to_be_bytes());
+    let action = Action::Own(products::customer::Owner(record.owner)).encode();
+    let own = intent(key, tenant, Command::Act { order, action });
+    (customer_intent((key, tenant), account, record.currency), own)
+}
+
 /// A card's name follows from what its bank calls it, so that whoever binds it twice has it once.
 fn card_id(bank: u16, token: &str) -> CardId {
     let hash = Sha256::new()

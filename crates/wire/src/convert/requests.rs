@@ -247,6 +247,10 @@ impl ToIntent for v1::OpenAccountRequest {
         if self.is_protected.is_some() {
             open.request.attach(|it| it.protected = self.is_protected);
         }
+        if !self.owner.is_empty() {
+            let owner = super::derive::derived_owner(tenant, &self.owner);
+            open.request.attach(|it| it.owner = Some(owner.0));
+        }
         Intent { made: Some(Made::Account(account)), ..open }.annotated(&self.memo, &self.metadata)
     }
 }

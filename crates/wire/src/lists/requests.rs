@@ -2,13 +2,14 @@
 
 use ledger::lists::{ListKind, ListState, Selection};
 use ledger::{AccountId, HoldState, ObjectType, metadata_index};
+use products::credit::application;
 use products::credit::order::{LINES, list_state};
-use products::{lists, service};
+use products::{lists, score, service};
 use prost::Message;
 
 use super::filters::metadata_pair;
 use super::question::{EventList, List, MetadataFilter, ObjectList};
-use crate::convert::credit::LINE_STATES;
+use crate::convert::credit::{APPLICATION_STATES, LINE_STATES};
 use crate::convert::{
     Metadata, Refusal, TenantContext, charge_id, invalid, named_account, read_annotation,
 };
@@ -103,6 +104,30 @@ impl ListRequest for v1::ListCreditLinesRequest {
         let states = LINE_STATES.map(|(shown, status)| (shown, list_state(status)));
         let list = plain_objects(context, LINES, (self.state, &states), &self.account)?;
         Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+impl ListRequest for v1::ListCreditApplicationsRequest {
+    type Row = v1::CreditApplication;
+
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = APPLICATION_STATES.map(|(shown, it)| (shown, application::list_state(it)));
+        let kind = application::APPLICATIONS;
+        let list = plain_objects(context, kind, (self.state, &states), &self.account)?;
+        Ok((List::Objects(list), self.query.as_ref()))
+    }
+}
+
+/// A page of the scores that have an open appeal.
+#[derive(Clone, Debug)]
+pub struct AppealedScores(pub Option<v1::ListQuery>);
+
+impl ListRequest for AppealedScores {
+    type Row = v1::Score;
+
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let list = plain_objects(context, score::APPEALED, (0, &[(0, score::APPEAL_OPEN)]), "")?;
+        Ok((List::Objects(list), self.0.as_ref()))
     }
 }
 

@@ -6,7 +6,7 @@ use tonic::Status;
 
 use super::{Said, coded};
 
-const NOUNS: [(OrderKind, &str); 14] = [
+const NOUNS: [(OrderKind, &str); 15] = [
     (OrderKind::Main(AccountKind::Envelope), "red envelope"),
     (OrderKind::Main(AccountKind::Unclaimed), "unclaimed amount"),
     (OrderKind::Main(AccountKind::Offer), "offer"),
@@ -17,6 +17,7 @@ const NOUNS: [(OrderKind, &str); 14] = [
     (OrderKind::Sub(SubKind::Bookmark), "bookmark"),
     (OrderKind::Sub(SubKind::Closure), "closure"),
     (OrderKind::Sub(SubKind::CreditLine), "credit line"),
+    (OrderKind::Sub(SubKind::CreditApplication), "credit application"),
     (OrderKind::Sub(SubKind::Score), "Pay Score"),
     (OrderKind::Sub(SubKind::ServiceOrder), "service order"),
     (OrderKind::Sub(SubKind::ServiceAuthorization), "service authorization"),

@@ -145,7 +145,7 @@ pub(super) enum Command {
         #[command(flatten)]
         on: Quotable,
     },
-    /// Close a line for good. Its debt stays payable
+    /// Close a line. Its debt stays payable
     #[command(after_help = "Example:\n  paycore credit close acc_lin")]
     Close {
         #[command(flatten)]

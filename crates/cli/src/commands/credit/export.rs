@@ -60,7 +60,9 @@ fn rows(report: CreditReport) -> Vec<String> {
     let head = format!("{head},{currency},{limit},{owed},{past_due},{}", line.days_past_due);
     let row = |mark: &CreditMark| {
         let (CreditMark { date, bill, days_past_due, .. }, json) = (mark, to_json(mark));
-        let (kind, amount) = (field(&json, "kind"), minor(mark.amount.as_ref()));
+        let withdrawn = if mark.is_withdrawn { "_withdrawn" } else { "" };
+        let kind = format!("{}{withdrawn}", field(&json, "kind"));
+        let amount = minor(mark.corrected_amount.as_ref().or(mark.amount.as_ref()));
         format!(
             "{head},{date},{kind},{amount},{bill},{days_past_due},{}",
             text_cell(&mark.decision_id)

@@ -28,7 +28,7 @@ pub(super) const BILLS: [&str; 10] = [
     "state",
 ];
 pub(super) const ACTIVITIES: [&str; 6] = ["date", "id", "kind", "amount", "state", "details"];
-pub(super) const MARKS: [&str; 4] = ["date", "mark", "amount", "details"];
+pub(super) const MARKS: [&str; 5] = ["date", "id", "mark", "amount", "details"];
 
 pub(super) fn line(line: &CreditLine) -> View {
     let json = to_json(line);
@@ -84,6 +84,7 @@ pub(super) fn quote(quote: &CreditQuote) -> View {
         quote.receipt.as_ref().map(|it| format!("to pay {}: {}", money(&quote.price), receipt(it))),
     );
     lines.push(amounts([("waived", &quote.waived), ("the merchant bears", &quote.merchant_fee)]));
+    lines.push(amounts([("from the wallet, also a withdrawal fee of", &quote.withdrawal_fee)]));
     if let Some(line) = &quote.line {
         lines.push(format!("afterwards: {}", summary(line)));
         lines.push(format!("nothing was changed; this quote holds to the end of {}", line.date));
@@ -162,14 +163,23 @@ pub(super) fn activity_row(activity: &CreditActivity) -> (Value, [String; 6]) {
     (json, cells)
 }
 
-pub(super) fn mark_row(mark: &CreditMark) -> (Value, [String; 4]) {
+pub(super) fn mark_row(mark: &CreditMark) -> (Value, [String; 5]) {
     let json = to_json(mark);
     let details = joined([
         mark.decision_id.clone(),
         numbered("bill", mark.bill),
         numbered("day", mark.days_past_due),
+        if mark.is_withdrawn { "withdrawn".to_owned() } else { String::new() },
+        amounts([("corrected to", &mark.corrected_amount)]),
+        mark.reason.clone(),
     ]);
-    let cells = [mark.date.clone(), word(&json, "kind"), money(&mark.amount), details];
+    let cells = [
+        mark.date.clone(),
+        id(&mark.name).to_owned(),
+        word(&json, "kind"),
+        money(&mark.amount),
+        details,
+    ];
     (json, cells)
 }
 
@@ -250,7 +260,7 @@ fn amounts<const N: usize>(parts: [(&str, &Option<Money>); N]) -> String {
     joined(parts.map(|(label, amount)| format!("{label} {}", money(amount))))
 }
 
-fn joined(parts: impl IntoIterator<Item = String>) -> String {
+pub(super) fn joined(parts: impl IntoIterator<Item = String>) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
 
@@ -258,10 +268,10 @@ fn numbered(label: &str, number: u32) -> String {
     if number == 0 { String::new() } else { format!("{label} {number}") }
 }
 
-fn word(json: &Value, name: &str) -> String {
+pub(super) fn word(json: &Value, name: &str) -> String {
     field(json, name).replace('_', " ")
 }
 
-fn money(money: &Option<Money>) -> String {
+pub(super) fn money(money: &Option<Money>) -> String {
     api_view::money(money.as_ref())
 }

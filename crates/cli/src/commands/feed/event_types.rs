@@ -13,13 +13,14 @@ const TYPES: &[(&str, &str)] = &[
     ("card", "bound changed unbound owes owes_shared autopay_missed plan_missed"),
     ("charge", "created paid closed refunded shared share_returned settled"),
     ("closure", "notified objected objection_dismissed cancelled blocked unclaimed"),
+    ("credit_application", "assessing granted referred refused"),
     (
         "credit_bill",
         "issued due_soon autopay_missed overdue paid minimum_paid settled converted merged written_off",
     ),
     (
         "credit_line",
-        "opened limit_set autopay_set suspended frozen reactivated accelerated written_off closed_with_debt closed",
+        "opened limit_set autopay_set suspended frozen reactivated accelerated written_off closed_with_debt closed mark_amended",
     ),
     ("credit_plan", "completed settled_early cancelled written_off"),
     (

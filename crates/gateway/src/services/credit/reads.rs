@@ -5,8 +5,9 @@
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::lists::Window;
-use ledger::{Child, ChildScan, Direction, OrderId, Rejection};
-use products::credit::order::{History, line_ids};
+use ledger::{Child, ChildScan, Direction, OrderId, Rejection, Sequence};
+use products::credit::line::Record;
+use products::credit::order::{Dated, History, line_ids};
 use prost::Message;
 use runtime::Instant;
 use tonic::{Code, Request, Status};
@@ -26,6 +27,8 @@ const BILL_RECORDS_MAX: u16 = 2_400;
 /// With these two bounds, a page of reports stays below the 4 MiB of a gRPC message.
 const REPORTS_MAX: i32 = 100;
 const REPORT_MARKS_MAX: u16 = 200;
+/// Amendments that a read applies to a line's marks, the newest ones.
+const AMENDMENTS_MAX: u16 = 1_000;
 /// Lines that one call reads at a time.
 const READS_AT_ONCE: usize = 16;
 
@@ -39,6 +42,10 @@ pub(super) struct Reader<'a> {
 impl<'a> Reader<'a> {
     pub(super) fn new<T>(api: &'a Api, call: &Request<T>) -> Result<Self, Status> {
         api.authorize_read(call).map(|(grant, caller)| Self { api, grant, caller })
+    }
+
+    pub(super) const fn of(api: &'a Api, grant: Grant, caller: Caller) -> Self {
+        Self { api, grant, caller }
     }
 
     pub(super) fn context(&self) -> TenantContext<'_> {
@@ -166,10 +173,30 @@ impl<'a> Reader<'a> {
         Ok(v1::ExportCreditReportsResponse { reports, next_page_token })
     }
 
+    /// The newest amendments of a line's marks.
+    pub(super) async fn amendments(&self, line: &LineView) -> Result<Vec<Child>, Status> {
+        self.newest(line, History::Amendments, AMENDMENTS_MAX).await
+    }
+
+    /// Marks are never removed, so the answer still holds when the amendment is applied.
+    pub(super) async fn check_amendable(&self, name: &str) -> Result<(), Status> {
+        let (id, mark) = LineId::read_mark(name, self.context()).map_err(refused)?;
+        let line = self.line(&id).await?;
+        let before = Sequence { number: mark.number.saturating_add(1), ..mark };
+        let scan = ChildScan { before, ..ChildScan::newest(History::Marks.parent(line.order)) };
+        let found = self.scan(&line, &[scan]).await?.pop().filter(|it| it.sequence == mark);
+        match found.and_then(|it| Dated::read(&it.value)).map(|it| it.record) {
+            Some(Record::Credit(mark)) if mark.is_adverse() => Ok(()),
+            _ => Err(status::rejection(&Rejection::MarkNotFound, false)),
+        }
+    }
+
     async fn report(&self, name: String) -> Result<v1::CreditReport, Status> {
         let line = self.named(&name).await?;
         let marks = self.newest(&line, History::Marks, REPORT_MARKS_MAX + 1).await?;
-        let shown = marks.iter().take(REPORT_MARKS_MAX.into()).map(|child| line.mark(child));
+        let amendments = self.amendments(&line).await?;
+        let shown = marks.iter().take(REPORT_MARKS_MAX.into());
+        let shown = shown.map(|child| line.amended_mark(child, &amendments));
         Ok(v1::CreditReport {
             line: Some(line.line()),
             marks: read(shown.collect())?,

@@ -38,21 +38,29 @@ pub struct Attachments {
     pub operator_write: Option<Box<AuditRecord>>,
     /// The day on which the request's postings count, from feature level 3 on.
     pub value_date: Option<ValueDate>,
+    /// The hash of a new account's owner, from feature level 3 on. The account's id already depends on the owner.
+    pub owner: Option<u128>,
 }
 
-extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date });
+extended!(codec Attachments { annotation, batch, protected; attribution + operator_write + value_date + owner });
 
 impl Attachments {
     /// The feature level that a shard needs for them.
     ///
     /// A batch name or an attribution must not fail a request while the level is being raised. Gateways
     /// attach them only once the cluster is at level 2, and a shard that has not heard of that ignores them.
-    /// Likewise, they attach an operator's write only at level 3, when every node can read it.
+    /// Likewise, they attach an operator's write or an owner only at level 3, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
         if self.value_date.is_some() {
             return LEVEL_3;
         }
-        let others = Self { batch: None, attribution: None, operator_write: None, ..self.clone() };
+        let others = Self {
+            batch: None,
+            attribution: None,
+            operator_write: None,
+            owner: None,
+            ..self.clone()
+        };
         if others == Self::default() && *self != others { LEVEL_FIRST } else { LEVEL_2 }
     }
 }

@@ -164,6 +164,8 @@ impl Ledger {
                 self.set_protected(account, is_on);
             } else if let Effect::Meter(account) = *effect {
                 self.start_meter(account);
+            } else if let Effect::CountPayment(account) = *effect {
+                self.count_payment(account);
             } else if matches!(effect, Effect::ExternalCall) {
                 self.output.external_calls.push(order.id);
             } else if let Effect::Child(parent, value) = effect

@@ -96,6 +96,7 @@ fn attached(command: Command) -> Command {
             attribution: Some(attribution()),
             operator_write: None,
             value_date: None,
+            owner: None,
         };
     });
     request.command

@@ -28,6 +28,8 @@ pub(crate) struct Level3 {
     /// By the number of each open plan.
     pub(super) plans: BTreeMap<u32, Details>,
     pub(super) rest: Rest,
+    /// The plans that were made of earlier purchases. Any refund may be for one of those.
+    pub(super) converted: Vec<u32>,
 }
 
 /// Holds the fields in a line, and takes no bytes there.

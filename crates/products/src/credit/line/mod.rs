@@ -22,6 +22,7 @@ mod level_3;
 mod operation;
 mod options;
 mod outcome;
+mod person;
 mod plan;
 mod quote;
 mod record;

@@ -147,7 +147,7 @@ impl Options {
         }
     }
 
-    pub(super) fn interest_ppm(&self) -> u32 {
+    pub(crate) fn interest_ppm(&self) -> u32 {
         self.capped(self.daily_interest)
     }
 

@@ -289,6 +289,7 @@ impl Outcome {
             },
         );
         line.last_plan = number;
+        line.note_conversion(number, financed);
         line.debts.add(future, principal.minor());
         let annual_ppm = if is_dated {
             let draw_ppm = draw_ppm.filter(|_| matches!(terms.model, Model::FlatFee(_)));

@@ -108,4 +108,6 @@ pub enum Mark {
     Recovered(u64),
     /// The credit service was closed.
     Closed,
+    /// An earlier mark was withdrawn or corrected.
+    Amended(crate::credit::order::Amendment),
 }

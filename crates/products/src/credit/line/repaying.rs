@@ -2,7 +2,7 @@
 //!
 //! A repayment pays bills, the open cycle and then written-off debt; the rest goes to the wallet.
 //! It never prepays a plan, because that can carry a fee. A refund first reduces its own plan and
-//! the open cycle's purchases, and then acts as a repayment.
+//! the open cycle's purchases, and then acts as a repayment. From level 3 it pays cash debt last.
 //!
 //! The bounce of a repayment of level 2 mirrors its entries; `bounce.rs` has the later rule. Ended bills and plans stay ended, and the debt returns
 //! to the open cycle. Its principal is charged ordinary interest for the days between: from the
@@ -80,12 +80,14 @@ impl Outcome {
         self.post_accrued();
         let (debts, purchases) = (&mut self.line.debts, Kind::Purchase.on(self.line.cycle));
         let mut taken = debts.take(&mut money, |item| item.bill == FUTURE && item.plan == plan);
-        let changed_plan = plan.filter(|_| !taken.is_empty());
         taken.extend(debts.take(&mut money, |item| item == purchases));
-        taken.extend(debts.take(&mut money, |item| item.bill != FUTURE));
+        taken.extend(self.line.refund_purchases(&mut money));
+        let unbilled = taken.iter().filter(|(item, _)| item.bill == FUTURE);
+        let changed_plans: Vec<u32> = unbilled.filter_map(|(item, _)| item.plan).collect();
+        taken.extend(self.line.debts.take(&mut money, |item| item.bill != FUTURE));
         self.post_paid(Account::Merchant, taken.into_iter().collect());
         self.post_rest(Account::Merchant, money);
-        if let Some(number) = changed_plan {
+        for number in changed_plans {
             self.record_schedule(number);
         }
         Ok(())

@@ -142,6 +142,15 @@ pub enum Action {
     Accelerate,
     /// Writes off all debt, and closes the line.
     WriteOff,
+    /// Withdraws or corrects a mark of the credit record. From feature level 3.
+    AmendMark {
+        /// Its place in the record.
+        mark: ledger::Sequence,
+        /// The right amount. `None` withdraws the mark.
+        amount: Option<Amount>,
+        /// Why.
+        reason: String,
+    },
 }
 
 impl Terms {
@@ -206,7 +215,7 @@ impl Action {
             Self::Restructure { waiver, plan } => plan.of(Financed::Arrears(waiver)),
             Self::Accelerate => Operation::Accelerate,
             Self::WriteOff => Operation::WriteOff,
-            Self::SetLimit { .. } | Self::Bounce(_) => return None,
+            Self::SetLimit { .. } | Self::Bounce(_) | Self::AmendMark { .. } => return None,
         })
     }
 
@@ -232,6 +241,13 @@ impl Action {
                 "restructured the arrears over {} periods, waiving up to {waiver} minor units",
                 plan.periods
             )),
+            Self::AmendMark { mark, amount, reason } => {
+                let change = amount.map_or_else(
+                    || "withdrew".to_owned(),
+                    |it| format!("corrected to {} minor units", it.minor()),
+                );
+                Some(format!("{change} the mark {}: {reason}", super::mark_id(*mark)))
+            }
             Self::Accelerate => Some("accelerated the plans".to_owned()),
             Self::WriteOff => Some("wrote off the debt".to_owned()),
             Self::Pay(Purchase { plan, .. }) | Self::Draw { plan, .. } => priced(plan.as_ref()?),

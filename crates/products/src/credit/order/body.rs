@@ -54,7 +54,9 @@ pub struct Body {
 
 /// The order's fields of level 3. They keep their default values at level 2.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Level3 {}
+pub(super) struct Level3 {
+    pub(super) personal: super::person::Personal,
+}
 
 /// Whether a bill was paid on time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

@@ -63,4 +63,15 @@ pub enum CreditEvent {
     Accelerated(u64),
     /// This much was written off.
     WrittenOff(u64),
+    /// An application for the line has an answer. From feature level 3.
+    Application {
+        /// The application.
+        id: ledger::OrderId,
+        /// The answer.
+        state: crate::credit::application::State,
+        /// The limit that was granted or proposed, or zero.
+        limit: u64,
+    },
+    /// A mark of the credit record was amended. From feature level 3.
+    MarkAmended,
 }

@@ -16,7 +16,7 @@ use crate::tables::{CreditProduct, PAY_LATER};
 use crate::{BusinessDate, Rate};
 
 /// The ids of all lines that the person behind a wallet can have.
-pub(super) fn lines_of_person(
+pub(crate) fn lines_of_person(
     tenant: TenantId,
     account: AccountId,
     present: Present<'_>,
@@ -26,15 +26,19 @@ pub(super) fn lines_of_person(
 }
 
 /// A person's other lines.
-struct OtherLines(Vec<(OrderId, Body)>);
+pub(crate) struct OtherLines(Vec<(OrderId, Body)>);
 
 impl OtherLines {
-    fn of(order: &Order, account: AccountId, present: Present<'_>) -> Self {
+    pub(crate) fn of(order: &Order, account: AccountId, present: Present<'_>) -> Self {
         let ids = lines_of_person(order.tenant, account, present).filter(|id| *id != order.id);
         Self(ids.filter_map(|id| Some((id, Body::read(present.open_order(id)?)?))).collect())
     }
 
-    fn exposure(&self) -> u64 {
+    pub(crate) fn bodies(&self) -> impl Iterator<Item = &Body> {
+        self.0.iter().map(|(_, body)| body)
+    }
+
+    pub(crate) fn exposure(&self) -> u64 {
         self.0.iter().map(|(_, body)| body.line.exposure()).fold(0, u64::saturating_add)
     }
 
@@ -58,7 +62,15 @@ impl<'a> Draft<'a> {
         let options = options.ok_or(Rejection::CreditProductNotFound)?;
         let others = OtherLines::of(order, terms.account, present);
         let grant = others.grant(&terms.decision, terms.limit)?;
-        let mut outcome = Line::open(options, terms.bill_day, grant, BusinessDate::at(now))?;
+        // Only an application can make a line again.
+        let today = BusinessDate::at(now);
+        let mut outcome = match present.open_order(order.id).and_then(Body::read) {
+            None => Line::open(options, terms.bill_day, grant, today)?,
+            Some(old) if old.can_reopen() => {
+                old.line.reopen(options, terms.bill_day, grant, today)?
+            }
+            Some(_) => return Err(Rejection::OrderExists),
+        };
         let mut draft = Self::new(order, Body::new(terms, outcome.line.clone(), now), present);
         outcome.line.clone_from(&draft.body.line);
         draft.check_wallet(present)?;
@@ -76,6 +88,10 @@ impl<'a> Draft<'a> {
     ) -> Result<(), Rejection> {
         let others = OtherLines::of(self.order, self.body.account, present);
         let grant = others.grant(&decision, limit)?;
+        let (line, personal) = (&self.body.line, &mut self.body.level_3.personal);
+        if line.is_level_3() && limit != line.limit() {
+            personal.is_cut = limit < line.limit();
+        }
         (self.body.decision, self.body.approved) = (decision, limit);
         self.perform(Operation::SetLimit(grant))?;
         self.set_ceilings(others);
@@ -85,6 +101,13 @@ impl<'a> Draft<'a> {
     fn set_ceilings(&mut self, mut others: OtherLines) {
         let exposure = others.exposure().saturating_add(self.body.line.exposure());
         let can_rise = |body: &Body| body.product == PAY_LATER;
+        // A line that was written off at level 2 takes no step by itself, so it joins its person's group here.
+        for (id, body) in others.0.iter_mut().filter(|_| self.body.line.is_level_3()) {
+            if !body.line.is_level_3() && body.is_in_arrears() {
+                body.line.upgrade();
+                self.effects.push(Effect::Rewrite(*id, body.stored()));
+            }
+        }
         others.0.retain(|(_, body)| can_rise(body));
         let sharers = (others.0.len() as u64).saturating_add(can_rise(&self.body).into());
         let ceiling = |body: &Body| {
@@ -100,11 +123,11 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Lifts the limit of an active line above the approved one, as far as its ceiling allows.
+    /// Lifts the limit of an active line above the approved one, as far as its ceiling allows. It never undoes a cut.
     pub(super) fn lift(&mut self, uplift: Rate) -> Result<(), Rejection> {
         let Body { approved, ceiling, ref line, .. } = self.body;
         let limit = approved.saturating_add(uplift.floor_of(approved)).min(ceiling);
-        if line.status() != Status::Active || limit <= line.limit() {
+        if line.status() != Status::Active || limit <= line.limit() || self.body.is_held_back() {
             return Ok(());
         }
         self.perform(Operation::SetLimit(Grant { limit, exposure_elsewhere: 0 }))

@@ -22,6 +22,8 @@ pub enum History {
     Activities,
     /// The versions of one of them. The newest says whether it has bounced.
     Activity(ActivityId),
+    /// A copy of the marks that amend others: [`Dated`].
+    Amendments,
 }
 
 impl History {
@@ -33,6 +35,7 @@ impl History {
             Self::Plan(number) => return Parent::named(Family(111), &(line, number)),
             Self::Marks => Family(112),
             Self::Activities => Family(113),
+            Self::Amendments => Family(119),
             Self::Activity(id) => return Parent::named(Family(114), &(line, id)),
         };
         Parent { family, owner: line.to_u128() }
@@ -52,7 +55,7 @@ pub struct Dated {
     pub date: BusinessDate,
     /// The record.
     pub record: Record,
-    /// The lender's decision id if the record sets a limit, or empty.
+    /// The lender's decision id if the record sets a limit, the reason if it amends a mark, or empty.
     pub decision: String,
 }
 
@@ -71,14 +74,21 @@ pub enum ActivityId {
     Request(TransferId),
     /// The autopay of the bill with this number.
     Autopay(u32),
+    /// A later try of that autopay, numbered by the six hours since the due date began.
+    AutopayRetry(u32, u16),
 }
 
 impl ActivityId {
-    /// Reads a transfer id, or `autopay-` and a bill's number.
+    /// Reads a transfer id, `autopay-BILL` or `autopay-BILL-TRY`.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         match text.strip_prefix("autopay-") {
-            Some(bill) => bill.parse().ok().map(Self::Autopay),
+            Some(rest) => match rest.split_once('-') {
+                Some((bill, number)) => {
+                    Some(Self::AutopayRetry(bill.parse().ok()?, number.parse().ok()?))
+                }
+                None => rest.parse().ok().map(Self::Autopay),
+            },
             None => text.parse().ok().map(Self::Request),
         }
     }
@@ -89,6 +99,7 @@ impl fmt::Display for ActivityId {
         match self {
             Self::Request(transfer) => transfer.fmt(f),
             Self::Autopay(bill) => write!(f, "autopay-{bill}"),
+            Self::AutopayRetry(bill, number) => write!(f, "autopay-{bill}-{number}"),
         }
     }
 }

@@ -10,6 +10,8 @@
 //! Start reading at `action.rs`, then `draft.rs` and `timers.rs`.
 
 mod action;
+mod amendment;
+mod autopay;
 mod body;
 mod bounce;
 mod draft;
@@ -19,14 +21,18 @@ mod history;
 mod journal;
 mod message;
 mod pending;
+mod person;
 mod product;
 mod rejection;
 mod requests;
 mod timers;
+mod withdrawal;
 
 pub use action::{Action, Instalments, Purchase, Terms};
+pub use amendment::{AMENDMENT_REASON_BYTES_MAX, Amendment, mark_id, read_mark_id};
 pub use body::{Body, line_id, line_ids};
 pub use event::CreditEvent;
+pub(crate) use exposure::{OtherLines, lines_of_person};
 pub use history::{Activity, ActivityId, ActivityKind, ActivityState, Dated, History};
 pub use message::{Collected, Message};
 pub use pending::{BANK_WAIT_MS, PENDING_MAX};

@@ -149,6 +149,11 @@ impl Draft<'_> {
             }
             let route = if activity.card.is_some() { Route::Direct } else { Route::Cleared };
             self.complete(activity, outcome, route);
+            if activity.kind == ActivityKind::Purchase {
+                self.effects.push(Effect::CountPayment(self.body.account));
+            } else if activity.kind == ActivityKind::Draw && activity.card.is_some() {
+                self.note_card_cash(activity.amount);
+            }
             self.book_early_refunds(&pending);
         }
     }

@@ -1,7 +1,7 @@
 //! Credit lines as the ledger sees them.
 
 use bincode::Decode;
-use ledger::directory::LEVEL_2;
+use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
     AccountId, AccountKind, Amount, AuditAction, Effect, Input, Links, Order, OrderId,
@@ -89,8 +89,8 @@ impl Product for CreditLines {
         draft.into_step(present)
     }
 
-    fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+    fn level(&self, input: Input<'_>) -> u32 {
+        if matches!(action(input), Some(Action::AmendMark { .. })) { LEVEL_3 } else { LEVEL_2 }
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
@@ -124,8 +124,11 @@ impl Product for CreditLines {
         let owes = |Body { line, pending, .. }: &Body| {
             line.receivables().total() > 0 || line.written_off() > 0 || !pending.is_empty()
         };
+        let Some(body) = Body::read(order) else { return Links::default() };
+        let is_watched = body.line.is_level_3() && body.is_in_arrears();
         Links {
-            awaits: Body::read(order).filter(owes).map(|body| body.account),
+            awaits: owes(&body).then_some(body.account),
+            group: is_watched.then(|| crate::person::group_of(body.account)),
             ..Links::default()
         }
     }
@@ -168,6 +171,10 @@ fn receive(
             CreditMessage::Opened { since } => {
                 draft.body.unscored.retain(|bill| bill.date >= BusinessDate::at(since));
             }
+            CreditMessage::Upheld { incident, at } => draft.amend(
+                super::Amendment::Default { incident, date: BusinessDate::at(at) },
+                format!("the appeal against score incident {incident} was upheld"),
+            )?,
             CreditMessage::Uplift { ppm } => {
                 draft.lift(Rate::from_ppm(ppm).ok_or(Rejection::InvalidCommand)?)?;
             }

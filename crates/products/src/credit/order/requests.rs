@@ -75,17 +75,20 @@ impl Draft<'_> {
             ),
             Action::SetAutopay { autopay, card } => self.set_autopay(autopay, card),
             Action::ConvertPurchase { payee, .. } => self.convert(operation?, payee, present),
-            Action::ConvertBill(_) | Action::Restructure { .. } => {
-                self.convert(operation?, None, present)
+            Action::ConvertBill(_) => self.convert(operation?, None, present),
+            Action::Restructure { .. } => {
+                self.convert(operation?, None, present)?;
+                self.hold_back_restructured()
             }
+            Action::SetFrozen(is_frozen) => self.set_frozen(is_frozen),
+            Action::AmendMark { mark, amount, reason } => self
+                .amend(super::Amendment::Mark { mark, amount: amount.map(Amount::minor) }, reason),
             Action::SetLimit { account, decision, limit } if account == self.body.account => {
                 self.set_limit(decision, limit, present)
             }
             Action::SetLimit { .. } => Err(Rejection::InvalidCommand),
             Action::Bounce(id) => self.bounce(id, present),
-            Action::Close | Action::SetFrozen(_) | Action::Accelerate | Action::WriteOff => {
-                self.perform(operation?)
-            }
+            Action::Close | Action::Accelerate | Action::WriteOff => self.perform(operation?),
         }
     }
 
@@ -180,6 +183,7 @@ impl Draft<'_> {
         let TransferId { index, position, .. } = present.transfer();
         let hold = u128::from(index) << u16::BITS | u128::from(position);
         self.perform(Operation::Hold(hold, amount))?;
+        self.check_person(usage, present)?;
         self.check_room()?;
         let spending =
             if payee.is_some() { Spending::Purchase } else { Spending::Draw(funds(card)) };
@@ -275,6 +279,9 @@ impl Draft<'_> {
         }
         if let Ok(top_up) = Amount::from_minor(top_up) {
             self.wallet(present)?.after_credit(top_up)?;
+        }
+        if card.is_none() {
+            self.take_withdrawal_fee(amount.saturating_sub(self.overpayment(amount, operation)));
         }
         self.collect(activity, operation, CreditUse::Repayment { card, top_up })
     }

@@ -8,26 +8,26 @@
 
 use ledger::Time;
 
-use super::action::funds;
 use super::draft::Draft;
 use super::journal::Route;
 use super::pending::Pending;
-use super::{Activity, ActivityId, ActivityKind, CreditEvent};
 use crate::BusinessDate;
-use crate::credit::line::{Allocation, Operation};
-use crate::customer::credit::CreditUse;
 
 impl Draft<'_> {
     pub(super) fn catch_up(&mut self) {
         while self.advance() {}
     }
 
-    /// Moves to the next timer or towards today. Returns whether the date has changed.
+    /// Moves to the next timer or towards today. Returns whether anything was due.
     pub(super) fn advance(&mut self) -> bool {
         self.book_confirmed();
+        if self.retry_autopay() {
+            return true;
+        }
         let stops = self.body.pending.iter().filter(|pending| pending.stops_clock(self.now));
         let until = stops.map(|pending| pending.activity.date).fold(self.today(), Ord::min);
         let before = self.body.line.today();
+        let until = self.retried_bill().map_or(until, |_| until.min(before.plus_days(1)));
         if until > before {
             self.commit(self.body.line.advance(until), Route::Direct);
             self.book_confirmed();
@@ -42,26 +42,10 @@ impl Draft<'_> {
         }
         let stops = all.filter(|pending| pending.stops_clock(self.now));
         let reached = stops.clone().filter(|pending| pending.activity.date <= line.today());
-        reached.map(Pending::waits_until).max().or_else(|| {
+        reached.map(Pending::waits_until).max().or_else(|| self.next_try()).or_else(|| {
             let dates = stops.map(|pending| pending.activity.date).chain(line.next_timer());
-            dates.min().map(BusinessDate::start)
+            let next_day = self.retried_bill().map(|_| line.today().plus_days(1));
+            dates.chain(next_day).min().map(BusinessDate::start)
         })
-    }
-
-    /// Collects as much as the wallet has or the card's limit allows, and reports the rest as missed.
-    pub(super) fn autopay(&mut self, bill: u32, owed: u64) {
-        let card = self.body.autopay_card;
-        let most = match (card, &self.borrower) {
-            (None, _) => self.spendable(),
-            (Some(_), borrower) => borrower.as_ref().map_or(owed, |it| it.card_order_max()),
-        };
-        let (id, date, minor) = (ActivityId::Autopay(bill), self.body.line.today(), owed.min(most));
-        let activity = Activity { card, ..Activity::new(id, ActivityKind::Repayment, date, minor) };
-        let operation = Operation::Repay(funds(card), minor, Allocation::OldestFirst);
-        let collected = self.collect(activity, operation, CreditUse::Autopay(card));
-        let missing = collected.map_or(owed, |()| owed.saturating_sub(minor));
-        if missing > 0 {
-            self.report(CreditEvent::AutopayMissed { bill, missing });
-        }
     }
 }

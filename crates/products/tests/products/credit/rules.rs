@@ -27,6 +27,11 @@ macro_rules! ensure {
     };
 }
 
+mod applications;
+mod autopay;
+mod detours;
+mod person;
+mod standing;
 mod within_a_line;
 
 /// The limit of a random borrower's line.

@@ -2,7 +2,7 @@
 //! The ledger's own tests pin its commands.
 
 use ledger::{days, lists};
-use products::credit::order as credit;
+use products::credit::{application, order as credit};
 use products::service_order::{self, authorization};
 use products::{closure, customer, endpoint, envelope, merchant, offer, repayment, score, service};
 
@@ -23,6 +23,9 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("closure/terms", decode::<closure::Terms>),
     ("credit/action", decode::<credit::Action>),
     ("credit/activity", decode::<credit::Activity>),
+    ("credit/application/action", decode::<application::Action>),
+    ("credit/application/body", decode::<application::Body>),
+    ("credit/application/terms", decode::<application::Terms>),
     ("credit/body", decode::<credit::Body>),
     ("credit/collected", decode::<credit::Collected>),
     ("credit/message", decode::<credit::Message>),
@@ -56,6 +59,7 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("ledger/message", decode::<ledger::Message>),
     ("ledger/object-type", decode::<ledger::ObjectType>),
     ("ledger/order", decode::<ledger::Order>),
+    ("ledger/owner-record", decode::<ledger::OwnerRecord>),
     ("ledger/rejection", decode::<ledger::Rejection>),
     ("ledger/risk-record", decode::<ledger::RiskRecord>),
     ("ledger/scoped-key", decode::<ledger::ScopedKey>),

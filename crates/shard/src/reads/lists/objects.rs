@@ -103,6 +103,20 @@ impl Reader<'_> {
         }))
     }
 
+    pub(super) async fn credit_applications(&self) -> Rows<v1::CreditApplication> {
+        Ok(self.orders().await?.filter_map(|_, order| convert::credit::application(&order)))
+    }
+
+    pub(super) async fn scores(&self) -> Rows<v1::Score> {
+        Ok(self.orders().await?.filter_map(|_, order| {
+            let body = products::score::Body::read(&order.body)?;
+            Some(
+                self.replica
+                    .with_ledger(|it| convert::scores::report(&body, it.directory(), it.now())),
+            )
+        }))
+    }
+
     pub(super) async fn envelopes(&self) -> Rows<v1::Envelope> {
         let (now, position) = (self.replica.with_ledger(Ledger::now), self.position());
         let envelopes = self.orders().await?.filter_map(|_, order| {

@@ -5,6 +5,7 @@ use products::credit::line::Status;
 use products::credit::order::CreditEvent;
 
 use super::LineId;
+use super::applications::{ApplicationId, application_state};
 use super::history::{activity_kind, activity_state, bill_state, plan_state};
 use super::views::money;
 use crate::proto::v1;
@@ -24,6 +25,10 @@ pub(crate) fn event_word(event: &CreditEvent) -> String {
         CreditEvent::Status(Status::Closed) => "line.closed",
         CreditEvent::Accelerated(_) => "line.accelerated",
         CreditEvent::WrittenOff(_) => "line.written_off",
+        CreditEvent::MarkAmended => "line.mark_amended",
+        CreditEvent::Application { state, .. } => {
+            &format!("application.{}", short(application_state(state).as_str_name()))
+        }
         CreditEvent::Billed(_) => "bill.issued",
         CreditEvent::Reminder { .. } => "bill.due_soon",
         CreditEvent::AutopayMissed { .. } => "bill.autopay_missed",
@@ -48,7 +53,11 @@ pub(crate) fn event(
     let line = LineId::new(account, std::mem::take(&mut shown.out_trade_no));
     let (mut data, money) = (v1::CreditEventData::default(), |minor| money(currency, minor));
     match event {
-        CreditEvent::Status(_) | CreditEvent::AutopaySet(_) => {}
+        CreditEvent::Status(_) | CreditEvent::AutopaySet(_) | CreditEvent::MarkAmended => {}
+        CreditEvent::Application { id, limit, .. } => {
+            shown.amount = money(limit);
+            data.application = ApplicationId { account, order: id }.to_string();
+        }
         CreditEvent::Opened(amount)
         | CreditEvent::LimitSet(amount)
         | CreditEvent::Accelerated(amount)

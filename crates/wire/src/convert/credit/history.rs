@@ -81,8 +81,8 @@ impl LineView {
         })
     }
 
-    /// An entry of the credit record.
-    pub fn mark(&self, child: &Child) -> Option<v1::CreditMark> {
+    /// An entry of the credit record, as it was written.
+    pub(super) fn mark(&self, child: &Child) -> Option<v1::CreditMark> {
         let Dated { date, record: Record::Credit(mark), decision } = Dated::read(&child.value)?
         else {
             return None;
@@ -99,6 +99,7 @@ impl LineView {
             Mark::WrittenOff(amount) => (CreditMarkKind::WrittenOff, Some(amount)),
             Mark::Recovered(amount) => (CreditMarkKind::Recovered, Some(amount)),
             Mark::Closed => (CreditMarkKind::Closed, None),
+            Mark::Amended(amendment) => (CreditMarkKind::Amended, amendment.amount()),
         };
         Some(v1::CreditMark {
             date: date.to_string(),
@@ -107,6 +108,7 @@ impl LineView {
             bill,
             days_past_due: days.into(),
             decision_id: decision,
+            ..Default::default()
         })
     }
 
@@ -158,6 +160,8 @@ macro_rules! same_names {
         }
     };
 }
+
+pub(super) use same_names;
 
 same_names!(bill_state: BillEnd => CreditBillState { Paid MinimumPaid Settled Converted Merged WrittenOff });
 same_names!(plan_state: PlanEnd => CreditPlanState { Completed SettledEarly Cancelled WrittenOff });

@@ -104,7 +104,7 @@ impl fmt::Display for LineId {
     }
 }
 
-fn malformed(name: &str, child: &str) -> Refusal {
+pub(super) fn malformed(name: &str, child: &str) -> Refusal {
     let expected = format!("accounts/acc_…{LINES}PRODUCT{child}");
     Refusal::field("name", invalid::text(name, "is malformed", expected))
 }

@@ -49,7 +49,9 @@ impl Quoted {
         let today = view.body.line.today();
         let outcome = view.body.line.apply(today, self.operation)?;
         let waived = Some(outcome.debited(Account::PenaltyIncome)).filter(|it| *it > 0);
+        let fee = Some(view.body.withdrawal_fee(outcome.debited(Account::Wallet)));
         let mut quote = v1::CreditQuote {
+            withdrawal_fee: fee.filter(|it| *it > 0).and_then(|it| view.money(it)),
             price: view.money(outcome.debited(Account::Wallet)),
             waived: waived.and_then(|it| view.money(it)),
             expire_time: Some(timestamp(today.plus_days(1).start())),

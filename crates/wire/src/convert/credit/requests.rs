@@ -19,7 +19,8 @@ use crate::proto::v1::credit_operation::Request;
 /// Whether a command is a lender's decision.
 pub fn is_lenders(command: &Command) -> bool {
     if let Command::Act { order, action } = command {
-        return is_line(*order) && Action::read(action).is_some_and(|(it, _)| it.is_lenders());
+        return (is_line(*order) && Action::read(action).is_some_and(|(it, _)| it.is_lenders()))
+            || super::applications::decides_application(*order, action);
     }
     matches!(command, Command::Make { order, .. } if is_line(*order))
 }
@@ -52,6 +53,12 @@ pub fn new_purchase(
 }
 
 impl NewPayment {
+    /// The account or charge that is paid.
+    #[must_use]
+    pub const fn payee(&self) -> AccountId {
+        self.payment.payee
+    }
+
     /// The same payment, made by the payer's line of a product.
     #[must_use]
     pub fn with_credit(mut self, product: &str, plan: Option<Instalments>) -> Self {
@@ -73,15 +80,23 @@ pub(super) const fn prepayment(lowers_payment: bool) -> Prepayment {
 }
 
 /// The fields of a request about a wallet's line.
-struct Reader<'a> {
-    fields: Fields<'a>,
+pub(super) struct Reader<'a> {
+    pub(super) fields: Fields<'a>,
     account: AccountId,
     /// The currency of its amount, which the ledger compares with the line's.
-    currency: Option<Currency>,
+    pub(super) currency: Option<Currency>,
 }
 
-impl Reader<'_> {
-    fn money(&mut self, field: &'static str, money: Option<&v1::Money>) -> Option<Amount> {
+impl<'a> Reader<'a> {
+    pub(super) fn new(context: TenantContext<'a>, account: AccountId) -> Self {
+        Self { fields: Fields::of(context), account, currency: None }
+    }
+
+    pub(super) fn money(
+        &mut self,
+        field: &'static str,
+        money: Option<&v1::Money>,
+    ) -> Option<Amount> {
         let Some(v1::Money { currency_code, units_minor }) = money else {
             self.fields.wrong(field, "missing; send an amount and its currency");
             return None;
@@ -97,7 +112,7 @@ impl Reader<'_> {
         self.fields.own_card("card", name, Some(self.account))?
     }
 
-    fn word(&mut self, field: &'static str, text: &str) -> String {
+    pub(super) fn word(&mut self, field: &'static str, text: &str) -> String {
         if !is_name(text) {
             let expected = "1 to 64 letters, digits, `_`, `-` or `.`";
             self.fields.wrong(field, invalid::text(text, "is malformed", expected));
@@ -106,14 +121,14 @@ impl Reader<'_> {
     }
 }
 
-fn act(
+pub(super) fn act(
     idempotency_key: &str,
     line: &LineId,
     context: TenantContext<'_>,
     action: impl FnOnce(&mut Reader<'_>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
     let key = key(idempotency_key)?;
-    let mut read = Reader { fields: Fields::of(context), account: line.account, currency: None };
+    let mut read = Reader::new(context, line.account);
     let action = action(&mut read);
     let action = read.fields.done(action)?.encode_in(read.currency);
     let command = Command::Act { order: line.order(context.tenant), action };
@@ -121,7 +136,7 @@ fn act(
 }
 
 /// A request that becomes one command for a line.
-trait LineRequest {
+pub(super) trait LineRequest {
     fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal>;
 }
 
@@ -135,7 +150,7 @@ impl LineRequest for v1::OpenCreditLineRequest {
     fn read(&self, context: TenantContext<'_>) -> Result<Intent, Refusal> {
         let key = key(&self.idempotency_key)?;
         let account = named_account("account", &self.account, context)?;
-        let mut read = Reader { fields: Fields::of(context), account, currency: None };
+        let mut read = Reader::new(context, account);
         let product = read.word("product", &self.product);
         let decision = read.word("decision_id", &self.decision_id);
         let limit = read.money("limit", self.limit.as_ref());

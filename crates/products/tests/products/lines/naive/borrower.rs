@@ -257,7 +257,14 @@ impl Borrower {
 
     /// What autopay collects today.
     pub(crate) fn autopay(&self, is_full: bool) -> u64 {
-        let Some(bill) = self.bills.last().filter(|bill| bill.due == self.today) else { return 0 };
+        let is_due = self.bills.last().is_some_and(|bill| bill.due == self.today);
+        if is_due { self.autopay_lacks(is_full) } else { 0 }
+    }
+
+    /// What autopay still has to collect, from the due date to the end of the grace days.
+    pub(crate) fn autopay_lacks(&self, is_full: bool) -> u64 {
+        let bill = self.bills.last().filter(|bill| bill.due <= self.today && !bill.is_overdue);
+        let Some(bill) = bill else { return 0 };
         let own = if is_full { total(&bill.parts, ..) } else { bill.minimum_left };
         own + self.overdue(..) + self.unposted[1] / 1_000_000
     }
@@ -304,6 +311,12 @@ impl Borrower {
             (plan.balance, money) = (plan.balance - part, money - part);
         }
         pay(&mut self.open, &mut money, |(kind, _)| kind == PURCHASES);
+        if self.rules.is_level_3 {
+            self.allocate(&mut money, |(kind, _)| !matches!(kind, DAILY | BEARING));
+            for bill in &mut self.bills {
+                bill.minimum_left = bill.minimum_left.max(total(&bill.parts, ..BEARING));
+            }
+        }
         self.take(money).1
     }
 

@@ -1,0 +1,94 @@
+//! What a wallet did in the six months before a time: the evidence of a new score and of an application.
+
+use ledger::{AccountId, ChildScan, Direction, Posting, Sequence, TenantId, Time};
+use products::credit::application::Turnover;
+use products::credit::order::{Activity, ActivityKind, ActivityState, History, line_ids};
+use products::score;
+use runtime::Instant;
+use tonic::Status;
+use wire::convert::Page;
+use wire::limits::PAGE_SIZE_MAX;
+use wire::proto::cluster::StatementQuestion;
+use wire::proto::cluster::read_reply::Answer;
+use wire::proto::cluster::read_request::Question;
+
+use super::{Ask, Reads, read, sixteen};
+
+/// Statement pages that are read. 10,000 postings are 55 a day for six months.
+const PAGES_MAX: usize = 10;
+
+/// Activities that are read of each credit line.
+const ACTIVITIES_MAX: u16 = 2_000;
+
+impl Reads {
+    /// The newest postings of those six months, newest first.
+    pub(super) async fn recent_postings(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        until: Time,
+        deadline: Instant,
+    ) -> Result<Vec<Posting>, Status> {
+        let (since, mut all) = (score::window_start(until), Vec::new());
+        let mut next = StatementQuestion {
+            account: sixteen(account.to_u128()),
+            tenant: tenant.0,
+            limit: PAGE_SIZE_MAX,
+            until_ms: until.plus_ms(1).0,
+            ..StatementQuestion::default()
+        };
+        for _ in 0..PAGES_MAX {
+            let (link, question) = (self.link(account.slot()), Question::Statement(next.clone()));
+            let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
+            let Some(Answer::Statement(page)) = reply.answer else { return read(None) };
+            let postings = read(Page::read(&page, account))?.postings;
+            all.extend(postings.iter().filter(|posting| posting.at >= since));
+            if page.next.is_empty() || postings.last().is_some_and(|oldest| oldest.at < since) {
+                break;
+            }
+            next.before = page.next;
+        }
+        Ok(all)
+    }
+
+    /// The newest completed activities of the wallet's credit lines in those six months.
+    pub(super) async fn recent_credit(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        until: Time,
+        deadline: Instant,
+    ) -> Result<Vec<(Sequence, Activity)>, Status> {
+        let scan = |line| ChildScan {
+            after: Sequence::start_of(score::window_start(until)),
+            before: Sequence::start_of(until.plus_ms(1)),
+            ..ChildScan::new(
+                History::Activities.parent(line),
+                Direction::NewestFirst,
+                ACTIVITIES_MAX,
+            )
+        };
+        let scans: Vec<_> = line_ids(&self.known.get(), tenant, account).map(scan).collect();
+        let shard = self.router.shards().shard(account.slot());
+        let children = self.children(shard, &scans, deadline).await?.concat();
+        let all = children.iter().filter_map(|it| Some((it.sequence, Activity::read(&it.value)?)));
+        Ok(all.filter(|(_, activity)| activity.state == ActivityState::Done).collect())
+    }
+
+    pub(crate) async fn turnover(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        until: Time,
+        deadline: Instant,
+    ) -> Result<Turnover, Status> {
+        let mut sums = Turnover::of(&self.recent_postings(tenant, account, until, deadline).await?);
+        let credit = self.recent_credit(tenant, account, until, deadline).await?;
+        let [bought, refunded] = [ActivityKind::Purchase, ActivityKind::Refund].map(|kind| {
+            let of_kind = credit.iter().filter(|(_, it)| it.kind == kind);
+            of_kind.map(|(_, it)| it.amount).fold(0, u64::saturating_add)
+        });
+        sums.payments = sums.payments.saturating_add(bought.saturating_sub(refunded));
+        Ok(sums)
+    }
+}

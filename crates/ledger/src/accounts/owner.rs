@@ -1,0 +1,50 @@
+//! The owner that an account was opened with, from feature level 3 on. It is a child record, so it costs no memory.
+
+use bincode::{Decode, Encode};
+
+use crate::codec;
+use crate::directory::LEVEL_3;
+use crate::history::children::{Family, Parent};
+use crate::ledger::Ledger;
+use crate::model::amount::Currency;
+use crate::model::id::{AccountId, TenantId};
+
+/// Whose an account is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct OwnerRecord {
+    /// The hash of what the tenant calls the owner.
+    pub owner: u128,
+    /// The account's currency.
+    pub currency: Currency,
+}
+
+impl OwnerRecord {
+    /// The parent of an account's record.
+    #[must_use]
+    pub fn parent(tenant: TenantId, account: AccountId) -> Parent {
+        Parent::named(Family(83), &(tenant, account))
+    }
+
+    /// Decodes a child record.
+    #[must_use]
+    pub fn read(value: &[u8]) -> Option<Self> {
+        codec::get_cold(value).ok()
+    }
+}
+
+impl Ledger {
+    #[cold]
+    pub(crate) fn record_owner(
+        &mut self,
+        tenant: TenantId,
+        account: AccountId,
+        owner: u128,
+        currency: Currency,
+    ) {
+        if self.directory.level() >= LEVEL_3 {
+            let mut value = Vec::with_capacity(24);
+            codec::put_cold(&OwnerRecord { owner, currency }, &mut value);
+            self.add_child(OwnerRecord::parent(tenant, account), &value);
+        }
+    }
+}

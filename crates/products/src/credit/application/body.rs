@@ -1,0 +1,224 @@
+//! What an application is made with, is asked, and keeps.
+
+use bincode::{Decode, Encode};
+use ledger::{
+    AccountId, AccountKind, Amount, JournalKind, Key, Order, OrderId, Posting, SubKind, TenantId,
+    Time, codec,
+};
+use sha2::{Digest, Sha256};
+
+use crate::score::BirthDate;
+
+/// What the applicant says.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Terms {
+    /// The applicant's wallet.
+    pub account: AccountId,
+    /// The product's name.
+    pub product: String,
+    /// The billing day, 1 to 31.
+    pub bill_day: u8,
+    /// Only the age is kept.
+    pub born: BirthDate,
+    /// The highest limit that the applicant wants.
+    pub wanted: Option<Amount>,
+}
+
+/// What a wallet paid to others and got from them in six months, in minor units.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Turnover {
+    /// Payments, with credit purchases.
+    pub payments: u64,
+    /// Income. Top-ups, borrowed money and refunds are none.
+    pub income: u64,
+}
+
+/// A request to an application. Each repeats the wallet, because its lines are fetched before the application is read.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Action {
+    /// Decides by the product's policy. Only a gateway sends it.
+    Assess {
+        /// The applicant's wallet.
+        account: AccountId,
+        /// Its history.
+        turnover: Turnover,
+    },
+    /// The lender's decision on a referred application.
+    Decide {
+        /// The applicant's wallet.
+        account: AccountId,
+        /// The limit and its currency. `None` refuses.
+        limit: Option<(Amount, ledger::Currency)>,
+        /// The id of the decision: 1 to 64 letters, digits and `_-.`.
+        decision: String,
+    },
+}
+
+/// How far an application is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum State {
+    /// Its history has yet to be added up.
+    Assessing,
+    /// It waits for the lender.
+    Referred,
+    /// The line was opened. Final.
+    Granted,
+    /// Final.
+    Refused,
+}
+
+/// Why an application got its answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Reason {
+    /// Refused: the name or the face is not checked.
+    IdentityNotVerified,
+    /// Refused: the applicant is too young.
+    UnderAge,
+    /// Refused: no card of the applicant's own is bound.
+    NoCard,
+    /// Refused: the wallet is frozen or closed.
+    WalletBlocked,
+    /// Refused: the wallet has an open line of the product, or a closed one with debt.
+    LineExists,
+    /// Refused: another application of the person for the product waits for the lender.
+    AlreadyReferred,
+    /// Refused: the person has overdue, restructured or written-off debt.
+    Arrears,
+    /// Refused: a freeze or the blacklist of Pay Score.
+    Sanctioned,
+    /// Refused: the score is below every band.
+    ScoreTooLow,
+    /// The exposure cap lowered the limit, or left no room for one.
+    ExposureCap,
+    /// Referred: the wallet has no Pay Score.
+    NoScore,
+    /// Referred: the history supports less than the least limit.
+    ShortHistory,
+    /// Referred: the limit is above what is granted automatically.
+    LargeLimit,
+    /// Referred: the lender has frozen or cut one of the person's lines.
+    EarlierDecision,
+    /// The limit follows from the score's band and the history.
+    ScoreAndHistory,
+    /// The limit is the lower one that the applicant asked for.
+    AsRequested,
+    /// The lender decided.
+    LenderDecided,
+    /// Refused: the product has stopped taking applications.
+    NotOffered,
+}
+
+/// What the ledger keeps of an application.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Body {
+    /// The applicant's wallet.
+    pub account: AccountId,
+    /// The product's name.
+    pub product: String,
+    /// The billing day.
+    pub bill_day: u8,
+    /// The applicant's age.
+    pub age: u64,
+    /// The highest limit that the applicant wants.
+    pub wanted: Option<Amount>,
+    /// When it was made.
+    pub created_at: Time,
+    /// How far it is.
+    pub state: State,
+    /// Why.
+    pub reasons: Vec<Reason>,
+    /// The version of the product's table that assessed it. Zero is the built-in one.
+    pub table_version: u64,
+    /// The history that it was assessed on.
+    pub turnover: Turnover,
+    /// The limit that was granted, or that the policy proposes to the lender, in minor units.
+    pub limit: u64,
+    /// When the lender's answer is due, if it was referred.
+    pub answer_by: Option<Time>,
+    /// The id of the lender's decision, or empty.
+    pub decision: String,
+}
+
+/// The id of the application that a key makes. It is in the wallet's slot.
+#[must_use]
+pub fn application_id(tenant: TenantId, account: AccountId, key: Key) -> OrderId {
+    let digest = Sha256::new()
+        .chain_update(b"paycore/application")
+        .chain_update(tenant.0.to_be_bytes())
+        .chain_update(account.to_u128().to_be_bytes())
+        .chain_update(key.to_u128().to_be_bytes())
+        .finalize();
+    let bits = digest.iter().take(16).fold(0, |bits, byte| bits << 8 | u128::from(*byte));
+    OrderId::of_kind(SubKind::CreditApplication.into(), bits, account.slot())
+}
+
+/// Whether an id is that of an application.
+#[must_use]
+pub fn is_application(id: OrderId) -> bool {
+    id.product() == Some(SubKind::CreditApplication.into())
+}
+
+pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(96);
+    codec::put_cold(content, &mut bytes);
+    bytes
+}
+
+impl Terms {
+    /// As a command carries them.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
+    }
+}
+
+impl Action {
+    /// As a command carries it.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        encode(self)
+    }
+
+    /// Decodes what [`Self::encode`] wrote.
+    #[must_use]
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        codec::get_cold(bytes).ok()
+    }
+
+    pub(super) const fn account(&self) -> AccountId {
+        let (Self::Assess { account, .. } | Self::Decide { account, .. }) = self;
+        *account
+    }
+}
+
+impl Body {
+    /// Reads the application in an order. `None` for any other order.
+    #[must_use]
+    pub fn read(order: &Order) -> Option<Self> {
+        is_application(order.id).then(|| codec::get_cold(&order.body).ok())?
+    }
+}
+
+impl Turnover {
+    /// Adds up a wallet's postings. What came back to its sender counts on neither side.
+    pub fn of<'a>(postings: impl IntoIterator<Item = &'a Posting>) -> Self {
+        let [mut paid, mut repaid, mut earned, mut returned] = [0_u64; 4];
+        for posting in postings.into_iter().filter(|it| it.is_with_others()) {
+            let is_undone = matches!(
+                posting.kind,
+                JournalKind::Return | JournalKind::Reversal | JournalKind::Refund
+            );
+            let is_opening =
+                posting.kind == JournalKind::Opening || AccountKind::reserves(posting.counter);
+            let sum = match (posting.key.is_credit(), is_undone) {
+                _ if is_opening => continue,
+                (false, false) => &mut paid,
+                (true, true) => &mut repaid,
+                (true, false) => &mut earned,
+                (false, true) => &mut returned,
+            };
+            *sum = sum.saturating_add(posting.amount);
+        }
+        Self { payments: paid.saturating_sub(repaid), income: earned.saturating_sub(returned) }
+    }
+}

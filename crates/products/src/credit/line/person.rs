@@ -1,0 +1,58 @@
+//! A line's part in the rules about its borrower: arrears, detours to cash, and opening it again.
+
+use super::debts::{FUTURE, Item};
+use super::{Financed, Grant, Line, Options, Outcome, Refusal};
+use crate::BusinessDate;
+
+impl Line {
+    /// Whether a bill is overdue, or written-off debt is unpaid.
+    #[must_use]
+    pub fn is_in_arrears(&self) -> bool {
+        self.oldest_overdue().is_some() || self.written_off > 0
+    }
+
+    /// Whether the lender has frozen it. Closing does not undo that.
+    #[must_use]
+    pub const fn is_frozen(&self) -> bool {
+        self.is_frozen
+    }
+
+    /// A new line in the place of this closed one. Bills and plans go on with its numbers, because they share a history.
+    ///
+    /// # Errors
+    /// As [`Self::open`].
+    pub fn reopen(
+        &self,
+        options: Options,
+        bill_day: u8,
+        grant: Grant,
+        today: BusinessDate,
+    ) -> Result<Outcome, Refusal> {
+        let mut next = Self::open(options, bill_day, grant, today)?;
+        (next.line.cycle, next.line.last_plan) = (self.cycle, self.last_plan);
+        next.line.upgrade();
+        Ok(next)
+    }
+
+    pub(super) fn note_conversion(&mut self, plan: u32, financed: Financed) {
+        if self.is_level_3() && matches!(financed, Financed::Unbilled(_) | Financed::Bill) {
+            self.level_3.converted.retain(|number| self.plans.contains_key(number));
+            self.level_3.converted.push(plan);
+        }
+    }
+
+    /// Spends a refund on what purchases left behind, so that it cannot turn them into cash.
+    pub(super) fn refund_purchases(&mut self, money: &mut u64) -> Vec<(Item, u64)> {
+        if !self.is_level_3() || self.has_earlier_debt() {
+            return Vec::new();
+        }
+        let Self { debts, plans, level_3, cycle, .. } = self;
+        let is_loan = |number| plans.get(&number).is_some_and(|plan| plan.drawn_on.is_some());
+        let is_cash = |item: Item| item.kind.bears_interest() || item.plan.is_some_and(is_loan);
+        let mut taken = debts.take(money, |item| item.bill <= *cycle && !is_cash(item));
+        let is_converted = |number| level_3.converted.contains(&number);
+        taken
+            .extend(debts.take(money, |it| it.bill == FUTURE && it.plan.is_some_and(is_converted)));
+        taken
+    }
+}

@@ -1,0 +1,96 @@
+//! Amendments of the credit record. A mark never changes: its amendment is a later mark that names it.
+
+use bincode::{Decode, Encode};
+use ledger::{Rejection, Sequence, Time};
+
+use super::draft::Draft;
+use super::{Dated, History};
+use crate::BusinessDate;
+use crate::credit::line::{Mark, Record};
+
+/// Maximum bytes of an amendment's reason.
+pub const AMENDMENT_REASON_BYTES_MAX: usize = 256;
+
+/// A bill defaults within this many days of its due date, and the next one is due later.
+const DEFAULT_DAYS_MAX: u32 = 27;
+
+/// Which marks are amended, and how.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Amendment {
+    /// The lender withdraws a mark, or corrects its amount. A gateway has checked that the mark exists.
+    Mark {
+        /// Its place in the record.
+        mark: Sequence,
+        /// The right amount, in minor units. `None` withdraws the mark.
+        amount: Option<u64>,
+    },
+    /// An upheld appeal withdraws the overdue marks of a bill, later ones included.
+    Default {
+        /// The number of the score's incident.
+        incident: u32,
+        /// The day on which the bill defaulted.
+        date: BusinessDate,
+    },
+}
+
+impl Amendment {
+    /// The corrected amount. `None` if it withdraws its marks.
+    #[must_use]
+    pub const fn amount(self) -> Option<u64> {
+        if let Self::Mark { amount, .. } = self { amount } else { None }
+    }
+
+    /// Whether it amends the mark at a place in the record.
+    #[must_use]
+    pub fn amends(self, place: Sequence, marked: &Dated) -> bool {
+        match (self, &marked.record) {
+            (Self::Mark { mark, .. }, _) => mark == place,
+            (Self::Default { date, .. }, Record::Credit(Mark::Overdue(_, days, _))) => {
+                let late = date.plus_days((*days).into()).days_since(marked.date);
+                (1..=DEFAULT_DAYS_MAX).contains(&late)
+            }
+            (Self::Default { .. }, _) => false,
+        }
+    }
+}
+
+/// The public id of the mark at a place in the record.
+#[must_use]
+pub fn mark_id(Sequence { at, index, number }: Sequence) -> String {
+    format!("mk_{:x}-{index:x}-{number:x}", at.0)
+}
+
+/// Reads what [`mark_id`] wrote.
+#[must_use]
+pub fn read_mark_id(text: &str) -> Option<Sequence> {
+    let mut parts = text.strip_prefix("mk_")?.split('-').map(|it| u64::from_str_radix(it, 16).ok());
+    let (at, index, number) = (Time(parts.next()??), parts.next()??, parts.next()??);
+    Some(Sequence { at, index, number: number.try_into().ok()? }).filter(|it| mark_id(*it) == text)
+}
+
+impl Mark {
+    /// Whether it counts against the borrower, and so can be amended.
+    #[must_use]
+    pub const fn is_adverse(self) -> bool {
+        !matches!(
+            self,
+            Self::Granted(_) | Self::Cured | Self::Recovered(_) | Self::Closed | Self::Amended(_)
+        )
+    }
+}
+
+impl Draft<'_> {
+    /// Writes the amendment into the record, and once more where a reader of any page finds it.
+    pub(super) fn amend(&mut self, amendment: Amendment, reason: String) -> Result<(), Rejection> {
+        if !(1..=AMENDMENT_REASON_BYTES_MAX).contains(&reason.len()) {
+            return Err(Rejection::InvalidCommand);
+        }
+        let record = Record::Credit(Mark::Amended(amendment));
+        let dated = Dated { date: self.today(), record, decision: reason };
+        for history in [History::Marks, History::Amendments] {
+            self.effects.push(history.child(self.order.id, &dated));
+        }
+        self.report(super::CreditEvent::MarkAmended);
+        Ok(())
+    }
+}

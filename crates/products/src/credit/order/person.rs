@@ -1,0 +1,93 @@
+//! The rules of feature level 3 that look beyond one line, at the [person](crate::person) behind it.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, OrderId, Present, Rejection, Time};
+
+use super::Body;
+use super::draft::Draft;
+use super::withdrawal::CardCash;
+use crate::credit::line::{Operation, Status};
+use crate::customer::credit::CreditUse;
+use crate::customer::wallets_of_owner;
+use crate::person::Standing;
+
+/// What a line keeps for these rules.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Personal {
+    /// Whether the lender's latest limit was a cut, which no score undoes.
+    pub(super) is_cut: bool,
+    /// Whether its arrears were restructured, and the lender has not unfrozen it since.
+    pub(super) is_restructured: bool,
+    /// The time up to which autopay has been tried.
+    pub(super) tried_until: Time,
+    /// The last week's draws to a card.
+    pub(super) card_cash: Vec<CardCash>,
+}
+
+impl Body {
+    /// Whether it stops the person's other credit.
+    pub(crate) fn is_in_arrears(&self) -> bool {
+        let owes = self.line.receivables().total() > 0;
+        self.line.is_in_arrears() || (self.level_3.personal.is_restructured && owes)
+    }
+
+    /// Whether a decision of the lender restricts it, which a new application must not get around.
+    pub(crate) const fn is_held_back(&self) -> bool {
+        let Personal { is_cut, is_restructured, .. } = self.level_3.personal;
+        is_cut || is_restructured || self.line.is_frozen()
+    }
+
+    pub(crate) fn can_reopen(&self) -> bool {
+        self.line.status() == Status::Closed && !self.is_in_arrears() && self.pending.is_empty()
+    }
+}
+
+impl Draft<'_> {
+    /// Checks that the person may borrow, and that a purchase pays somebody else.
+    pub(super) fn check_person(
+        &self,
+        usage: CreditUse,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        if !self.body.line.is_level_3() {
+            return Ok(());
+        }
+        let standing = Standing::of(self.order, self.body.account, present);
+        // Credit may still pay the overdue service order itself.
+        let has_orders = !standing.orders.is_empty() && !matches!(usage, CreditUse::Collection);
+        if has_orders || !standing.lines.is_empty() {
+            return Err(Rejection::BorrowerInArrears);
+        }
+        if standing.is_suspended(self.now) {
+            return Err(Rejection::BorrowerSanctioned);
+        }
+        let CreditUse::Purchase { payee, .. } = usage else { return Ok(()) };
+        // A charge on this shard checks its own merchant. One in a bucket elsewhere cannot.
+        let is_far_charge = OrderId::of_payee(payee).is_some() && !present.is_here(payee);
+        let is_own = |wallet: &AccountId| {
+            *wallet == payee
+                || (is_far_charge && wallet.all_buckets().any(|it| it.slot() == payee.slot()))
+        };
+        if wallets_of_owner(self.order.tenant, self.body.account, present).iter().any(is_own) {
+            return Err(Rejection::PurchaseFromSelf);
+        }
+        Ok(())
+    }
+
+    /// A restructured line lends again only when the lender unfreezes it.
+    pub(super) fn hold_back_restructured(&mut self) -> Result<(), Rejection> {
+        if !self.body.line.is_level_3() {
+            return Ok(());
+        }
+        self.body.level_3.personal.is_restructured = true;
+        if matches!(self.body.line.status(), Status::Closed | Status::ClosedWithDebt) {
+            return Ok(());
+        }
+        self.perform(Operation::SetFrozen(true))
+    }
+
+    pub(super) fn set_frozen(&mut self, is_frozen: bool) -> Result<(), Rejection> {
+        self.body.level_3.personal.is_restructured &= is_frozen;
+        self.perform(Operation::SetFrozen(is_frozen))
+    }
+}
