@@ -210,9 +210,7 @@ impl Ledger {
                 }
                 Command::Reverse { credit, transfer } => {
                     self.missing_transfer(*credit, *transfer, &mut ask);
-                    if request.command.value_date().is_some() {
-                        self.missing_value_date(*transfer, &mut ask);
-                    }
+                    self.missing_value_date(*transfer, &mut ask);
                 }
                 Command::Transaction { action, .. } => {
                     self.missing_for_transaction(action, &mut ask);

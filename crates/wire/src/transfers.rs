@@ -77,6 +77,7 @@ impl TransferRecord {
             currency: leg.currency,
             counterparty: Some(leg.credit),
             part_of: None,
+            value_date: None,
         });
         let (at, reverses) = (record.changed_at, record.reverses);
         let kind = reverses.map_or(JournalKind::Transaction, |_| JournalKind::Reversal);
