@@ -22,7 +22,7 @@ enum Command {
     /// Create an asset, for use wherever --currency is asked for
     #[command(after_help = "Example:\n  paycore asset create PTS/0")]
     Create {
-        /// Three letters, a slash and the number of decimals: 0 to 2, or up to 9 if the first letter is X
+        /// Three capital letters, a slash and the number of decimals: 0 to 2, or up to 9 if the code begins with X
         #[arg(value_name = "CODE/SCALE", value_parser = read_asset)]
         asset: (String, u32),
         #[command(flatten)]
