@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ledger::{AccountId, Currency, TransferId};
+use ledger::{AccountId, Currency, TransferId, ValueDate};
 use wire::convert::{account_name, transaction_name, transfer_name};
 use wire::proto::v1;
 use wire::proto::v1::transactions_client::TransactionsClient;
@@ -84,6 +84,12 @@ impl NewTransaction {
         self
     }
 
+    /// Sets the day on which it counts: today or earlier, in UTC+8.
+    pub fn value_date(mut self, date: ValueDate) -> Self {
+        self.0.value_date = date.to_string();
+        self
+    }
+
     /// Sets a text for every payer and payee, at most 256 bytes.
     pub fn memo(mut self, memo: impl Into<String>) -> Self {
         self.0.memo = memo.into();
@@ -112,6 +118,12 @@ impl NewReversal {
     /// Takes an amount from the leg with an index, from 0. Call it once for each leg.
     pub fn leg(mut self, leg: u32, amount: Money) -> Self {
         self.0.legs.push(v1::LegReversal { leg, amount: Some(amount.into()) });
+        self
+    }
+
+    /// Sets the day on which it counts: today or earlier, in UTC+8.
+    pub fn value_date(mut self, date: ValueDate) -> Self {
+        self.0.value_date = date.to_string();
         self
     }
 
@@ -178,8 +190,9 @@ impl Client {
         new: &NewTransaction,
     ) -> Result<Vec<TransactionLegDetails>, Error> {
         let attempt = |left| async move {
-            let v1::CreateTransactionRequest { legs, split, exchange, .. } = new.0.clone();
-            let message = v1::CheckTransactionRequest { legs, split, exchange };
+            let v1::CreateTransactionRequest { legs, split, exchange, value_date, .. } =
+                new.0.clone();
+            let message = v1::CheckTransactionRequest { legs, split, exchange, value_date };
             TransactionsClient::new(self.transport()).check_transaction(timed(message, left)).await
         };
         self.insist_and_read(attempt, |response| Ok(response.legs)).await
@@ -252,6 +265,7 @@ impl Client {
                 legs,
                 memo,
                 metadata,
+                value_date,
             } = what.request(transfer_name(id), key);
             let message = v1::CreateTransferReversalRequest {
                 idempotency_key,
@@ -260,6 +274,7 @@ impl Client {
                 legs,
                 memo,
                 metadata,
+                value_date,
             };
             TransactionsClient::new(self.transport())
                 .create_transfer_reversal(timed(message, left))

@@ -77,7 +77,7 @@ impl TransferRecord {
             currency: leg.currency,
             counterparty: Some(leg.credit),
             part_of: None,
-            value_date: None,
+            value_date: record.value_date,
         });
         let (at, reverses) = (record.changed_at, record.reverses);
         let kind = reverses.map_or(JournalKind::Transaction, |_| JournalKind::Reversal);

@@ -29,8 +29,6 @@ pub struct Args {
     #[command(flatten)]
     part: Part,
     #[command(flatten)]
-    date: ValueDateArg,
-    #[command(flatten)]
     key: KeyArg,
     /// How to connect to the cluster.
     #[command(flatten)]
@@ -48,6 +46,8 @@ pub(super) struct Part {
     legs: Vec<String>,
     #[command(flatten)]
     annotation: AnnotationArgs,
+    #[command(flatten)]
+    date: ValueDateArg,
 }
 
 /// Runs the command.
@@ -66,7 +66,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         None => Request::reverse(args.transfer),
     };
     app::block_on(async {
-        let sent = context.send(args.date.add_to(request), None, &args.key).await?;
+        let sent = context.send(args.part.date.add_to(request), None, &args.key).await?;
         context.screen().show(&Done::new("reversed", &sent))
     })
 }
@@ -97,7 +97,7 @@ impl Part {
             .memo(&self.annotation.memo)
             .metadata(self.annotation.metadata()?);
         app::block_on(async {
-            let mut what = what;
+            let mut what = self.date.value_date.into_iter().fold(what, NewReversal::value_date);
             // The original says which currency an amount is in.
             if self.has_amounts() {
                 let client = context.connect().await?;

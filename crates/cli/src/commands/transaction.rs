@@ -12,6 +12,7 @@ use client::{Client, Exchange, NewTransaction, TransferId};
 
 use super::annotation::AnnotationArgs;
 use super::context::{CliContext, read_currency, read_money};
+use super::period::ValueDateArg;
 use super::reverse::{Part, read_transfer};
 
 /// Move money between many accounts at once: all legs are posted, or none
@@ -126,6 +127,8 @@ struct Options {
     #[command(flatten)]
     annotation: AnnotationArgs,
     #[command(flatten)]
+    date: ValueDateArg,
+    #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
     reach: Connection,
@@ -232,6 +235,7 @@ fn add_leg(
 fn create(new: NewTransaction, options: &Options, context: &CliContext<'_>) -> Result<(), Failure> {
     let new = new.memo(&options.annotation.memo).metadata(options.annotation.metadata()?);
     let new = options.hold.into_iter().fold(new, NewTransaction::hold);
+    let new = options.date.value_date.into_iter().fold(new, NewTransaction::value_date);
     app::block_on(async {
         if options.dry_run {
             let legs = context.connect().await?.check_transaction(&new).await?;

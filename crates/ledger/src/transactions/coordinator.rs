@@ -33,6 +33,7 @@ impl Ledger {
             }
             TransactionAction::Reverse(reversal) => {
                 self.missing_newest(Parent::reversals_of(reversal.original), ask);
+                self.missing_value_date(reversal.original, ask);
                 if self.recent.reversal(&reversal.original).is_none() {
                     ask(ColdName::Reversal(reversal.original));
                 }
@@ -59,7 +60,8 @@ impl Ledger {
             TransactionAction::Create { legs, mode } => {
                 let legs = (0..=u8::MAX).zip(legs.iter().copied()).collect();
                 let origin = self.origin(tenant, None);
-                let whole = Part { tenant, origin, mode: *mode, reverses: None, legs };
+                let value_date = self.request_date().map(|dated| dated.date);
+                let whole = Part { tenant, origin, mode: *mode, reverses: None, value_date, legs };
                 (request, self.begin_transaction(request, whole, Vec::new())?)
             }
             TransactionAction::Reverse(reversal) => {
@@ -67,7 +69,13 @@ impl Ledger {
                 (request, self.begin_transaction(request, whole, reversed)?)
             }
             TransactionAction::Post(id) => {
-                let mut it = Coordinated { request, ..self.take_held(tenant, *id, fetched)? };
+                let held = self.take_held(tenant, *id, fetched)?;
+                // Its period may have been closed while it was held.
+                if let Some(Err(why)) = held.whole.dated().map(|it| self.check_value_date(it)) {
+                    self.transactions.put_coordinated(*id, held);
+                    return Err(why);
+                }
+                let mut it = Coordinated { request, ..held };
                 (it.phase, it.veto) = (Phase::Confirming, self.confirm_part(*id).err());
                 if it.veto.is_none() {
                     self.ask_peers(*id, &mut it, |_, _, _| Kind::Confirm);
@@ -240,6 +248,7 @@ impl Ledger {
             changed_at: self.now,
             expires_at: it.expires_at(),
             reverses: it.whole.reverses,
+            value_date: it.whole.value_date,
         };
         self.record_transaction(id, &record);
     }

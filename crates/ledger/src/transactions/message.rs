@@ -9,6 +9,7 @@ use crate::model::amount::Currency;
 use crate::model::batch::LEGS_MAX;
 use crate::model::id::{TenantId, TransferId};
 use crate::model::rejection::Rejection;
+use crate::model::value_date::ValueDate;
 use crate::transactions::command::{LegCause, TransactionLeg, TransactionMode};
 
 /// A transaction, or the legs of it that concern one shard.
@@ -19,6 +20,7 @@ pub(crate) struct Part {
     pub(super) origin: Option<Origin>,
     pub(super) mode: TransactionMode,
     pub(super) reverses: Option<TransferId>,
+    pub(super) value_date: Option<ValueDate>,
     /// In the order of posting, each with its index in the request. A reversal's legs have those of the legs that they undo.
     pub(super) legs: Vec<(u8, TransactionLeg)>,
 }

@@ -14,11 +14,16 @@ use crate::plant::Plant;
 use crate::transactions::command::{TransactionLeg, TransactionMode};
 use crate::transactions::message::{Part, Veto};
 use crate::transactions::open::{Claim, Prepared};
+use crate::value_dates::booking::Dated;
 
 /// After how long the planted bug gives up a part.
 const PLANTED_PATIENCE_MS: u64 = 200;
 
 impl Part {
+    pub(super) fn dated(&self) -> Option<Dated> {
+        self.value_date.map(|date| Dated { tenant: self.tenant, date })
+    }
+
     const fn kind(&self) -> JournalKind {
         if self.reverses.is_some() { JournalKind::Reversal } else { JournalKind::Transaction }
     }
@@ -169,7 +174,7 @@ impl Ledger {
         }
         if !posted.is_empty() {
             let (kind, reverses) = (part.kind(), part.reverses);
-            self.write(position, &Journal { kind, legs: &posted, reverses });
+            self.write_dated(position, &Journal { kind, legs: &posted, reverses }, part.dated());
         }
     }
 

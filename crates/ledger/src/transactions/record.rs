@@ -8,6 +8,7 @@ use crate::codec;
 use crate::history::children::{Family, Parent};
 use crate::ledger::Ledger;
 use crate::model::id::{OrderId, TenantId, Time, TransferId};
+use crate::model::value_date::ValueDate;
 use crate::transactions::command::TransactionLeg;
 
 impl Parent {
@@ -88,6 +89,8 @@ pub struct TransactionRecord {
     pub expires_at: Option<Time>,
     /// The transaction or transfer that it reverses.
     pub reverses: Option<TransferId>,
+    /// The day on which it counts, if its request gave one.
+    pub value_date: Option<ValueDate>,
 }
 
 impl TransactionRecord {

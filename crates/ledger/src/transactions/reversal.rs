@@ -154,6 +154,7 @@ impl Ledger {
         {
             return Err(Rejection::AlreadyReversed);
         }
+        self.check_reversal_date(*original, *posted_at, fetched)?;
         let stored = self.newest_child(Parent::reversals_of(*original), fetched);
         let mut reversed = stored.and_then(Reversed::read).map(|it| it.totals).unwrap_or_default();
         reversed.resize(legs.len(), 0);
@@ -174,7 +175,8 @@ impl Ledger {
         let mut legs: Vec<_> = turned.collect();
         legs.reverse();
         let (mode, reverses) = (TransactionMode::Post, Some(*original));
-        Ok((Part { tenant, origin: None, mode, reverses, legs }, reversed))
+        let value_date = self.request_date().map(|dated| dated.date);
+        Ok((Part { tenant, origin: None, mode, reverses, value_date, legs }, reversed))
     }
 
     /// Counts a transaction that was just posted, if it is a reversal.

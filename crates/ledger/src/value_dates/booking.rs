@@ -11,12 +11,13 @@ use crate::directory::{Directory, LEVEL_3, Name, Record};
 use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
 use crate::history::cold::{ColdName, ColdRecord};
 use crate::history::fetched::Fetched;
-use crate::history::journal::{BlockMode, BookedJournal, Journal, Posting};
+use crate::history::journal::{BlockMode, BookedJournal, Journal, JournalKind, Posting};
 use crate::ledger::Ledger;
 use crate::model::batch::{Command, Request};
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::rejection::Rejection;
 use crate::model::value_date::ValueDate;
+use crate::transactions::command::TransactionAction;
 use crate::value_dates::adjustments::Unindexed;
 
 /// A value date, and the tenant to whose accounts it applies.
@@ -128,6 +129,11 @@ impl Ledger {
         if *date < today { Ok(()) } else { Err(Rejection::PeriodNotOver { date: *date, today }) }
     }
 
+    /// The value date of the request that is being executed.
+    pub(crate) const fn request_date(&self) -> Option<Dated> {
+        if let BlockMode::Dated(dated) = self.blocks.mode { Some(dated) } else { None }
+    }
+
     /// Asks for the record that [`Self::check_reversal_date`] needs.
     pub(crate) fn missing_value_date(&self, original: TransferId, ask: &mut impl FnMut(ColdName)) {
         self.missing_newest(Dated::parent(original), ask);
@@ -140,7 +146,7 @@ impl Ledger {
         booked_at: Time,
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
-        let BlockMode::Dated(Dated { tenant, date }) = self.blocks.mode else { return Ok(()) };
+        let Some(Dated { tenant, date }) = self.request_date() else { return Ok(()) };
         let stored = self.newest_child(Dated::parent(original), fetched);
         let stored = stored.and_then(|bytes| codec::get_cold::<Dated>(bytes).ok());
         let own = stored.filter(|stored| stored.tenant == tenant);
@@ -213,7 +219,9 @@ impl Ledger {
                 first.get_or_insert((posting.transfer(self.books.shard), dated));
             }
         }
-        if let Some((transfer, dated)) = first.filter(|_| journal.kind.is_reversible()) {
+        if let Some((transfer, dated)) =
+            first.filter(|_| journal.reverses.is_none() && journal.kind != JournalKind::Return)
+        {
             let mut bytes = Vec::new();
             codec::put_cold(&dated, &mut bytes);
             self.add_child(Dated::parent(transfer), &bytes);
@@ -238,6 +246,12 @@ impl Command {
     pub fn takes_value_date(&self) -> bool {
         if let Self::Transfer { credit, .. } = self {
             return OrderId::of_payee(*credit).is_none();
+        }
+        if let Self::Transaction { action, .. } = self {
+            return matches!(
+                **action,
+                TransactionAction::Create { .. } | TransactionAction::Reverse(_)
+            );
         }
         matches!(self, Self::MultiTransfer { .. } | Self::Reverse { .. })
     }

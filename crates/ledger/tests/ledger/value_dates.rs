@@ -6,8 +6,9 @@ use ledger::directory::{LEVEL_2, LEVEL_3, Name, Record};
 use ledger::value_dates::{StatementRead, ValueLine, ValueStatement};
 use ledger::{
     AccountId, AccountKind, Amount, Books, ChildScan, Command, Currency, Direction, JournalBlock,
-    Leg, Message, Outcome, Parent, Rejection, Request, Said, Shards, Side, Slot, TenantId,
-    TransferId, ValueDate, ValueDateError,
+    Leg, Message, Outcome, Parent, Portion, Rejection, Request, Reversal, Said, Shards, Side, Slot,
+    TenantId, TransactionAction, TransactionLeg, TransactionMode, TransferId, ValueDate,
+    ValueDateError,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -40,6 +41,22 @@ fn day(text: &str) -> ValueDate {
 fn transfer(debit: Who, credit: Who, minor: u64) -> Command {
     let amount = Amount::from_minor(minor).unwrap();
     Command::Transfer { debit: id(debit), credit: id(credit), amount, currency: Currency::CNY }
+}
+
+/// Legs of 7 fen each.
+fn legs(parties: &[(Who, Who)]) -> Vec<TransactionLeg> {
+    let (amount, currency) = (Amount::from_minor(7).unwrap(), Currency::CNY);
+    let leg = |&(from, to): &(Who, Who)| TransactionLeg {
+        debit: id(from),
+        credit: id(to),
+        amount,
+        currency,
+    };
+    parties.iter().map(leg).collect()
+}
+
+fn transaction(action: TransactionAction) -> Command {
+    action.command(Shards::new(SHARDS).unwrap())
 }
 
 struct Cluster {
@@ -89,7 +106,7 @@ impl Cluster {
     }
 
     fn settle(&mut self) {
-        for (from, to) in (0..2 * SHARDS * SHARDS).map(|n| (n / SHARDS % SHARDS, n % SHARDS)) {
+        for (from, to) in (0..4 * SHARDS * SHARDS).map(|n| (n / SHARDS % SHARDS, n % SHARDS)) {
             let seen = self.world(to).ledger.inbox(from);
             let waiting = self.world(from).ledger.outbox(to, seen);
             let waiting: Vec<_> = waiting.map(|it| (it.number, it.message)).collect();
@@ -159,6 +176,8 @@ enum Step {
     Pay(u16, Vec<(u8, Who, u64, Option<u64>)>),
     /// A transfer with two legs.
     Split(Who, Who, Who, u64),
+    /// A transaction: its payers and payees, and how many days back.
+    Transact(Vec<(Who, Who)>, u64),
     Settle,
     Pass(u64),
     Spill(u16),
@@ -174,6 +193,7 @@ fn step() -> impl Strategy<Value = Step> {
         8 => (0..SHARDS, vec(payment, 1..6)).prop_map(|(shard, all)| Step::Pay(shard, all)),
         1 => ((0..SHARDS, 0..2_u8), payee(), payee(), back())
             .prop_map(|(payer, one, other, back)| Step::Split(payer, one, other, back)),
+        2 => (vec(((0..SHARDS, 0..2_u8), payee()), 1..4), back()).prop_map(|(legs, back)| Step::Transact(legs, back)),
         2 => Just(Step::Settle),
         2 => (1..40 * DAY_MS).prop_map(Step::Pass),
         1 => (0..SHARDS).prop_map(Step::Spill),
@@ -228,6 +248,15 @@ fn take_step(cluster: &mut Cluster, model: &mut Model, step: Step) {
                 for payee in [one, other] {
                     model.pay(payer, payee, 7, (Some(ago(back)), today));
                 }
+            }
+        }
+        Step::Transact(parties, back) => {
+            let create =
+                TransactionAction::Create { legs: legs(&parties), mode: TransactionMode::Post };
+            let outcome = cluster.run(parties[0].0, transaction(create), Some(ago(back)));
+            assert_eq!(outcome.is_ok(), parties.iter().all(|(from, to)| from != to && to.1 != 3));
+            for (payer, payee) in parties.into_iter().filter(|_| outcome.is_ok()) {
+                model.pay(payer, payee, 7, (Some(ago(back)), today));
             }
         }
         Step::Settle => cluster.settle(),
@@ -330,6 +359,40 @@ fn a_reversal_cannot_count_before_its_original() {
 }
 
 #[test]
+fn a_held_transaction_is_checked_again_when_it_is_posted_and_can_be_reversed() {
+    let mut cluster = Cluster::new(LEVEL_3);
+    let (first, date) = ((0, 0), day("2025-03-10"));
+    let legs = legs(&[(first, (1, 0)), ((1, 1), (2, 0))]);
+    let mode = TransactionMode::Hold { timeout_ms: 60_000 };
+    let hold = transaction(TransactionAction::Create { legs: legs.clone(), mode });
+    let original = cluster.run(first, hold.clone(), Some(date)).unwrap().transfer;
+    let post = || transaction(TransactionAction::Post(original));
+    cluster.publish(&Name::ClosedThrough(TENANT), &Record::Date(date));
+    let closed = Err(Rejection::PeriodClosed { date, closed_through: date });
+    assert_eq!(
+        [cluster.run(first, hold, Some(date)), cluster.run(first, post(), None)],
+        [closed; 2]
+    );
+    cluster.publish(&Name::ClosedThrough(TENANT), &Record::Date(day("2024-12-31")));
+    cluster.worlds.iter_mut().for_each(World::checkpoint);
+    cluster.run(first, post(), None).unwrap();
+    cluster.worlds.iter_mut().for_each(World::checkpoint);
+
+    let portion = Portion::Legs(vec![(1, Amount::from_minor(2).unwrap())]);
+    let reversal = Reversal { original, posted_at: START, legs, returned: 0, portion };
+    let reverse = || transaction(TransactionAction::Reverse(reversal.clone()));
+    let early = day("2025-03-09");
+    let too_early = Rejection::ValueDateTooEarly { date: early, original: date };
+    assert_eq!(cluster.run(first, reverse(), Some(early)), Err(too_early));
+    cluster.run(first, reverse(), Some(day("2025-03-11"))).unwrap();
+    let on = |date| [first, (1, 0), (1, 1), (2, 0)].map(|who| cluster.balance(who, date));
+    assert_eq!(
+        ["2025-03-09", "2025-03-10", "2025-03-11"].map(on),
+        [[0; 4], [-7, 7, -7, 7], [-7, 7, -5, 5]]
+    );
+}
+
+#[test]
 fn the_date_is_part_of_the_request_and_of_the_journal() {
     let mut cluster = Cluster::new(LEVEL_3);
     let date = Some(day("2025-03-10"));
@@ -350,7 +413,7 @@ fn the_date_is_part_of_the_request_and_of_the_journal() {
 }
 
 #[test]
-fn only_transfers_and_reversals_at_level_3_take_a_date() {
+fn only_payments_at_level_3_take_a_date() {
     let date = Some(day("2025-03-10"));
     let refused = Err(Rejection::InvalidCommand);
     assert_eq!(Cluster::new(LEVEL_2).run((0, 0), transfer((0, 0), (0, 1), 5), date), refused);

@@ -113,6 +113,30 @@ fn a_value_date_is_checked_shown_and_sealed() {
 }
 
 #[test]
+fn a_transaction_and_its_reversals_take_value_dates() {
+    let cluster = start();
+    let legs = format!("--currency CNY --leg {PAYER}:{PAYEE}:9 --leg {PAYEE}:{PAYER}:2");
+    let (_, _, dry) =
+        cluster.run(&format!("transaction create {legs} --value-date 2149-01-01 --dry-run"));
+    assert!(dry.contains("VALUE_DATE_IN_FUTURE"), "{dry}");
+    let made = cluster.json(&format!("transaction create {legs} --value-date 2024-03-10"));
+    assert_eq!(made["transaction"]["value_date"], "2024-03-10");
+    let reverse =
+        format!("transaction reverse {} --leg 0:1 --value-date", made["id"].as_str().unwrap());
+    let (_, _, early) = cluster.run(&format!("{reverse} 2024-03-09"));
+    assert!(early.contains("VALUE_DATE_TOO_EARLY"), "{early}");
+    cluster.json(&format!("{reverse} 2024-03-11"));
+    let paid = cluster
+        .json(&format!("transfer {PAYER} {PAYEE} 0.50 --currency CNY --value-date 2024-03-12"));
+    cluster.json(&format!(
+        "reverse {} --amount 0.20 --value-date 2024-03-13",
+        paid["transfer"].as_str().unwrap()
+    ));
+    let days = ["2024-03-09", "2024-03-10", "2024-03-11", "2024-03-12", "2024-03-13"];
+    assert_eq!(days.map(|day| value_balance(&cluster, PAYEE, day)), [0, 700, 600, 650, 630]);
+}
+
+#[test]
 fn an_import_replays_a_history_in_which_rows_spend_earlier_ones() {
     let cluster = start();
     let write =

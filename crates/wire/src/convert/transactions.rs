@@ -54,6 +54,7 @@ pub fn new_transaction(
     let (legs, mode) = fields.done(legs.zip(mode))?;
     let command = TransactionAction::Create { legs, mode }.command(shards);
     Intent { made: Some(Made::Transaction(None)), ..intent(key, context.tenant, command) }
+        .dated(&request.value_date)?
         .annotated(&request.memo, &request.metadata)
 }
 
@@ -73,7 +74,7 @@ pub fn dry_run(
     let legs = fields.done(legs)?;
     let response = v1::CheckTransactionResponse { legs: leg_details(&legs, &[]) };
     let command = TransactionAction::Create { legs, mode: TransactionMode::DryRun }.command(shards);
-    Ok((intent(key, context.tenant, command), response))
+    Ok((intent(key, context.tenant, command).dated(&request.value_date)?, response))
 }
 
 /// Reads a request to post or void a held transaction.
@@ -113,6 +114,7 @@ pub fn transaction(
         reversals: reversals.iter().map(|it| transaction_name(it.by)).collect(),
         memo,
         metadata,
+        value_date: super::value_date_text(record.value_date),
     }
 }
 

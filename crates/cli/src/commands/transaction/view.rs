@@ -33,6 +33,8 @@ pub(super) fn whole(transaction: &Transaction, context: &CliContext<'_>) -> View
         format!("state      {}", field(&json, "state")),
         format!("time       {}", when(transaction.create_time.as_ref())),
     ];
+    let date = Some(&transaction.value_date).filter(|date| !date.is_empty());
+    lines.extend(date.map(|date| format!("value date {date}")));
     let expiry = transaction.expire_time.iter().filter(|_| transaction.end_time.is_none());
     lines.extend(expiry.map(|at| format!("expires    {}", when(Some(at)))));
     let original = Some(id(&transaction.reverses)).filter(|it| !it.is_empty());

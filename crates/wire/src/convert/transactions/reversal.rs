@@ -32,8 +32,9 @@ impl From<v1::CreateTransferReversalRequest> for v1::ReverseTransactionRequest {
             legs,
             memo,
             metadata,
+            value_date,
         } = request;
-        Self { idempotency_key, name, amount, legs, memo, metadata }
+        Self { idempotency_key, name, amount, legs, memo, metadata, value_date }
     }
 }
 
@@ -72,6 +73,7 @@ impl ReversalRequest {
         };
         let command = TransactionAction::Reverse(reversal).command(shards);
         Intent { made: Some(Made::Transaction(None)), ..intent(self.key, tenant, command) }
+            .dated(&self.request.value_date)?
             .annotated(&self.request.memo, &self.request.metadata)
     }
 
