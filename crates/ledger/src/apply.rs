@@ -396,9 +396,7 @@ impl Ledger {
             Command::Open { account, currency, kind, opening } => {
                 let protected = request.command.attachments().and_then(|it| it.protected);
                 self.open(position, *tenant, (*account, *currency, *kind), (*opening, protected))?;
-                if let Some(owner) = request.command.attachments().and_then(|it| it.owner) {
-                    self.record_owner(*tenant, *account, owner, *currency);
-                }
+                self.record_owner(request, *account, *currency);
             }
             Command::Freeze { account, scope, authority } => {
                 self.freeze_account(*tenant, *account, *authority, *scope)?;

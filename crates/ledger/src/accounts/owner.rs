@@ -7,6 +7,7 @@ use crate::directory::LEVEL_3;
 use crate::history::children::{Family, Parent};
 use crate::ledger::Ledger;
 use crate::model::amount::Currency;
+use crate::model::batch::Request;
 use crate::model::id::{AccountId, TenantId};
 
 /// Whose an account is.
@@ -36,15 +37,15 @@ impl Ledger {
     #[cold]
     pub(crate) fn record_owner(
         &mut self,
-        tenant: TenantId,
+        Request { tenant, command, .. }: &Request,
         account: AccountId,
-        owner: u128,
         currency: Currency,
     ) {
+        let Some(owner) = command.attachments().and_then(|it| it.owner) else { return };
         if self.directory.level() >= LEVEL_3 {
             let mut value = Vec::with_capacity(24);
             codec::put_cold(&OwnerRecord { owner, currency }, &mut value);
-            self.add_child(OwnerRecord::parent(tenant, account), &value);
+            self.add_child(OwnerRecord::parent(*tenant, account), &value);
         }
     }
 }

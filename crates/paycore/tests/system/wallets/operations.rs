@@ -21,6 +21,7 @@ pub(super) struct Scene<'a> {
 }
 
 /// A request that is ready to be sent. Sending it again is a retry.
+#[allow(clippy::large_enum_variant, reason = "a test has only a few")]
 pub(super) enum Call {
     One(Request),
     Batch(Request),
