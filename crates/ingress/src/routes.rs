@@ -19,6 +19,7 @@ use wire::proto::v1::closures_server::ClosuresServer;
 use wire::proto::v1::cluster_server::ClusterServer;
 use wire::proto::v1::credit_applications_server::CreditApplicationsServer;
 use wire::proto::v1::credit_server::CreditServer;
+use wire::proto::v1::credit_servicing_server::CreditServicingServer;
 use wire::proto::v1::customers_server::CustomersServer;
 use wire::proto::v1::directory_server::DirectoryServer;
 use wire::proto::v1::envelopes_server::EnvelopesServer;
@@ -61,6 +62,7 @@ pub(crate) fn others(
         .add_service(ChargesServer::from_arc(api()))
         .add_service(CreditApplicationsServer::from_arc(api()))
         .add_service(CreditServer::from_arc(api()))
+        .add_service(CreditServicingServer::from_arc(api()))
         .add_service(CustomersServer::from_arc(api()))
         .add_service(CardsServer::from_arc(api()))
         .add_service(SecurityServer::from_arc(api()))

@@ -10,6 +10,7 @@ use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
 use ledger::{Input, codec};
 
 use crate::appended::Appended;
+use crate::credit::order::CreditEvent;
 use crate::event::EventKind;
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
 
@@ -245,6 +246,7 @@ impl Leveled for EventKind {
             | Self::EnvelopeCreated { .. }
             | Self::OfferCreated { .. }
             | Self::RepaymentCreated { .. } => LEVEL_FIRST,
+            Self::Credit(CreditEvent::Case(..) | CreditEvent::PastDue { .. }) => LEVEL_3,
             Self::AccountUpdated { .. }
             | Self::Service(_)
             | Self::Credit(_)

@@ -23,6 +23,9 @@ pub(crate) fn owner(order: &Order) -> Option<AccountId> {
         OrderKind::Sub(SubKind::CreditApplication) => {
             credit::application::Body::read(order)?.account
         }
+        OrderKind::Sub(SubKind::PurchaseRefund) => {
+            codec::get_hot::<credit::refund::Body>(&order.body).ok()?.terms.merchant
+        }
         OrderKind::Sub(SubKind::Score) => score::Body::read(&order.body)?.account,
         OrderKind::Sub(SubKind::ServiceAuthorization) => {
             authorization::Body::read(order)?.parties.customer

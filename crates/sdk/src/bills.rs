@@ -102,8 +102,20 @@ impl Client {
     pub async fn summary(
         &self,
         account: AccountId,
-        (since, until): (Time, Time),
+        period: (Time, Time),
     ) -> Result<Summary, Error> {
+        self.summary_with_credit(account, period).await.map(|(summary, _)| summary)
+    }
+
+    /// As [`Self::summary`], with the totals of the account's credit lines, whose purchases do not pass through it.
+    ///
+    /// # Errors
+    /// As [`Self::balance_at`].
+    pub async fn summary_with_credit(
+        &self,
+        account: AccountId,
+        (since, until): (Time, Time),
+    ) -> Result<(Summary, Vec<v1::CreditTotal>), Error> {
         let request = v1::GetSummaryRequest {
             account: account_name(account),
             since_time: Some(timestamp(since)),
@@ -114,7 +126,7 @@ impl Client {
                 client.bills_api().get_summary(request).await
             })
             .await?;
-        Summary::read(&found).ok_or(Error::Unreadable("summary"))
+        Ok((Summary::read(&found).ok_or(Error::Unreadable("summary"))?, found.credit))
     }
 
     /// Streams an account's bill for a completed business day, such as `2026-12-31`. The file is complete once a part

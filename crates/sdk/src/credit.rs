@@ -18,17 +18,20 @@ mod applications;
 mod calls;
 mod instalments;
 mod request;
+mod servicing;
 
 pub use applications::NewApplication;
 pub use calls::minor;
 pub use instalments::Instalments;
 pub use request::CreditRequest;
+pub use servicing::PurchaseRefund;
 pub use wire::convert::credit::LineId;
 pub use wire::proto::v1::{
     CreditActivity, CreditActivityKind, CreditActivityState, CreditAutopay, CreditBill,
-    CreditBillState, CreditDebt, CreditDebtKind, CreditDebts, CreditEventData, CreditInstalmentFee,
-    CreditLine, CreditLineState, CreditMark, CreditMarkKind, CreditPlan, CreditPlanState,
-    CreditQuote, CreditRates, CreditReceipt, CreditReport, DayCount, GetInstalmentQuoteRequest,
-    InstalmentPeriod, InstalmentSchedule,
+    CreditBillPart, CreditBillPartKind, CreditBillState, CreditCase, CreditCaseKind, CreditDebt,
+    CreditDebtKind, CreditDebts, CreditDispute, CreditEventData, CreditInstalmentFee, CreditLine,
+    CreditLineState, CreditMark, CreditMarkKind, CreditPlan, CreditPlanState, CreditQuote,
+    CreditRates, CreditReceipt, CreditReport, CreditRestructuringRequest, CreditTotal, DayCount,
+    GetInstalmentQuoteRequest, InstalmentPeriod, InstalmentSchedule, ItemizedCreditBill,
 };
 pub use wire::proto::v1::{CreditApplication, CreditApplicationReason, CreditApplicationState};

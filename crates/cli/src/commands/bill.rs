@@ -5,11 +5,13 @@ use std::io::Write;
 use std::path::PathBuf;
 
 use clap::{Subcommand, ValueEnum};
+use client::credit::CreditTotal;
 use client::{BillKind, JournalKind, Side, StatementSummary, Time};
 use futures::TryStreamExt;
 use products::BusinessDate;
 use serde::Serialize;
 
+use super::api_view::{field, id};
 use super::context::CliContext;
 use super::repayment::word_of_kind;
 use super::statement::reason;
@@ -95,8 +97,9 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Month(args) => {
             let account = context.account(&args.account)?;
             app::block_on(async {
-                let summary = context.connect().await?.summary(account, args.month).await?;
-                context.screen().show(&SummaryView::new(&summary))
+                let client = context.connect().await?;
+                let (summary, credit) = client.summary_with_credit(account, args.month).await?;
+                context.screen().show(&SummaryView::new(&summary, &credit))
             })
         }
         Command::Download(args) => download(args, &context),
@@ -166,6 +169,17 @@ struct SummaryView {
     opening: Amount,
     closing: Amount,
     lines: Vec<LineView>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    credit: Vec<CreditView>,
+}
+
+/// One kind of activity on one credit line.
+#[derive(Debug, Serialize)]
+struct CreditView {
+    line: String,
+    kind: String,
+    count: u64,
+    amount: Amount,
 }
 
 /// One kind on one side.
@@ -180,7 +194,7 @@ struct LineView {
 }
 
 impl SummaryView {
-    fn new(summary: &StatementSummary) -> Self {
+    fn new(summary: &StatementSummary, credit: &[CreditTotal]) -> Self {
         let amount = |minor| Amount::new(minor, summary.currency);
         let lines = summary.lines.iter().map(|line| LineView {
             kind: match line.kind {
@@ -205,7 +219,13 @@ impl SummaryView {
             amount: amount(line.amount),
         });
         let (opening, closing) = (amount(summary.opening), amount(summary.closing));
-        Self { opening, closing, lines: lines.collect() }
+        let credit = credit.iter().map(|total| CreditView {
+            line: total.line.clone(),
+            kind: field(&transcode::to_json(total), "kind").to_owned(),
+            count: total.count,
+            amount: amount(client::credit::minor(total.amount.as_ref())),
+        });
+        Self { opening, closing, lines: lines.collect(), credit: credit.collect() }
     }
 }
 
@@ -218,6 +238,9 @@ impl Show for SummaryView {
             lines.push(format!("{kind:<10} {sign}{amount} in {count}"));
         }
         lines.push(format!("after      {}", paint.bold(&self.closing.to_string())));
+        for CreditView { line, kind, count, amount } in &self.credit {
+            lines.push(format!("on {}: {kind} {amount} in {count}", id(line)));
+        }
         lines.join("\n")
     }
 }

@@ -6,8 +6,10 @@ mod export;
 pub(super) mod flags;
 mod quote;
 mod read;
+mod refund;
 mod schedule;
 mod send;
+mod servicing;
 mod view;
 
 use app::Invocation;
@@ -31,6 +33,7 @@ enum Command {
     Read(Box<read::Command>),
     #[command(flatten)]
     Application(Box<application::Command>),
+    Refund(Box<refund::Args>),
     Quote(Box<quote::Args>),
 }
 
@@ -41,6 +44,7 @@ impl Args {
             Command::Change(command) => Some(&command.flags().0.line.reach),
             Command::Read(command) => Some(command.reach()),
             Command::Application(command) => Some(command.reach()),
+            Command::Refund(args) => Some(&args.reach),
             Command::Quote(_) => None,
         }
     }
@@ -55,6 +59,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Change(command) => send::run(command, &CliContext::new(around)?),
         Command::Read(command) => command.run(&CliContext::new(around)?),
         Command::Application(command) => command.run(&CliContext::new(around)?),
+        Command::Refund(args) => refund::run(args, &CliContext::new(around)?),
         Command::Quote(args) => quote::run(args, around),
     }
 }

@@ -62,6 +62,23 @@ impl TransferReader<'_> {
         Ok(details)
     }
 
+    /// A transfer that is no longer on its way, and the order that made it.
+    pub(crate) async fn arrived(
+        self,
+        id: TransferId,
+    ) -> Result<(TransferView, Option<OrderId>), Status> {
+        let view = match self.views(&[id]).await?.pop() {
+            Some(view) => Some(view),
+            None => self.view_of_orders(id).await?,
+        };
+        let view = view.ok_or_else(|| status::rejection(&Rejection::TransferNotFound, false))?;
+        if view.state() == LegState::Pending {
+            return Err(status::failure(wire::Failure::PeerBehind, None));
+        }
+        let order = self.order_of(&view.journal).await?;
+        Ok((view, order))
+    }
+
     /// A transfer in which only orders of the tenant have a part, such as a charge that a credit line pays.
     async fn view_of_orders(self, id: TransferId) -> Result<Option<TransferView>, Status> {
         let Some(record) = self.record(id).await? else { return Ok(None) };

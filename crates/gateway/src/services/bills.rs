@@ -20,6 +20,7 @@ use wire::proto::v1;
 use wire::proto::v1::bills_server::Bills;
 
 use super::bill_rows::Layout;
+use super::credit::reads::Reader;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
@@ -138,7 +139,9 @@ impl Api {
         };
         let closing = Some(money(closing.unwrap_or(opening)));
         let (opening, lines) = (Some(money(opening)), sums.into_iter().map(line).collect());
-        Ok(v1::Summary { account, opening, closing, lines })
+        let reader = Reader::of(self, grant.clone(), deadline.into());
+        let credit = reader.totals(&account, (since, until)).await?;
+        Ok(v1::Summary { account, opening, closing, lines, credit })
     }
 
     /// Writes a file of a day that is over. `deadline` covers only the checks before the first part.

@@ -1,6 +1,7 @@
 //! The `Credit` service. [`crate::auth`] keeps the lender's decisions to keys of scope `lender` or `admin`.
 
-mod reads;
+pub(super) mod reads;
+mod servicing;
 
 use products::BusinessDate;
 use products::credit::order::History;

@@ -26,6 +26,8 @@ pub enum SubKind {
     CreditLine = 20,
     /// An application for a credit line. Needs feature level 3.
     CreditApplication = 21,
+    /// The refunds of a credit purchase that has no charge.
+    PurchaseRefund = 25,
     /// A customer's Pay Score.
     Score = 30,
     /// An order that is used first and paid afterwards.
@@ -40,7 +42,7 @@ pub enum SubKind {
 
 impl SubKind {
     /// Every sub-kind.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Bookmark,
         Self::Closure,
         Self::Score,
@@ -50,6 +52,7 @@ impl SubKind {
         Self::ServiceUser,
         Self::CreditLine,
         Self::CreditApplication,
+        Self::PurchaseRefund,
     ];
 }
 
@@ -63,7 +66,7 @@ impl OrderKind {
             Self::Sub(SubKind::ServiceOrder | SubKind::ServiceAuthorization) => {
                 AccountKind::ServiceOrder
             }
-            Self::Sub(SubKind::CreditLine) => AccountKind::CreditLine,
+            Self::Sub(SubKind::CreditLine | SubKind::PurchaseRefund) => AccountKind::CreditLine,
             // None of these holds money.
             Self::Sub(
                 SubKind::Bookmark

@@ -15,3 +15,4 @@ mod ids;
 mod person;
 mod rates;
 mod scene;
+mod servicing;

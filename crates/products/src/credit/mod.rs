@@ -9,6 +9,7 @@ pub mod application;
 mod day_count;
 pub mod line;
 pub mod order;
+pub mod refund;
 mod rounding;
 mod schedule;
 

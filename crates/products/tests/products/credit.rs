@@ -14,6 +14,7 @@ mod messages;
 mod purchases;
 mod rules;
 mod score;
+mod servicing;
 mod timers;
 mod wallets;
 

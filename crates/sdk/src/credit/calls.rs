@@ -9,6 +9,7 @@ use wire::convert::account_name;
 use wire::proto::v1;
 use wire::proto::v1::credit_client::CreditClient;
 use wire::proto::v1::credit_operation::Request;
+use wire::proto::v1::credit_servicing_client::CreditServicingClient;
 
 use super::{CreditRequest, LineId};
 use crate::client::{check_size, each_of, timed};
@@ -32,6 +33,7 @@ impl Client {
         self.insist(|left| {
             Box::pin(async move {
                 let mut api = CreditClient::new(self.transport());
+                let servicing = || CreditServicingClient::new(self.transport());
                 match request.message_with(self.password.reveal()) {
                     Request::Open(it) => api.open_credit_line(timed(it, left)).await,
                     Request::SetLimit(it) => api.set_credit_limit(timed(it, left)).await,
@@ -49,6 +51,21 @@ impl Client {
                     Request::Restructure(it) => api.restructure_credit(timed(it, left)).await,
                     Request::Accelerate(it) => api.accelerate_credit(timed(it, left)).await,
                     Request::WriteOff(it) => api.write_off_credit(timed(it, left)).await,
+                    Request::PayOff(it) => servicing().pay_off_credit(timed(it, left)).await,
+                    Request::Dispute(it) => {
+                        servicing().dispute_credit_purchase(timed(it, left)).await
+                    }
+                    Request::DecideDispute(it) => {
+                        servicing().decide_credit_dispute(timed(it, left)).await
+                    }
+                    Request::RequestRestructuring(it) => {
+                        servicing().request_credit_restructuring(timed(it, left)).await
+                    }
+                    Request::RefuseRestructuring(it) => {
+                        servicing().refuse_credit_restructuring(timed(it, left)).await
+                    }
+                    Request::Correct(it) => servicing().correct_credit(timed(it, left)).await,
+                    Request::SetTerms(it) => servicing().set_credit_terms(timed(it, left)).await,
                 }
             })
         })
@@ -71,7 +88,7 @@ impl Client {
         self.insist_on_each(requests.len(), attempt).await
     }
 
-    /// Quotes a purchase, draw, repayment, conversion, settlement, prepayment or restructuring.
+    /// Quotes a purchase, draw, repayment, conversion, settlement, prepayment, restructuring or pay-off.
     ///
     /// # Errors
     /// The rejection that the line's rules would give. Other requests are refused.

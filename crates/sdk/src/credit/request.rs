@@ -14,7 +14,7 @@ use crate::{Money, new_key};
 /// Without a `card`, money comes from the wallet or goes to it.
 #[derive(Clone, Debug, PartialEq)]
 #[must_use]
-pub struct CreditRequest(Request);
+pub struct CreditRequest(pub(super) Request);
 
 impl CreditRequest {
     /// Opens a line for an approved application. Lender only.
@@ -202,7 +202,8 @@ impl CreditRequest {
         }))
     }
 
-    /// Turns all overdue principal into a plan, and waives penalties. Lender only.
+    /// Turns all overdue principal into a plan, and waives penalties. If the borrower has asked for
+    /// restructuring, it takes all principal. Lender only.
     pub fn restructure(
         line: impl Borrow<LineId>,
         plan: Instalments,
@@ -275,6 +276,13 @@ impl CreditRequest {
             Request::Restructure(it) => &mut it.idempotency_key,
             Request::Accelerate(it) => &mut it.idempotency_key,
             Request::WriteOff(it) => &mut it.idempotency_key,
+            Request::PayOff(it) => &mut it.idempotency_key,
+            Request::Dispute(it) => &mut it.idempotency_key,
+            Request::DecideDispute(it) => &mut it.idempotency_key,
+            Request::RequestRestructuring(it) => &mut it.idempotency_key,
+            Request::RefuseRestructuring(it) => &mut it.idempotency_key,
+            Request::Correct(it) => &mut it.idempotency_key,
+            Request::SetTerms(it) => &mut it.idempotency_key,
         };
         *field = key.into();
         self
@@ -289,6 +297,10 @@ impl CreditRequest {
         let mut message = self.message();
         if let Request::SetAutopay(v1::SetCreditAutopayRequest { password, .. })
         | Request::Close(v1::CloseCreditLineRequest { password, .. })
+        | Request::RequestRestructuring(v1::RequestCreditRestructuringRequest {
+            password,
+            ..
+        })
         | Request::Convert(v1::ConvertCreditRequest { password, .. }) = &mut message
         {
             *password = given;
@@ -306,6 +318,7 @@ impl CreditRequest {
             Request::Settle(it) => (Quoted::Settle, it.name, None, None),
             Request::Prepay(it) => (Quoted::Prepay, it.name, it.amount, None),
             Request::Restructure(it) => (Quoted::Restructure, it.name, it.waiver, it.instalments),
+            Request::PayOff(it) => (Quoted::PayOff, it.name, None, None),
             _ => return v1::GetCreditQuoteRequest::default(),
         };
         let (line, plan) = name.rsplit_once("/plans/").unwrap_or((&name, ""));
@@ -322,6 +335,6 @@ impl CreditRequest {
     }
 }
 
-fn card_id(card: Option<CardId>) -> String {
+pub(super) fn card_id(card: Option<CardId>) -> String {
     card.map(|card| card.to_string()).unwrap_or_default()
 }

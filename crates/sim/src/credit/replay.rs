@@ -164,7 +164,9 @@ impl<'a> Replay<'a> {
             }
             ActivityKind::Refund => (self.model.refund(amount, self.plans.get(&payee).copied()), 0),
             ActivityKind::Repayment => (self.model.repay(amount), of_wallet),
-            ActivityKind::Cancellation | ActivityKind::Conversion => return,
+            ActivityKind::Cancellation | ActivityKind::Conversion | ActivityKind::Correction => {
+                return;
+            }
         };
         self.wallet = self.wallet.saturating_add(credit).saturating_sub(debit);
     }

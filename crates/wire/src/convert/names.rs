@@ -188,7 +188,9 @@ pub fn counter_name(id: AccountId) -> String {
         repayment_name(order.into())
     } else if order.kind() == Some(AccountKind::Charge) {
         charge_name(order.into())
-    } else if products::credit::order::is_line(order) {
+    } else if products::credit::order::is_line(order)
+        || products::credit::refund::is_refund_order(order)
+    {
         // Released clients fail a statement at a collection that they do not know.
         account_name(id)
     } else {

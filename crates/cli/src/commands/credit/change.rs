@@ -186,7 +186,7 @@ pub(super) enum Command {
         #[command(flatten)]
         on: Change,
     },
-    /// Turn overdue principal into instalments (lender only)
+    /// Turn overdue principal into instalments, or all principal if the borrower asked (lender only)
     #[command(
         after_help = "Example:\n  paycore credit restructure acc_lin --periods 6 --waive 20 --quote"
     )]
@@ -211,6 +211,8 @@ pub(super) enum Command {
         #[command(flatten)]
         on: Change,
     },
+    #[command(flatten)]
+    Service(super::servicing::Command),
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -244,6 +246,7 @@ impl Command {
             | Self::Bounce { on, .. }
             | Self::Accelerate { on, .. }
             | Self::WriteOff { on, .. } => (on, false),
+            Self::Service(command) => command.flags(),
         }
     }
 }

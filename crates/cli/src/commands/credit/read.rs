@@ -35,6 +35,23 @@ pub(super) enum Command {
         #[command(flatten)]
         line: Line,
     },
+    /// Show a bill with its items
+    #[command(after_help = "Example:\n  paycore credit bill acc_lin 1")]
+    Bill {
+        /// The bill's number
+        #[arg(index = 2)]
+        number: u32,
+        #[command(flatten)]
+        line: Line,
+    },
+    /// List a line's disputes, requests and corrections, with their reasons
+    #[command(after_help = "Example:\n  paycore credit cases acc_lin")]
+    Cases {
+        #[command(flatten)]
+        page: ListFlags,
+        #[command(flatten)]
+        line: Line,
+    },
     /// Show a plan's schedule and annual rate
     #[command(after_help = "Example:\n  paycore credit plan acc_lin 1")]
     Plan {
@@ -93,6 +110,8 @@ impl Command {
         match self {
             Self::Show { line }
             | Self::Bills { line, .. }
+            | Self::Bill { line, .. }
+            | Self::Cases { line, .. }
             | Self::Plan { line, .. }
             | Self::Statement { line, .. }
             | Self::Record { line, .. } => &line.reach,
@@ -120,6 +139,16 @@ impl Command {
                 let line = line.id(context)?;
                 let page = ask(context, async |it| it.credit_bills(line, &page.query()).await)?;
                 ListFlags::show(screen, &page, view::BILLS, view::bill_row)
+            }
+            Self::Bill { number, line } => {
+                let line = line.id(context)?;
+                let bill = ask(context, async |it| it.credit_bill(line, *number).await)?;
+                screen.show(&view::itemized(&bill))
+            }
+            Self::Cases { page, line } => {
+                let line = line.id(context)?;
+                let page = ask(context, async |it| it.credit_cases(line, &page.query()).await)?;
+                ListFlags::show(screen, &page, view::CASES, view::case_row)
             }
             Self::Statement { page, line } => {
                 let line = line.id(context)?;

@@ -7,7 +7,7 @@ use client::{CardId, Client, Currency, Error, Freshness};
 use super::change::{Command, Part};
 use super::flags::Card;
 use super::read::ask;
-use super::view;
+use super::{servicing, view};
 use crate::commands::card;
 use crate::commands::context::{CliContext, READ_BACK_MAX, read_money, told};
 use crate::commands::views::Done;
@@ -26,6 +26,7 @@ pub(super) fn run(command: &Command, context: &CliContext<'_>) -> Result<(), Fai
         Command::Autopay { password, .. }
         | Command::Convert { password, .. }
         | Command::Close { password, .. }
+        | Command::Service(servicing::Command::RequestRestructuring { password, .. })
             if !is_quote =>
         {
             password.read(context)?
@@ -116,10 +117,11 @@ fn request(
         }
         Command::Accelerate { .. } => CreditRequest::accelerate(line),
         Command::WriteOff { .. } => CreditRequest::write_off(line),
+        Command::Service(command) => command.request(line, currency, context)?,
     })
 }
 
-fn bound_card(
+pub(super) fn bound_card(
     card: &Card,
     line: &LineId,
     context: &CliContext<'_>,

@@ -2,8 +2,9 @@
 
 use app::output::{Paint, Show};
 use client::credit::{
-    CreditActivity, CreditBill, CreditDebts, CreditLine, CreditMark, CreditPlan, CreditQuote,
-    CreditRates, CreditReceipt, InstalmentPeriod, InstalmentSchedule, minor,
+    CreditActivity, CreditBill, CreditCase, CreditDebts, CreditLine, CreditMark, CreditPlan,
+    CreditQuote, CreditRates, CreditReceipt, InstalmentPeriod, InstalmentSchedule,
+    ItemizedCreditBill, minor,
 };
 use comfy_table::{CellAlignment, Table, presets};
 use rust_decimal::Decimal;
@@ -28,6 +29,7 @@ pub(super) const BILLS: [&str; 10] = [
     "state",
 ];
 pub(super) const ACTIVITIES: [&str; 6] = ["date", "id", "kind", "amount", "state", "details"];
+pub(super) const CASES: [&str; 4] = ["date", "case", "amount", "details"];
 pub(super) const MARKS: [&str; 5] = ["date", "id", "mark", "amount", "details"];
 
 pub(super) fn line(line: &CreditLine) -> View {
@@ -58,6 +60,14 @@ pub(super) fn line(line: &CreditLine) -> View {
         ("bill", format!("{}: {left}, due {}", bill.number, bill.due_date))
     }));
     rows.extend(line.pending.iter().map(|activity| ("waiting", brief(activity))));
+    rows.extend(line.disputes.iter().map(|it| {
+        let (purchase, amount) = (id(&it.purchase), money(&it.amount));
+        ("disputed", format!("{amount} of {purchase}, to be decided by {}", it.decide_date))
+    }));
+    rows.extend(line.restructuring_request.iter().map(|it| {
+        ("asked for", format!("{} periods, to be answered by {}", it.periods, it.decide_date))
+    }));
+    rows.push(("moving to", numbered("billing day", line.coming_bill_day)));
     rows.retain(|(_, text)| !text.is_empty());
     let rows: Vec<_> = rows.iter().map(|(label, text)| format!("  {label:<10} {text}")).collect();
     View { json, text: format!("{}\n{}", summary(line), rows.join("\n")) }
@@ -180,6 +190,40 @@ pub(super) fn mark_row(mark: &CreditMark) -> (Value, [String; 5]) {
         money(&mark.amount),
         details,
     ];
+    (json, cells)
+}
+
+pub(super) fn itemized(it: &ItemizedCreditBill) -> View {
+    let bill = it.bill.clone().unwrap_or_default();
+    let (_, [number, issued, due, .., total, minimum, unpaid, state]) = bill_row(&bill);
+    let parts = it.parts.iter().map(|part| {
+        let kind = word(&to_json(part), "kind");
+        [joined([kind, numbered("plan", part.plan)]), money(&part.amount)]
+    });
+    let sums = [("total", total), ("minimum", minimum), ("unpaid", unpaid)];
+    let sums = sums.map(|(label, amount)| [label.to_owned(), amount]);
+    let mut lines = vec![format!("bill {number} of {issued} · due {due} · {state}")];
+    if it.has_earlier_activities {
+        lines.push("earlier activities are in `paycore credit statement`".to_owned());
+    }
+    if !it.activities.is_empty() {
+        lines.push(table(ACTIVITIES, it.activities.iter().map(|it| activity_row(it).1)) + "\n");
+    }
+    lines.push(table(["billed", "amount"], parts.chain(sums)));
+    View { json: to_json(it), text: lines.join("\n") }
+}
+
+pub(super) fn case_row(case: &CreditCase) -> (Value, [String; 4]) {
+    let json = to_json(case);
+    let rate = |ppm: u32| format!("{}% a day", Decimal::new(ppm.into(), 4).normalize());
+    let details = joined([
+        id(&case.purchase).to_owned(),
+        numbered("periods", case.periods),
+        case.daily_interest_ppm.map(rate).unwrap_or_default(),
+        numbered("day", case.bill_day),
+        case.reason.clone(),
+    ]);
+    let cells = [case.date.clone(), word(&json, "kind"), money(&case.amount), details];
     (json, cells)
 }
 

@@ -16,8 +16,14 @@ const TYPES: &[(&str, &str)] = &[
     ("credit_application", "assessing granted referred refused"),
     (
         "credit_bill",
-        "issued due_soon autopay_missed overdue paid minimum_paid settled converted merged written_off",
+        "issued due_soon autopay_missed overdue paid minimum_paid settled converted merged written_off disputed",
     ),
+    (
+        "credit_case",
+        "disputed dispute_upheld dispute_rejected dispute_refunded restructuring_requested restructuring_granted \
+         restructuring_refused waived credited settled_for_less fraud reclaimed rate_set bill_day_set",
+    ),
+    ("credit_correction", "done"),
     (
         "credit_line",
         "opened limit_set autopay_set suspended frozen reactivated accelerated written_off closed_with_debt closed mark_amended",

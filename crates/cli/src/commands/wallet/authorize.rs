@@ -113,7 +113,7 @@ fn payment(
     let card =
         |name| app::block_on(async { card::find(&context.connect().await?, payer, name).await });
     let is_name = payee.contains(['/', ':'])
-        || ["chg_", "card_", "rep_"].iter().any(|prefix| payee.starts_with(prefix));
+        || ["chg_", "card_", "rep_", "tr_"].iter().any(|prefix| payee.starts_with(prefix));
     let payment = match payee.split_once(':') {
         Some(("card", name)) => AuthorizedPayment::to(card(name)?, amount),
         Some(("credit", product)) => AuthorizedPayment::to(LineId::new(payer, product), amount),

@@ -2,10 +2,12 @@
 //!
 //! A shard does not check the tenant of child records, so every read begins with the line itself.
 
+mod statements;
+
 use futures::{StreamExt, TryStreamExt, stream};
 use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::lists::Window;
-use ledger::{Child, ChildScan, Direction, OrderId, Rejection, Sequence};
+use ledger::{Child, ChildScan, Currency, Direction, OrderId, Rejection, Sequence};
 use products::credit::line::Record;
 use products::credit::order::{Dated, History, line_ids};
 use prost::Message;
@@ -33,7 +35,7 @@ const AMENDMENTS_MAX: u16 = 1_000;
 const READS_AT_ONCE: usize = 16;
 
 /// One authenticated read.
-pub(super) struct Reader<'a> {
+pub(in crate::services) struct Reader<'a> {
     api: &'a Api,
     grant: Grant,
     caller: Caller,
@@ -44,7 +46,8 @@ impl<'a> Reader<'a> {
         api.authorize_read(call).map(|(grant, caller)| Self { api, grant, caller })
     }
 
-    pub(super) const fn of(api: &'a Api, grant: Grant, caller: Caller) -> Self {
+    /// For a call that is authorized already.
+    pub(in crate::services) const fn of(api: &'a Api, grant: Grant, caller: Caller) -> Self {
         Self { api, grant, caller }
     }
 
@@ -140,6 +143,12 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) async fn debts(&self, account: &str) -> Result<v1::CreditDebts, Status> {
+        let (lines, currency) = self.lines_of(account).await?;
+        Ok(credit::debts(&lines, currency))
+    }
+
+    /// All lines of a wallet, and its currency.
+    async fn lines_of(&self, account: &str) -> Result<(Vec<LineView>, Currency), Status> {
         let context = self.context();
         let account = named_account("account", account, context).map_err(refused)?;
         let (wallet, _) =
@@ -150,8 +159,7 @@ impl<'a> Reader<'a> {
         let reads = stream::iter(ids).map(|id| self.order(id, wallet.available()));
         let mut lines: Vec<_> = reads.buffered(READS_AT_ONCE).collect().await;
         lines.retain(|line| !line.as_ref().is_err_and(|why| why.code() == Code::NotFound));
-        let lines: Vec<_> = lines.into_iter().collect::<Result<_, _>>()?;
-        Ok(credit::debts(&lines, wallet.currency))
+        Ok((lines.into_iter().collect::<Result<_, _>>()?, wallet.currency))
     }
 
     pub(super) async fn lines(

@@ -117,8 +117,18 @@ impl Line {
                 bill.grace_penalised = bill.grace_penalised.saturating_add(at_risk);
             }
         }
-        self.accrue_on(bearing.saturating_mul(days), penalised.saturating_mul(days));
-        self.accrue_on(in_grace, 0);
+        if self.has_old_rates() {
+            let current = self.current_bill().map(|bill| bill.number);
+            let items = self.debts.iter().map(|(item, _)| item);
+            let daily_in_grace: Vec<_> = items
+                .filter(|it| Some(it.bill) == current && it.kind.is_principal() && is_daily(*it))
+                .collect();
+            self.accrue_at_old_rates(days);
+            self.accrue_interest_of(in_grace, |item| daily_in_grace.contains(&item));
+        } else {
+            self.accrue_on(bearing.saturating_mul(days), penalised.saturating_mul(days));
+            self.accrue_on(in_grace, 0);
+        }
         self.cost.lend(self.receivables().principal, days);
         for (number, plan) in &mut self.plans {
             // Principal that is charged daily earns no room for other charges.

@@ -80,7 +80,7 @@ impl Outcome {
     /// `carried` is the part of the bill that bears no late fee.
     pub(super) fn fall_overdue(&mut self, bill: Bill, carried: u64) {
         let line = &mut self.line;
-        line.accrue_on(bill.grace, bill.grace_penalised);
+        line.accrue_grace(bill, bill.grace_penalised);
         if let Some(current) = line.bills.last_mut() {
             current.ladder = Some(0);
         }
@@ -117,6 +117,9 @@ impl Outcome {
 
     /// Ends the overdue bills, and returns their principal for a plan.
     pub(super) fn restructure(&mut self, mut waiver: u64) -> Result<u64, Refusal> {
+        if let Some(principal) = self.grant_request(waiver) {
+            return Ok(principal);
+        }
         self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
         self.post_accrued();
         let waived = self.line.debts.take(&mut waiver, |item| item.kind == Kind::Penalty);
@@ -146,6 +149,14 @@ impl Outcome {
 
     pub(super) fn write_off(&mut self) -> Result<(), Refusal> {
         self.line.oldest_overdue().ok_or(NOT_OVERDUE)?;
+        let lost = self.charge_off();
+        self.mark(Mark::WrittenOff(lost));
+        self.close();
+        Ok(())
+    }
+
+    /// Books all debt as an expense, and keeps the claim. Returns the amount.
+    pub(super) fn charge_off(&mut self) -> u64 {
         self.post_accrued();
         let lost: Receivables = self.line.debts.take_all(|_| true).into_iter().collect();
         self.post_paid(Account::Expense, lost);
@@ -156,8 +167,6 @@ impl Outcome {
         for plan in self.line.plans.values_mut() {
             plan.end = PlanEnd::WrittenOff;
         }
-        self.mark(Mark::WrittenOff(lost.total()));
-        self.close();
-        Ok(())
+        lost.total()
     }
 }

@@ -97,6 +97,7 @@ impl Outcome {
         let number = self.line.cycle;
         self.post_accrued_to(number);
         self.bill_periods();
+        self.withhold_disputed(true);
         let line = &mut self.line;
         let billed = line.debts.sum(|item| item.bill == number);
         if billed == 0 {
@@ -127,6 +128,7 @@ impl Outcome {
         let minimum = billed.total().saturating_add(past_due).saturating_sub(deferrable);
         self.events.push(Event::Billed(number));
         self.records.push(Record::Bill(Statement { number, due, billed, past_due, minimum }));
+        self.record_parts(number);
     }
 
     pub(super) fn merge_oldest_bills(&mut self) {
@@ -172,9 +174,10 @@ impl Outcome {
                 cycle,
             );
         } else if bill.unpaid_minimum(&line.debts) == 0 {
-            line.accrue_on(bill.grace, 0);
-            for (_, amount) in line.debts.take_all(|item| item.bill == bill.number) {
-                line.debts.add(Kind::Revolving.on(cycle), amount);
+            line.accrue_grace(bill, 0);
+            for (item, amount) in line.debts.take_all(|item| item.bill == bill.number) {
+                line.debts
+                    .add(Item { plan: item.rate_mark(), ..Kind::Revolving.on(cycle) }, amount);
             }
             let end = if arrears.is_some() { BillEnd::Merged } else { BillEnd::MinimumPaid };
             self.end_bill(bill.number, end, cycle);

@@ -71,11 +71,13 @@ impl Line {
         for (account, part) in paid.by_account().into_iter().chain(rest) {
             next.post(account, Account::BankInbound, part);
         }
-        next.restore(&Courses {
-            before,
-            unpaid: before.left_until(self.today),
-            paid: after.left_until(self.today),
+        let [unpaid, paid] = [before, after].map(|line| {
+            let mut course = line.left_until(self.today);
+            course.keep_rate_apart_from(self.options.interest_ppm());
+            course
         });
+        next.line.keep_plan_rates_of(&unpaid);
+        next.restore(&Courses { before, unpaid, paid });
         next.adjust_income(self, bounced);
         let line = &mut next.line;
         line.written_off = line.written_off.saturating_add(recovered);
@@ -321,9 +323,12 @@ impl Line {
     fn put_back(&mut self, place: Place, item: Item, amount: u64) {
         let plan = item.plan.filter(|number| self.plans.contains_key(number));
         let bill = self.number_at(place).filter(|bill| *bill != FUTURE || plan.is_some());
+        let mark = item.rate_mark();
         let item = match bill {
-            Some(bill) => Item { bill, plan, ..item },
-            None if item.kind.is_principal() => Kind::Revolving.on(self.cycle),
+            Some(bill) => Item { bill, plan: plan.or(mark), ..item },
+            None if item.kind.is_principal() => {
+                Item { plan: mark, ..Kind::Revolving.on(self.cycle) }
+            }
             None => Item { bill: self.oldest_overdue().unwrap_or(self.cycle), plan, ..item },
         };
         self.debts.add(item, amount);

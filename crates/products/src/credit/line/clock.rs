@@ -50,11 +50,12 @@ impl Line {
         next.judge_bill(date);
         next.line.accrue(1);
         next.climb_ladder();
-        if date == self.next_bill {
+        next.line.move_bill_day();
+        if date == next.line.next_bill {
             next.issue_bill();
         }
-        if date >= self.next_bill {
-            next.line.next_bill = day_after(date, self.bill_day);
+        if date >= next.line.next_bill {
+            next.line.next_bill = day_after(date, next.line.bill_day);
         }
         next.announce();
         next.finish(self)

@@ -14,6 +14,7 @@ use bincode::{Decode, Encode};
 use super::Line;
 use super::billing::Rest;
 use super::plan::{Details, Plan};
+use super::servicing::Servicing;
 
 /// The fields of level 3. They keep their default values at level 2.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -30,6 +31,7 @@ pub(crate) struct Level3 {
     pub(super) rest: Rest,
     /// The plans that were made of earlier purchases. Any refund may be for one of those.
     pub(super) converted: Vec<u32>,
+    pub(super) servicing: Servicing,
 }
 
 /// Holds the fields in a line, and takes no bytes there.

@@ -45,6 +45,8 @@ pub enum Operation {
     WriteOff,
     /// Closes the credit service.
     Close,
+    /// Repays everything, plans included.
+    PayOff(Funds),
 }
 
 /// A lender's decision.
@@ -136,6 +138,7 @@ impl Line {
             Operation::Accelerate => next.accelerate()?,
             Operation::WriteOff => next.write_off()?,
             Operation::Close => next.close(),
+            Operation::PayOff(funds) => next.pay_off(funds)?,
         }
         Ok(next.finish(self))
     }

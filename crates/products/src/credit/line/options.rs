@@ -151,6 +151,11 @@ impl Options {
         self.capped(self.daily_interest)
     }
 
+    /// The highest daily interest that the cost cap does not cut.
+    pub(super) fn interest_ppm_max(&self) -> u32 {
+        self.capped(ppm(u32::try_from(DAILY_PPM_MAX).unwrap_or(0)))
+    }
+
     pub(super) fn penalty_ppm(&self) -> u32 {
         match self.late_charge {
             LateCharge::Daily(rate) | LateCharge::DailyOnMinimum(rate) => self.capped(rate),

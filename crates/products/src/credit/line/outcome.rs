@@ -109,6 +109,7 @@ impl Outcome {
 
     /// Ends the bills and plans that have nothing left, whichever rule emptied them.
     pub(super) fn finish(mut self, before: &Line) -> Self {
+        self.tidy_servicing();
         let has_arrears = self.line.is_level_3() && self.line.past_due() > 0;
         let Line { bills, plans, debts, holds, level_3, .. } = &mut self.line;
         for bill in bills.extract_if(.., |bill| bill.unpaid(debts) == 0) {

@@ -31,6 +31,7 @@ impl Line {
         let mut next = Self::open(options, bill_day, grant, today)?;
         (next.line.cycle, next.line.last_plan) = (self.cycle, self.last_plan);
         next.line.upgrade();
+        next.line.keep_cases_of(self);
         Ok(next)
     }
 

@@ -252,6 +252,9 @@ impl Outcome {
     pub(super) fn start_plan(&mut self, request: PlanRequest) -> Result<(), Refusal> {
         let PlanRequest { financed, periods, pricing } = request;
         within("periods", periods.into(), 1, PERIODS_MAX.into())?;
+        if matches!(financed, Financed::Arrears(_)) {
+            self.make_room_to_restructure();
+        }
         require(self.line.plans.len() < PLANS_MAX, Refusal::TooManyPlans)?;
         let was_quoted_earlier = matches!(financed, Financed::New(.., Some(hold)) if self.line.level_3.earlier_holds.contains(&hold));
         let is_dated = self.line.is_level_3() && !was_quoted_earlier;
@@ -313,13 +316,12 @@ impl Outcome {
             }
             Financed::Unbilled(amount) => {
                 line.check_active()?;
-                let purchases = Kind::Purchase.on(line.cycle);
-                require(
-                    line.debts.of(purchases) > 0,
-                    Refusal::Missing(Missing::Debt("unbilled purchase")),
-                )?;
-                within("amount", amount, 1, line.debts.of(purchases))?;
-                line.debts.reduce(purchases, amount);
+                let cycle = line.cycle;
+                let is_unbilled = |item: Item| (item.bill, item.kind) == (cycle, Kind::Purchase);
+                let unbilled = line.debts.sum(is_unbilled);
+                require(unbilled > 0, Refusal::Missing(Missing::Debt("unbilled purchase")))?;
+                within("amount", amount, 1, unbilled)?;
+                line.debts.take(&mut { amount }, is_unbilled);
                 Ok(amount)
             }
             Financed::Bill => {

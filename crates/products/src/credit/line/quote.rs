@@ -20,6 +20,8 @@ pub enum Debt {
     Plan(u32),
     /// Written off.
     WrittenOff,
+    /// Withheld by an open dispute.
+    Disputed,
 }
 
 /// The part of a debt that bears one rate.
@@ -44,7 +46,9 @@ impl Line {
             let mut annual_ppm = self.daily_ppm(item).saturating_mul(365);
             let mut debt =
                 if item.bill == self.cycle { Debt::Unbilled } else { Debt::Bill(item.bill) };
-            if let (FUTURE, Some(number)) = (item.bill, item.plan) {
+            if item.is_disputed() {
+                debt = Debt::Disputed;
+            } else if let (FUTURE, Some(number)) = (item.bill, item.plan) {
                 debt = Debt::Plan(number);
                 annual_ppm = self.plans.get(&number).map_or(0, |plan| plan.annual_ppm);
                 amount = posted.line.with_settlement(number, amount);
@@ -80,7 +84,7 @@ impl Line {
         } else if has_penalty && self.is_overdue(item.bill) {
             self.options.penalty_ppm()
         } else {
-            self.options.interest_ppm()
+            self.interest_ppm_of(item)
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use super::{Funds, Grant, Receivables};
+use super::{BillPart, Case, Funds, Grant, Receivables};
 use crate::BusinessDate;
 use crate::credit::Period;
 
@@ -21,6 +21,10 @@ pub enum Record {
     Repaid(Receipt),
     /// An entry in the credit record.
     Credit(Mark),
+    /// What the bill with this number is made of.
+    BillParts(u32, Vec<BillPart>),
+    /// A dispute, a request or a correction.
+    Case(Case),
 }
 
 /// A bill as issued 账单.
@@ -53,6 +57,8 @@ pub enum BillEnd {
     Merged,
     /// Written off.
     WrittenOff,
+    /// All that was left of it is withheld by a dispute.
+    Disputed,
 }
 
 /// How a plan ended.
@@ -110,4 +116,8 @@ pub enum Mark {
     Closed,
     /// An earlier mark was withdrawn or corrected.
     Amended(crate::credit::order::Amendment),
+    /// The debt was settled, and this much of it forgiven.
+    SettledForLess(u64),
+    /// This much was written off as fraud, with no claim on the borrower.
+    Fraud(u64),
 }

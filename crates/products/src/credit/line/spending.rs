@@ -9,7 +9,7 @@
 
 use ledger::Plant;
 
-use super::debts::Kind;
+use super::debts::{Item, Kind};
 use super::refusal::{require, within};
 use super::{
     Account, Funds, Grant, LIMIT_MAX, Line, Mark, Missing, Outcome, Refusal, Spending, Status,
@@ -114,11 +114,12 @@ impl Outcome {
 
     pub(super) fn cancel_draw(&mut self, amount: u64) -> Result<(), Refusal> {
         let line = &mut self.line;
-        let cash = Kind::Cash.on(line.cycle);
-        let most = line.drawn_today.min(line.debts.of(cash));
+        let cycle = line.cycle;
+        let is_cash = |item: Item| (item.bill, item.kind) == (cycle, Kind::Cash);
+        let most = line.drawn_today.min(line.debts.sum(is_cash));
         require(most > 0, Refusal::Missing(Missing::DrawToday))?;
         within("amount", amount, 1, most)?;
-        line.debts.reduce(cash, amount);
+        line.debts.take(&mut { amount }, is_cash);
         line.drawn_today = most.saturating_sub(amount);
         self.post(Account::Wallet, Account::Principal, amount);
         Ok(())

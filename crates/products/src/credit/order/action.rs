@@ -3,8 +3,8 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency, Time, codec};
 
-use super::ActivityId;
 use super::body::encode;
+use super::{ActivityId, Servicing};
 use crate::credit::line::{
     Allocation, Autopay, Financed, Funds, Operation, PlanRequest, Prepayment, Pricing, Spending,
 };
@@ -151,6 +151,8 @@ pub enum Action {
         /// Why.
         reason: String,
     },
+    /// Pays off, disputes, asks for restructuring, or corrects.
+    Service(Servicing),
 }
 
 impl Terms {
@@ -215,6 +217,7 @@ impl Action {
             Self::Restructure { waiver, plan } => plan.of(Financed::Arrears(waiver)),
             Self::Accelerate => Operation::Accelerate,
             Self::WriteOff => Operation::WriteOff,
+            Self::Service(ref request) => return request.operation(),
             Self::SetLimit { .. } | Self::Bounce(_) | Self::AmendMark { .. } => return None,
         })
     }
@@ -248,6 +251,7 @@ impl Action {
                 );
                 Some(format!("{change} the mark {}: {reason}", super::mark_id(*mark)))
             }
+            Self::Service(request) => request.lenders_decision(),
             Self::Accelerate => Some("accelerated the plans".to_owned()),
             Self::WriteOff => Some("wrote off the debt".to_owned()),
             Self::Pay(Purchase { plan, .. }) | Self::Draw { plan, .. } => priced(plan.as_ref()?),

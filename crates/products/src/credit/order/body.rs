@@ -90,7 +90,8 @@ impl Body {
 
     /// Makes the line follow the rules of a feature level.
     pub fn upgrade(&mut self, level: u32) {
-        if level >= LEVEL_3 {
+        if level >= LEVEL_3 && !self.line.is_level_3() {
+            self.line.note_unknown_refunds(self.used_on);
             self.line.upgrade();
         }
     }

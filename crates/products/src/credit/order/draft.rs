@@ -95,17 +95,21 @@ impl<'a> Draft<'a> {
     }
 
     /// Commits the outcome of an activity, and records the activity as done.
-    pub(super) fn complete(&mut self, mut activity: Activity, outcome: Outcome, route: Route) {
+    pub(super) fn complete(&mut self, mut activity: Activity, mut outcome: Outcome, route: Route) {
         activity.date = outcome.line.today();
         self.body.used_on = Some(activity.date);
         self.body.has_paid |=
             matches!(activity.kind, ActivityKind::Repayment | ActivityKind::Refund);
+        let refunder = self.refunder(&activity);
+        if let Some(refunder) = refunder.filter(|_| activity.kind == ActivityKind::Purchase) {
+            outcome.line.note_purchase(refunder.to_u128());
+        }
         for record in &outcome.records {
             if let Record::Repaid(receipt) = *record {
                 activity.receipt = Some(receipt);
             } else if let (Record::Schedule(plan, _), None) = (record, activity.plan) {
                 activity.plan = Some(*plan);
-                self.body.plan_payees.extend(activity.payee.map(|payee| (*plan, payee)));
+                self.body.plan_payees.extend(refunder.map(|refunder| (*plan, refunder)));
             }
         }
         if self.body.line.is_level_3() && activity.card.is_some() && activity.receipt.is_some() {
@@ -164,6 +168,12 @@ impl<'a> Draft<'a> {
                 (History::Marks, Some(CreditEvent::WrittenOff(minor)))
             }
             Record::Credit(_) => (History::Marks, None),
+            Record::BillParts(bill, _) => (History::BillParts(bill), None),
+            Record::Case(ref case) => {
+                let about = case.kind.purchase().map(History::Dispute);
+                self.effects.extend(about.map(|it| it.child(self.order.id, &case.kind)));
+                (History::Cases, Some(CreditEvent::Case(case.kind, case.amount)))
+            }
         };
         let dated = Dated { date: self.body.line.today(), record, decision };
         self.effects.push(history.child(self.order.id, &dated));
@@ -182,7 +192,11 @@ impl<'a> Draft<'a> {
                 if let Some(overdue) = open(bill).filter(|_| day == 1) {
                     self.note_bill(overdue.unpaid);
                 }
-                self.report(CreditEvent::Overdue { bill, day });
+                self.report(if self.body.line.is_level_3() {
+                    CreditEvent::PastDue { bill, day, amount: self.body.line.arrears() }
+                } else {
+                    CreditEvent::Overdue { bill, day }
+                });
             }
             Event::AutopayDue(bill, minor) => self.autopay(bill, minor),
             // The bill's record has announced it, and the fee went with its payment.

@@ -4,7 +4,7 @@ use bincode::{Decode, Encode};
 
 use super::{ActivityId, ActivityKind, ActivityState};
 use crate::BusinessDate;
-use crate::credit::line::{Autopay, BillEnd, PlanEnd, Statement, Status};
+use crate::credit::line::{Autopay, BillEnd, CaseKind, PlanEnd, Statement, Status};
 
 /// A change to a credit line. Amounts are minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -74,4 +74,15 @@ pub enum CreditEvent {
     },
     /// A mark of the credit record was amended. From feature level 3.
     MarkAmended,
+    /// A dispute, a request or a correction, with the debt concerned.
+    Case(CaseKind, u64),
+    /// Replaces [`Self::Overdue`] from level 3 on.
+    PastDue {
+        /// The bill's number.
+        bill: u32,
+        /// The step: day 1, 3, 7, 30 or 90.
+        day: u8,
+        /// What clears the line's arrears on that day.
+        amount: u64,
+    },
 }

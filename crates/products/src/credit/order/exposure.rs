@@ -104,7 +104,7 @@ impl<'a> Draft<'a> {
         // A line that was written off at level 2 takes no step by itself, so it joins its person's group here.
         for (id, body) in others.0.iter_mut().filter(|_| self.body.line.is_level_3()) {
             if !body.line.is_level_3() && body.is_in_arrears() {
-                body.line.upgrade();
+                body.upgrade(ledger::directory::LEVEL_3);
                 self.effects.push(Effect::Rewrite(*id, body.stored()));
             }
         }

@@ -24,6 +24,12 @@ pub enum History {
     Activity(ActivityId),
     /// A copy of the marks that amend others: [`Dated`].
     Amendments,
+    /// Disputes, requests and corrections: [`Dated`].
+    Cases,
+    /// How far the dispute of this purchase is: [`crate::credit::line::CaseKind`].
+    Dispute(TransferId),
+    /// The parts of the bill with this number: [`Dated`].
+    BillParts(u32),
 }
 
 impl History {
@@ -37,6 +43,9 @@ impl History {
             Self::Activities => Family(113),
             Self::Amendments => Family(119),
             Self::Activity(id) => return Parent::named(Family(114), &(line, id)),
+            Self::Cases => Family(120),
+            Self::Dispute(purchase) => return Parent::named(Family(121), &(line, purchase)),
+            Self::BillParts(number) => return Parent::named(Family(122), &(line, number)),
         };
         Parent { family, owner: line.to_u128() }
     }
@@ -119,6 +128,8 @@ pub enum ActivityKind {
     Repayment,
     /// Turns debt into a plan.
     Conversion,
+    /// The lender gives up debt.
+    Correction,
 }
 
 /// How far an activity is.

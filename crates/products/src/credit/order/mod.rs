@@ -25,6 +25,7 @@ mod person;
 mod product;
 mod rejection;
 mod requests;
+mod servicing;
 mod timers;
 mod withdrawal;
 
@@ -38,3 +39,4 @@ pub use message::{Collected, Message};
 pub use pending::{BANK_WAIT_MS, PENDING_MAX};
 pub(crate) use product::CreditLines;
 pub use product::{LINES, is_line, list_state};
+pub use servicing::Servicing;

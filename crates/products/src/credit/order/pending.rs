@@ -180,21 +180,29 @@ impl Draft<'_> {
     /// Takes a refund out of credit clearing. Its charge has checked that it stays within the purchase.
     pub(super) fn refund(&mut self, id: ActivityId, charge: AccountId, minor: u64) {
         let payee = Some(charge);
-        if let Some(purchase) = self.body.pending.iter_mut().find(|it| it.activity.payee == payee) {
+        let place = self.body.pending.iter().position(|it| self.refunder(&it.activity) == payee);
+        if let Some(purchase) = place.and_then(|place| self.body.pending.get_mut(place)) {
             let (_, sum) = purchase.early_refunds.get_or_insert((id, 0));
             *sum = sum.saturating_add(minor);
             return;
         }
         let plan = self.body.plan_payees.iter().find(|(_, paid)| **paid == charge);
         let plan = plan.map(|(number, _)| *number);
-        if let Ok(outcome) = self.preview(Operation::Refund(minor, plan)) {
+        let outcome = if self.body.line.is_level_3() {
+            self.body.line.take_refund(charge.to_u128(), minor, plan)
+        } else {
+            self.preview(Operation::Refund(minor, plan))
+        };
+        if let Ok(outcome) = outcome {
             let activity = Activity::new(id, ActivityKind::Refund, self.today(), minor);
             self.complete(Activity { payee, plan, ..activity }, outcome, Route::Direct);
         }
     }
 
     fn book_early_refunds(&mut self, purchase: &Pending) {
-        if let Some(((id, minor), charge)) = purchase.early_refunds.zip(purchase.activity.payee) {
+        if let Some(((id, minor), charge)) =
+            purchase.early_refunds.zip(self.refunder(&purchase.activity))
+        {
             self.refund(id, charge, minor);
         }
     }

@@ -15,6 +15,7 @@ use super::draft::Draft;
 use super::exposure::lines_of_person;
 use super::{Action, ActivityId, Body, History, Message, Terms, line_ids};
 use crate::credit::line::Status;
+use crate::credit::refund::is_refund_order;
 use crate::score::CreditMessage;
 use crate::{BusinessDate, Rate};
 
@@ -90,7 +91,11 @@ impl Product for CreditLines {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        if matches!(action(input), Some(Action::AmendMark { .. })) { LEVEL_3 } else { LEVEL_2 }
+        if matches!(action(input), Some(Action::AmendMark { .. } | Action::Service(_))) {
+            LEVEL_3
+        } else {
+            LEVEL_2
+        }
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
@@ -103,6 +108,8 @@ impl Product for CreditLines {
         if let Some(Action::Bounce(id)) = action(input) {
             each(History::Activity(id).parent(order));
             snapshots(order, id).into_iter().for_each(each);
+        } else if let Some(Action::Service(request)) = action(input) {
+            request.reads(order).into_iter().flatten().for_each(each);
         }
     }
 
@@ -119,10 +126,11 @@ impl Product for CreditLines {
         Some(|directory, tenant, account| line_ids(directory, tenant, account).collect())
     }
 
-    /// Debt keeps the wallet open, even if it is written off.
+    /// Debt keeps the wallet open, even if it is written off. So does a dispute.
     fn links(&self, order: &Order) -> Links {
         let owes = |Body { line, pending, .. }: &Body| {
-            line.receivables().total() > 0 || line.written_off() > 0 || !pending.is_empty()
+            let is_waiting = !(pending.is_empty() && line.disputes().is_empty());
+            line.receivables().total() > 0 || line.written_off() > 0 || is_waiting
         };
         let Some(body) = Body::read(order) else { return Links::default() };
         let is_watched = body.line.is_level_3() && body.is_in_arrears();
@@ -162,7 +170,7 @@ fn receive(
     present: Present<'_>,
 ) -> Result<(), Rejection> {
     draft.catch_up();
-    if from.kind() == Some(AccountKind::Charge) {
+    if from.kind() == Some(AccountKind::Charge) || is_refund_order(from) {
         let amount: Amount = decode(message)?;
         draft.journal.is_refund = draft.journal.drawn() == 0;
         draft.refund(ActivityId::Request(present.transfer()), from.payee(), amount.minor());

@@ -10,8 +10,12 @@ use super::body::encode;
 use super::draft::Draft;
 use super::journal::{CLEARING, Route, WALLET};
 use super::pending::Pending;
-use super::{Action, Activity, ActivityId, ActivityKind, CreditEvent, Instalments, Purchase};
-use crate::credit::line::{Autopay, Debt, Event, Operation, PLANS_MAX, Pricing, Spending};
+use super::{
+    Action, Activity, ActivityId, ActivityKind, CreditEvent, Instalments, Purchase, Servicing,
+};
+use crate::credit::line::{
+    Autopay, Debt, Event, Financed, Operation, PLANS_MAX, Pricing, Spending,
+};
 use crate::customer::CardId;
 use crate::customer::credit::CreditUse;
 use crate::customer::wallet::RequestDigest;
@@ -35,7 +39,13 @@ impl Draft<'_> {
             && autopay != Autopay::Off
         {
             borrower.confirm_autopay(card, RequestDigest::new(line, encoded))
-        } else if is_level_3 && (converts || matches!(action, Action::Close)) {
+        } else if is_level_3
+            && (converts
+                || matches!(
+                    action,
+                    Action::Close | Action::Service(Servicing::RequestRestructuring { .. })
+                ))
+        {
             borrower.confirm(RequestDigest::new(line, encoded))
         } else {
             Ok(())
@@ -87,12 +97,18 @@ impl Draft<'_> {
                 self.set_limit(decision, limit, present)
             }
             Action::SetLimit { .. } => Err(Rejection::InvalidCommand),
+            Action::Service(request) => self.service(request, present),
             Action::Bounce(id) => self.bounce(id, present),
             Action::Close | Action::Accelerate | Action::WriteOff => self.perform(operation?),
         }
     }
 
-    fn activity(&self, kind: ActivityKind, minor: u64, present: Present<'_>) -> Activity {
+    pub(super) fn activity(
+        &self,
+        kind: ActivityKind,
+        minor: u64,
+        present: Present<'_>,
+    ) -> Activity {
         Activity::new(ActivityId::Request(present.transfer()), kind, self.today(), minor)
     }
 
@@ -223,7 +239,11 @@ impl Draft<'_> {
         payee: Option<AccountId>,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        self.check_plan_room()?;
+        // From level 3 on, a restructuring makes its own room.
+        let is_restructuring = matches!(operation, Operation::StartPlan(it) if matches!(it.financed, Financed::Arrears(_)));
+        if !(is_restructuring && self.body.line.is_level_3()) {
+            self.check_plan_room()?;
+        }
         let outcome = self.preview(operation)?;
         let principal = outcome.line.plans().last().map_or(0, |(_, terms)| terms.principal.minor());
         let activity = self.activity(ActivityKind::Conversion, principal, present);
@@ -246,7 +266,7 @@ impl Draft<'_> {
     }
 
     /// Collects what an operation costs on the line's date.
-    fn pay_price(
+    pub(super) fn pay_price(
         &mut self,
         activity: Activity,
         operation: Operation,

@@ -32,6 +32,7 @@ mod autopay;
 mod detours;
 mod person;
 mod standing;
+mod way_out;
 mod within_a_line;
 
 /// The limit of a random borrower's line.

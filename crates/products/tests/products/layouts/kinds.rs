@@ -30,6 +30,8 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("credit/collected", decode::<credit::Collected>),
     ("credit/message", decode::<credit::Message>),
     ("credit/record", decode::<credit::Dated>),
+    ("credit/refund-action", decode::<products::credit::refund::Action>),
+    ("credit/refund-body", decode::<products::credit::refund::Body>),
     ("credit/terms", decode::<credit::Terms>),
     ("customer/action", decode::<customer::Action>),
     ("customer/body", decode::<customer::Body>),

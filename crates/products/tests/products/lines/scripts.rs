@@ -92,7 +92,11 @@ impl Script {
                     say(format!("repaid {}", receipt.paid.total() + receipt.recovered));
                     self.receipt = Some(receipt);
                 }
-                Record::BillEnded(..) | Record::PlanEnded(..) | Record::Credit(_) => {
+                Record::BillEnded(..)
+                | Record::PlanEnded(..)
+                | Record::Credit(_)
+                | Record::BillParts(..)
+                | Record::Case(_) => {
                     say(format!("{record:?}"));
                 }
             }

@@ -6,6 +6,7 @@ use products::credit::order::CreditEvent;
 
 use super::LineId;
 use super::applications::{ApplicationId, application_state};
+use super::cases::case_kind;
 use super::history::{activity_kind, activity_state, bill_state, plan_state};
 use super::views::money;
 use crate::proto::v1;
@@ -32,7 +33,8 @@ pub(crate) fn event_word(event: &CreditEvent) -> String {
         CreditEvent::Billed(_) => "bill.issued",
         CreditEvent::Reminder { .. } => "bill.due_soon",
         CreditEvent::AutopayMissed { .. } => "bill.autopay_missed",
-        CreditEvent::Overdue { .. } => "bill.overdue",
+        CreditEvent::Overdue { .. } | CreditEvent::PastDue { .. } => "bill.overdue",
+        CreditEvent::Case(kind, _) => &format!("case.{}", short(case_kind(kind).as_str_name())),
         CreditEvent::BillEnded(_, end) => &format!("bill.{}", short(bill_state(end).as_str_name())),
         CreditEvent::PlanEnded(_, end) => &format!("plan.{}", short(plan_state(end).as_str_name())),
         CreditEvent::Activity { kind, state, .. } => {
@@ -78,6 +80,13 @@ pub(crate) fn event(
             (data.bill, shown.amount) = (bill, money(missing));
         }
         CreditEvent::Overdue { bill, day } => (data.bill, data.days_past_due) = (bill, day.into()),
+        CreditEvent::PastDue { bill, day, amount } => {
+            (data.bill, data.days_past_due, shown.amount) = (bill, day.into(), money(amount));
+        }
+        CreditEvent::Case(kind, amount) => {
+            shown.amount = money(amount).filter(|_| amount > 0);
+            data.activity = kind.purchase().map(|id| line.activity_name(id)).unwrap_or_default();
+        }
         CreditEvent::BillEnded(bill, _) => data.bill = bill,
         CreditEvent::PlanEnded(plan, _) => data.plan = plan,
     }

@@ -98,6 +98,8 @@ impl LineView {
             Mark::Accelerated(amount) => (CreditMarkKind::Accelerated, Some(amount)),
             Mark::WrittenOff(amount) => (CreditMarkKind::WrittenOff, Some(amount)),
             Mark::Recovered(amount) => (CreditMarkKind::Recovered, Some(amount)),
+            Mark::SettledForLess(amount) => (CreditMarkKind::SettledForLess, Some(amount)),
+            Mark::Fraud(amount) => (CreditMarkKind::Fraud, Some(amount)),
             Mark::Closed => (CreditMarkKind::Closed, None),
             Mark::Amended(amendment) => (CreditMarkKind::Amended, amendment.amount()),
         };
@@ -125,7 +127,13 @@ impl LineView {
     pub(super) fn activity(&self, activity: &Activity) -> v1::CreditActivity {
         let Activity { id, kind, state, date, amount, payee, card, bank, plan, receipt, .. } =
             *activity;
+        let is_direct = |id: &_| kind == ActivityKind::Purchase && Some(*id) != payee;
         v1::CreditActivity {
+            refund_account: activity
+                .refunder()
+                .filter(is_direct)
+                .map(counter_name)
+                .unwrap_or_default(),
             name: self.id.activity_name(id),
             kind: activity_kind(kind).into(),
             state: activity_state(state).into(),
@@ -163,7 +171,7 @@ macro_rules! same_names {
 
 pub(super) use same_names;
 
-same_names!(bill_state: BillEnd => CreditBillState { Paid MinimumPaid Settled Converted Merged WrittenOff });
+same_names!(bill_state: BillEnd => CreditBillState { Paid MinimumPaid Settled Converted Merged WrittenOff Disputed });
 same_names!(plan_state: PlanEnd => CreditPlanState { Completed SettledEarly Cancelled WrittenOff });
-same_names!(activity_kind: ActivityKind => CreditActivityKind { Purchase Draw Cancellation Refund Repayment Conversion });
+same_names!(activity_kind: ActivityKind => CreditActivityKind { Purchase Draw Cancellation Refund Repayment Conversion Correction });
 same_names!(activity_state: ActivityState => CreditActivityState { Pending Done Failed Bounced });

@@ -10,6 +10,7 @@ use products::tables::{CASH_LOAN, PAY_LATER};
 use crate::convert::{Refusal, TenantContext, account_name, invalid, named_account};
 
 const LINES: &str = "/credit-lines/";
+const BILLS: &str = "/bills/";
 const PLANS: &str = "/plans/";
 const ACTIVITIES: &str = "/activities/";
 
@@ -48,6 +49,11 @@ impl LineId {
         format!("{self}{PLANS}{number}")
     }
 
+    /// The name of one of its bills.
+    pub fn bill_name(&self, number: u32) -> String {
+        format!("{self}{BILLS}{number}")
+    }
+
     /// The name of one of its activities. The id is that of the transfer that began it, or `autopay-BILL`.
     pub fn activity_name(&self, id: impl fmt::Display) -> String {
         format!("{self}{ACTIVITIES}{id}")
@@ -70,6 +76,16 @@ impl LineId {
     pub fn read_plan(name: &str, context: TenantContext<'_>) -> Result<(Self, u32), Refusal> {
         let parts = name.rsplit_once(PLANS).and_then(|(line, it)| Some((line, it.parse().ok()?)));
         let (line, number) = parts.ok_or_else(|| malformed(name, "/plans/NUMBER"))?;
+        Ok((Self::read(line, context)?, number))
+    }
+
+    /// Reads a bill's name.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn read_bill(name: &str, context: TenantContext<'_>) -> Result<(Self, u32), Refusal> {
+        let parts = name.rsplit_once(BILLS).and_then(|(line, it)| Some((line, it.parse().ok()?)));
+        let (line, number) = parts.ok_or_else(|| malformed(name, "/bills/NUMBER"))?;
         Ok((Self::read(line, context)?, number))
     }
 

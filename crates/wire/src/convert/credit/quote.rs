@@ -81,8 +81,14 @@ fn operation(fields: &mut Fields<'_>, asked: &v1::GetCreditQuoteRequest) -> Opti
     let has_terms = asked.instalments.is_some_and(|it| it != v1::InstalmentTerms::default());
     let is_of_plan = matches!(kind, Kind::Settle | Kind::Prepay);
     for (field, is_stray) in [
-        ("amount_minor", asked.amount_minor.is_some() && kind == Kind::Settle),
-        ("instalments.periods", has_terms && (is_of_plan || kind == Kind::Repay)),
+        (
+            "amount_minor",
+            asked.amount_minor.is_some() && matches!(kind, Kind::Settle | Kind::PayOff),
+        ),
+        (
+            "instalments.periods",
+            has_terms && (is_of_plan || matches!(kind, Kind::Repay | Kind::PayOff)),
+        ),
         ("plan", asked.plan != 0 && !is_of_plan),
         ("dearest_first", asked.dearest_first && kind != Kind::Repay),
         ("lower_payment", asked.lower_payment && kind != Kind::Prepay),
@@ -117,8 +123,9 @@ fn operation(fields: &mut Fields<'_>, asked: &v1::GetCreditQuoteRequest) -> Opti
             Some(Operation::Prepay(asked.plan, funds, amount?, prepayment(asked.lower_payment)))
         }
         Kind::Restructure => plan(Financed::Arrears(amount.unwrap_or(0))),
+        Kind::PayOff => Some(Operation::PayOff(funds)),
         Kind::Unspecified => {
-            let expected = "pay, draw, repay, convert, settle, prepay or restructure";
+            let expected = "pay, draw, repay, convert, settle, prepay, restructure or pay_off";
             fields.wrong("operation", invalid::choice(asked.operation, expected));
             None
         }

@@ -108,7 +108,7 @@ impl<'a> Reader<'a> {
         self.fields.amount(format!("{field}.units_minor"), *units_minor)
     }
 
-    fn card(&mut self, name: &str) -> Option<CardId> {
+    pub(super) fn card(&mut self, name: &str) -> Option<CardId> {
         self.fields.own_card("card", name, Some(self.account))?
     }
 
@@ -347,6 +347,10 @@ impl LineRequest for v1::CreditOperation {
         match self.request.as_ref().ok_or_else(missing)? {
             Request::SetAutopay(v1::SetCreditAutopayRequest { password, .. })
             | Request::Close(v1::CloseCreditLineRequest { password, .. })
+            | Request::RequestRestructuring(v1::RequestCreditRestructuringRequest {
+                password,
+                ..
+            })
             | Request::Convert(v1::ConvertCreditRequest { password, .. })
                 if !password.is_empty() =>
             {
@@ -368,6 +372,13 @@ impl LineRequest for v1::CreditOperation {
             Request::Restructure(request) => request.read(context),
             Request::Accelerate(request) => request.read(context),
             Request::WriteOff(request) => request.read(context),
+            Request::PayOff(request) => request.read(context),
+            Request::Dispute(request) => request.read(context),
+            Request::DecideDispute(request) => request.read(context),
+            Request::RequestRestructuring(request) => request.read(context),
+            Request::RefuseRestructuring(request) => request.read(context),
+            Request::Correct(request) => request.read(context),
+            Request::SetTerms(request) => request.read(context),
         }
     }
 }

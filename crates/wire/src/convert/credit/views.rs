@@ -63,7 +63,11 @@ impl LineView {
             written_off: self.money(line.written_off()),
             owed: self.money(line.owed().iter().map(|it| it.amount).fold(0, u64::saturating_add)),
             bill_day: line.bill_day().into(),
-            next_bill_date: line.next_bill().to_string(),
+            next_bill_date: line.next_bill_date().to_string(),
+            coming_bill_day: line.coming_bill_day().map_or(0, u32::from),
+            disputed: self.money(line.disputed()).filter(|_| !line.disputes().is_empty()),
+            disputes: self.disputes(),
+            restructuring_request: self.restructuring_request(),
             autopay: autopay.into(),
             autopay_card: self
                 .body
@@ -128,6 +132,7 @@ pub fn debts(lines: &[LineView], currency: Currency) -> v1::CreditDebts {
                 Debt::Bill(number) => (CreditDebtKind::Bill, number),
                 Debt::Unbilled => (CreditDebtKind::Unbilled, 0),
                 Debt::Plan(number) => (CreditDebtKind::Plan, number),
+                Debt::Disputed => (CreditDebtKind::Disputed, 0),
                 Debt::WrittenOff => (CreditDebtKind::WrittenOff, 0),
             };
             total = total.saturating_add(amount);

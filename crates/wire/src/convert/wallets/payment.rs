@@ -82,6 +82,11 @@ fn without_credit(
         Ok(line) if asked.kind() != Kind::TopUp => {
             Some(Payee::of(line.order(context.tenant).payee()))
         }
+        Err(_) if asked.kind() != Kind::TopUp && names(&asked.payee, "tr_") => {
+            let id = asked.payee.rsplit('/').next().unwrap_or_default();
+            let purchase = fields.transfer("payee", &format!("transfers/{id}"));
+            purchase.map(|it| Payee::of(products::credit::refund::order_id(it, payer).payee()))
+        }
         Ok(_) | Err(_) => existing(&mut fields, asked, payer),
     };
     let (payee, money) = fields.done(payee.zip(money))?;

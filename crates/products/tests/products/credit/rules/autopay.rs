@@ -27,7 +27,9 @@ fn days_to_due(me: &Person) -> u64 {
 
 fn judge(me: &Person, autopay: Autopay) -> Verdict {
     let events = me.it.events();
-    let overdue = events.iter().find(|it| matches!(it, CreditEvent::Overdue { .. }));
+    let overdue = events
+        .iter()
+        .find(|it| matches!(it, CreditEvent::Overdue { .. } | CreditEvent::PastDue { .. }));
     ensure!(overdue.is_none() && me.it.shown().status() == Status::Active, "{overdue:?}");
     let owed = me.owed(me.it.line);
     ensure!(autopay == Autopay::Minimum || owed == 0, "{owed} is left");

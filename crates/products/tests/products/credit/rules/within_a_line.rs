@@ -90,7 +90,15 @@ impl Borrower {
     fn defaults(&self) -> (usize, usize) {
         let (events, marks) = (self.events(), self.records(History::Marks));
         (
-            events.iter().filter(|it| matches!(it, CreditEvent::Overdue { day: 1, .. })).count(),
+            events
+                .iter()
+                .filter(|it| {
+                    matches!(
+                        it,
+                        CreditEvent::Overdue { day: 1, .. } | CreditEvent::PastDue { day: 1, .. }
+                    )
+                })
+                .count(),
             marks
                 .iter()
                 .filter(|it| matches!(it.record, Record::Credit(Mark::Overdue(..))))

@@ -1,0 +1,85 @@
+//! Servicing through the API. `products` tests its rules, and `manual` runs the page's examples.
+
+use serde_json::{Value, json};
+
+use super::scene::{BORROWER, Scene};
+use crate::support::{get, post, until};
+
+fn amounts(rows: &Value) -> Value {
+    let row = |it: &Value| json!([it["kind"], it["amount"]["amount"]]);
+    rows.as_array().unwrap().iter().map(row).collect()
+}
+
+#[test]
+fn a_purchase_on_another_shard_is_refunded_billed_disputed_and_paid_off() {
+    let scene = Scene::start();
+    let (http, line) = (&scene.cluster.http, format!("accounts/{BORROWER}/credit-lines/pay-later"));
+    let send = |path: &str, key: &str, body: Value| {
+        let (status, text) = post(http, &format!("/v1/{path}"), key, &body.to_string()).unwrap();
+        (status, serde_json::from_str::<Value>(&text).unwrap())
+    };
+    let read = |path: &str| {
+        serde_json::from_str::<Value>(&get(http, &format!("/v1/{path}")).unwrap().1).unwrap()
+    };
+    let named = |words| scene.json(words)["credit_activity"]["name"].as_str().unwrap().to_owned();
+    let (bought, drawn) = (named("credit pay me shop 300"), named("credit draw me 10"));
+    let id = bought.rsplit('/').next().unwrap();
+    scene.json("credit pay me shop 90 --periods 3");
+
+    let refund = json!({"transfer": bought, "amount": {"amount": 5_000, "currency": "CNY"}});
+    let first = send("credit-refunds", "r-1", refund.clone());
+    assert_eq!(
+        (first.0, &send("credit-refunds", "r-1", refund).1["transfer"]),
+        (200, &first.1["transfer"])
+    );
+    assert_eq!(send("credit-refunds", "r-2", json!({"transfer": drawn})).0, 400);
+    scene.fails(&format!("credit refund {id} 250.01"), "REFUND_EXCEEDED");
+    until("the refund reaches the line", || (scene.line("principal") == 35_000).then_some(()));
+
+    scene.json("clock advance --to 2027-02-13");
+    until("the bill is overdue", || {
+        scene
+            .json("event list me --limit 100")
+            .to_string()
+            .contains("credit_bill.overdue")
+            .then_some(())
+    });
+    let bill = read(&format!("{line}/bills/1"));
+    let parts = json!([
+        ["purchases", 25_000],
+        ["cash", 1_000],
+        ["instalment", 3_000],
+        ["interest", 8],
+        ["fee", 69]
+    ]);
+    assert_eq!(amounts(&bill["parts"]), parts);
+    let items =
+        json!([["purchase", 30_000], ["draw", 1_000], ["purchase", 9_000], ["refund", 5_000]]);
+    assert_eq!(amounts(&bill["activities"]), items);
+    assert_eq!(bill["activities"][0]["refund_account"], bill["activities"][3]["payee"]);
+    assert_eq!(read(&format!("{line}/bills/2"))["code"], "BILL_NOT_FOUND");
+    let month = scene.json("bill month me 2027-01");
+    assert_eq!(
+        (&month["credit"][0]["kind"], &month["credit"][0]["count"]),
+        (&json!("purchase"), &json!(2))
+    );
+
+    let (status, problem) = send(&format!("{bought}:dispute"), "d-1", json!({"reason": " "}));
+    assert!(status == 400 && problem.to_string().contains("say why"), "{problem}");
+    assert_eq!(send(&format!("{bought}:dispute"), "d-2", json!({"reason": "broken"})).0, 200);
+    assert_eq!(read(&line)["disputes"][0]["decide_date"], "2027-03-15");
+    scene.json(&format!("credit uphold me {id} --reason broken"));
+    scene.fails("credit rate me 0.07% --reason review", "RATE_ABOVE_CAP");
+    let cases = json!([["dispute_upheld", 25_000], ["disputed", 25_000]]);
+    assert_eq!(amounts(&read(&format!("{line}/cases"))["data"]), cases);
+
+    let price = &read(&format!("{line}/quote?operation=pay_off"))["price"];
+    assert_eq!(price["amount"], scene.line("owed"));
+    assert_eq!(send(&format!("{line}:pay-off"), "p-1", json!({"quoted": price})).0, 201);
+    scene.json(&format!("credit refund {id}"));
+    until("the lender has the refund", || {
+        (read(&format!("{line}/cases"))["data"][0]["kind"] == "reclaimed").then_some(())
+    });
+    assert_eq!(scene.line("owed"), 0);
+    scene.json("audit");
+}

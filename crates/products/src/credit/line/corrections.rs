@@ -1,0 +1,96 @@
+//! Debt that the lender gives up.
+//!
+//! A waiver reverses income, and the rest is an expense. None of them can exceed the debt, so none
+//! reaches the wallet. `forgiveness.rs` sees to it that no later refund does so in their place.
+
+use ledger::Rejection;
+
+use super::debts::{FUTURE, Item, Kind};
+use super::refusal::within;
+use super::{Account, Line, Mark, Outcome, Receivables, sum};
+
+impl Line {
+    /// Posted and written-off debt.
+    fn claim(&self) -> u64 {
+        self.receivables().total().saturating_add(self.written_off)
+    }
+
+    fn forgive(&mut self, amount: u64) {
+        let (unforgiven, today) = (self.payable_purchases(), self.today);
+        self.servicing_mut().forgiveness.forgive(amount, unforgiven, today);
+    }
+}
+
+fn check_amount(amount: u64, most: u64) -> Result<(), Rejection> {
+    if most == 0 {
+        return Err(Rejection::NoEligibleDebt);
+    }
+    Ok(within("amount", amount, 1, most)?)
+}
+
+impl Outcome {
+    /// Penalties go first, then fees, then interest.
+    pub(super) fn waive(&mut self, amount: Option<u64>) -> Result<u64, Rejection> {
+        self.post_accrued();
+        let charges = self.line.debts.sum(|item| !item.kind.is_principal());
+        let amount = amount.unwrap_or(charges);
+        check_amount(amount, charges)?;
+        let mut rest = amount;
+        for kind in [Kind::Penalty, Kind::Fee, Kind::Interest] {
+            let taken = self.line.debts.take(&mut rest, |item| item.kind == kind);
+            self.post_waived(&taken);
+        }
+        Ok(amount)
+    }
+
+    pub(super) fn post_waived(&mut self, charges: &[(Item, u64)]) {
+        for &(item, amount) in charges {
+            if item.kind == Kind::Interest {
+                self.post(Account::InterestIncome, Account::Interest, amount);
+            } else if item.kind == Kind::Penalty {
+                self.post(Account::PenaltyIncome, Account::Fees, amount);
+            } else {
+                self.post(Account::FeeIncome, Account::Fees, amount);
+            }
+        }
+    }
+
+    /// Takes debt in the order of a repayment, then the plans' last periods, then written-off debt.
+    pub(super) fn give_credit(&mut self, amount: u64) -> Result<u64, Rejection> {
+        self.post_accrued();
+        check_amount(amount, self.line.claim())?;
+        let mut rest = amount;
+        let taken = self.line.debts.take(&mut rest, |_| true);
+        for (item, _) in taken.iter().filter(|(item, _)| item.bill == FUTURE) {
+            item.plan.into_iter().for_each(|number| self.record_schedule(number));
+        }
+        let taken: Receivables = taken.into_iter().collect();
+        self.post_paid(Account::Expense, taken);
+        self.line.written_off = self.line.written_off.saturating_sub(rest);
+        self.line.forgive(sum([taken.principal, rest]));
+        Ok(amount)
+    }
+
+    /// The agreed sum stays as a written-off claim, which bears no interest and can be paid in parts.
+    pub(super) fn settle_for_less(&mut self, agreed: u64) -> Result<u64, Rejection> {
+        self.post_accrued();
+        check_amount(agreed, self.line.claim().saturating_sub(1))?;
+        Ok(self.give_up_all_but(agreed, Mark::SettledForLess))
+    }
+
+    pub(super) fn write_off_fraud(&mut self) -> Result<u64, Rejection> {
+        self.post_accrued();
+        check_amount(1, self.line.claim())?;
+        Ok(self.give_up_all_but(0, Mark::Fraud))
+    }
+
+    fn give_up_all_but(&mut self, kept: u64, mark: fn(u64) -> Mark) -> u64 {
+        let forgiven = self.line.claim().saturating_sub(kept);
+        self.charge_off();
+        self.line.written_off = kept;
+        self.line.forgive(forgiven);
+        self.mark(mark(forgiven));
+        self.close();
+        forgiven
+    }
+}

@@ -1,0 +1,190 @@
+//! Keeps forgiven debt from coming back to the borrower through a refund.
+//!
+//! A refund names its purchase but not its date, and history cannot be read when it arrives. So the
+//! line remembers, within bounds and for as long as a purchase can be refunded:
+//!
+//! | What | So that |
+//! | --- | --- |
+//! | What the lender advanced on each upheld dispute | That purchase's refunds go to the lender first |
+//! | The sum of all other forgiven principal | So do the refunds of purchases from before it was forgiven |
+//! | The purchases since then | Their refunds are the borrower's in full |
+//! | How much of each purchase has come back | It cannot come back again through a dispute |
+//!
+//! Whatever exceeds a bound is treated in the way that pays out less.
+
+use bincode::{Decode, Encode};
+use ledger::Rejection;
+
+use super::debts::FUTURE;
+use super::disputes::{Bought, DISPUTE_DAYS};
+use super::{Account, CaseKind, Line, Outcome};
+use crate::BusinessDate;
+use crate::merchant::REFUND_DAYS;
+
+/// Purchases with refunds or upheld disputes that a line remembers.
+const RETURNS_MAX: usize = 32;
+
+/// Purchases since the latest forgiveness that it remembers.
+const LATER_MAX: usize = 64;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Forgiveness {
+    /// Forgiven, and not reclaimed from refunds.
+    forgiven: u64,
+    forgiven_on: Option<BusinessDate>,
+    /// The payable purchases that a credit left owing. Refunds cancel them before they are reclaimed.
+    unforgiven: u64,
+    /// The refunders of purchases since `forgiven_on`, oldest first.
+    later: Vec<u128>,
+    /// Least recently changed first.
+    returns: Vec<Return>,
+    /// Purchases up to this date may have refunds that `returns` lacks.
+    unknown_until: Option<BusinessDate>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+struct Return {
+    refunder: u128,
+    changed_on: BusinessDate,
+    /// What the borrower got back, from the merchant or the lender.
+    returned: u64,
+    /// What the lender gave, and the merchant has not refunded.
+    advanced: u64,
+}
+
+impl Forgiveness {
+    /// How much of a purchase has come back, if that is known.
+    pub(super) fn returned(&self, bought: Bought) -> Option<u64> {
+        let found = self.returns.iter().find(|it| it.refunder == bought.refunder);
+        let is_known = self.unknown_until.is_none_or(|until| bought.date > until);
+        is_known.then(|| found.map_or(0, |it| it.returned))
+    }
+
+    pub(super) fn forgive(&mut self, amount: u64, unforgiven: u64, today: BusinessDate) {
+        if amount > 0 {
+            self.forgiven = self.forgiven.saturating_add(amount);
+            (self.forgiven_on, self.unforgiven) = (Some(today), unforgiven);
+            self.later.clear();
+        }
+    }
+
+    pub(super) fn note_upheld(&mut self, refunder: u128, amount: u64, today: BusinessDate) {
+        self.change(refunder, today, |it| {
+            it.returned = it.returned.saturating_add(amount);
+            it.advanced = it.advanced.saturating_add(amount);
+        });
+    }
+
+    /// Returns the part of a refund that repays the lender's advance.
+    fn note_refund(&mut self, refunder: u128, amount: u64, today: BusinessDate) -> u64 {
+        let mut repaid = 0;
+        self.change(refunder, today, |it| {
+            repaid = it.advanced.min(amount);
+            it.advanced = it.advanced.saturating_sub(repaid);
+            it.returned = it.returned.saturating_add(amount.saturating_sub(repaid));
+        });
+        repaid
+    }
+
+    fn change(&mut self, refunder: u128, today: BusinessDate, change: impl FnOnce(&mut Return)) {
+        let known = self.returns.extract_if(.., |it| it.refunder == refunder).next();
+        let mut entry =
+            known.unwrap_or(Return { refunder, changed_on: today, returned: 0, advanced: 0 });
+        change(&mut entry);
+        if self.returns.len() >= RETURNS_MAX {
+            let place = self.returns.iter().position(|it| it.advanced == 0);
+            let dropped = self.returns.remove(place.unwrap_or(0));
+            self.unknown_until = self.unknown_until.max(Some(dropped.changed_on));
+            self.forgive(dropped.advanced, 0, today);
+        }
+        self.returns.push(Return { changed_on: today, ..entry });
+    }
+
+    /// Returns the part of a refund that was forgiven. `owed` is [`Line::payable_purchases`].
+    fn reclaim(&mut self, refunder: u128, amount: u64, owed: u64) -> u64 {
+        if self.later.contains(&refunder) {
+            return 0;
+        }
+        let cancelled = amount.min(self.unforgiven).min(owed);
+        let reclaimed = amount.saturating_sub(cancelled).min(self.forgiven);
+        self.unforgiven = self.unforgiven.saturating_sub(cancelled);
+        self.forgiven = self.forgiven.saturating_sub(reclaimed);
+        reclaimed
+    }
+
+    /// Forgets what no refund or dispute can touch any more.
+    pub(super) fn expire(&mut self, today: BusinessDate) {
+        // A refund may be on its way at the end of its last day.
+        let is_refundable = |date| today.days_since(date) <= REFUND_DAYS.saturating_add(30);
+        let is_disputable = |date| today.days_since(date) <= DISPUTE_DAYS;
+        self.returns.retain(|it| {
+            is_disputable(it.changed_on) || (it.advanced > 0 && is_refundable(it.changed_on))
+        });
+        self.unknown_until.take_if(|date| !is_disputable(*date));
+        if self.forgiven == 0 || !self.forgiven_on.is_some_and(is_refundable) {
+            (self.forgiven, self.forgiven_on, self.unforgiven) = (0, None, 0);
+            self.later.clear();
+        }
+    }
+}
+
+impl Line {
+    /// Notes that the line may have taken refunds up to a date, at level 2, without remembering them.
+    pub(crate) const fn note_unknown_refunds(&mut self, until: Option<BusinessDate>) {
+        self.servicing_mut().forgiveness.unknown_until = until;
+    }
+
+    /// Notes a new purchase, of which nothing has been forgiven.
+    pub fn note_purchase(&mut self, refunder: u128) {
+        if self.servicing().forgiveness.forgiven > 0 {
+            let later = &mut self.servicing_mut().forgiveness.later;
+            if later.len() >= LATER_MAX {
+                later.remove(0);
+            }
+            later.push(refunder);
+        }
+    }
+
+    /// Takes a merchant's refund on the line's date, with the purchase's plan if it has one.
+    ///
+    /// # Errors
+    /// As [`super::Operation::Refund`].
+    pub fn take_refund(
+        &self,
+        refunder: u128,
+        amount: u64,
+        plan: Option<u32>,
+    ) -> Result<Outcome, Rejection> {
+        let mut next = Outcome::of(self);
+        let repaid =
+            next.line.servicing_mut().forgiveness.note_refund(refunder, amount, self.today);
+        next.post(Account::Merchant, Account::Expense, repaid);
+        let mut rest = amount.saturating_sub(repaid);
+        next.refund_disputed(refunder, &mut rest);
+        let reclaimed = next.return_purchase(refunder, rest, plan)?.saturating_add(repaid);
+        if reclaimed > 0 {
+            next.note_case(CaseKind::Reclaimed, reclaimed, "");
+        }
+        Ok(next.finish(self))
+    }
+}
+
+impl Outcome {
+    /// Refunds an amount, less what was forgiven of it. Returns that part.
+    pub(super) fn return_purchase(
+        &mut self,
+        refunder: u128,
+        amount: u64,
+        plan: Option<u32>,
+    ) -> Result<u64, Rejection> {
+        // What is left of the purchase's own plan was not forgiven.
+        let own = self.line.debts.sum(|item| item.bill == FUTURE && item.plan == plan);
+        let (rest, owed) = (amount.saturating_sub(own), self.line.payable_purchases());
+        let reclaimed = self.line.servicing_mut().forgiveness.reclaim(refunder, rest, owed);
+        self.post(Account::Merchant, Account::Expense, reclaimed);
+        if amount > reclaimed {
+            self.refund(amount.saturating_sub(reclaimed), plan)?;
+        }
+        Ok(reclaimed)
+    }
+}

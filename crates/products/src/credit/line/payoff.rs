@@ -1,0 +1,41 @@
+//! Repaying everything at once: every plan at its price for today, and then all other debt.
+
+use super::refusal::require;
+use super::{Allocation, Funds, Missing, Outcome, Receipt, Receivables, Record, Refusal, sum};
+
+impl Outcome {
+    /// It has one receipt, because it is one payment that can bounce.
+    pub(super) fn pay_off(&mut self, funds: Funds) -> Result<(), Refusal> {
+        for number in self.line.plans.keys().copied().collect::<Vec<_>>() {
+            self.settle(number, funds)?;
+        }
+        self.post_accrued();
+        let rest = self.line.receivables().total().saturating_add(self.line.written_off);
+        if rest > 0 {
+            self.repay(funds, rest, Allocation::OldestFirst)?;
+        }
+        let mut receipts = Vec::new();
+        self.records.retain(|record| {
+            let Record::Repaid(receipt) = record else { return true };
+            receipts.push(*receipt);
+            false
+        });
+        require(!receipts.is_empty(), Refusal::Missing(Missing::Debt("debt")))?;
+        self.records.extend(receipts.into_iter().reduce(together).map(Record::Repaid));
+        Ok(())
+    }
+}
+
+fn together(one: Receipt, other: Receipt) -> Receipt {
+    Receipt {
+        paid: Receivables {
+            principal: sum([one.paid.principal, other.paid.principal]),
+            interest: sum([one.paid.interest, other.paid.interest]),
+            fees: sum([one.paid.fees, other.paid.fees]),
+        },
+        free_principal: sum([one.free_principal, other.free_principal]),
+        free_until: one.free_until.max(other.free_until),
+        recovered: sum([one.recovered, other.recovered]),
+        ..one
+    }
+}

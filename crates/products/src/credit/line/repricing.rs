@@ -1,0 +1,200 @@
+//! Changes of a line's daily interest and of its billing day. Neither changes what was agreed earlier.
+//!
+//! A new rate goes into the options, so new borrowing needs no rule. Principal that is owed then is
+//! marked with its old rate: ordinary principal in the item's `plan`, and a plan in [`Repricing`].
+//!
+//! A plan's periods follow the billing day, so a new day waits until no plan has periods to bill. It
+//! then postpones the next bill, and never brings one forward.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bincode::{Decode, Encode};
+use ledger::Rejection;
+
+use super::billing::Bill;
+use super::clock::day_after;
+use super::debts::{FUTURE, Item};
+use super::options::ppm;
+use super::{Line, Outcome, share};
+use crate::BusinessDate;
+
+/// Set in an item's `plan` if the other bits are a daily rate. No line has that many plans.
+const RATE_MARK: u32 = 1 << 31;
+
+/// Maximum old rates of ordinary principal. Beyond it, the highest is lowered to the next.
+const OLD_RATES_MAX: usize = 4;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Repricing {
+    /// The daily rates under which open plans began, where the line's has changed since.
+    plan_ppm: BTreeMap<u32, u32>,
+    /// A billing day that is not in force yet.
+    bill_day: Option<u8>,
+    /// When the billing day last changed.
+    moved_on: Option<BusinessDate>,
+}
+
+impl Repricing {
+    pub(super) fn has_moved_bill_day_since(&self, date: BusinessDate) -> bool {
+        self.moved_on.is_some_and(|moved| moved >= date)
+    }
+}
+
+impl Item {
+    /// The mark of an old rate, which ordinary principal keeps wherever it goes.
+    pub(super) fn rate_mark(self) -> Option<u32> {
+        self.plan.filter(|plan| plan & RATE_MARK != 0)
+    }
+}
+
+impl Line {
+    /// The daily interest that an item bears, or would bear.
+    pub(super) fn interest_ppm_of(&self, item: Item) -> u32 {
+        let marked = item.rate_mark().map(|mark| mark & !RATE_MARK);
+        let of_plan = || self.servicing().repricing.plan_ppm.get(&item.plan?).copied();
+        marked.or_else(of_plan).unwrap_or_else(|| self.options.interest_ppm())
+    }
+
+    pub(super) fn has_old_rates(&self) -> bool {
+        let current = self.options.interest_ppm();
+        self.debts.iter().any(|(item, _)| self.interest_ppm_of(item) != current)
+    }
+
+    /// Charges principal × days at the mean rate of the wanted items.
+    pub(super) fn accrue_interest_of(
+        &mut self,
+        principal_days: u64,
+        wanted: impl Fn(Item) -> bool,
+    ) {
+        let items: Vec<_> = self.debts.iter().filter(|(item, _)| wanted(*item)).collect();
+        let whole = self.debts.sum(wanted);
+        if whole == 0 {
+            self.interest.add(principal_days, self.options.interest_ppm());
+        }
+        let mut by_rate: BTreeMap<u32, u64> = BTreeMap::new();
+        for (item, amount) in items {
+            let sum = by_rate.entry(self.interest_ppm_of(item)).or_default();
+            *sum = sum.saturating_add(amount);
+        }
+        for (rate, amount) in by_rate {
+            self.interest.add(share(principal_days, amount, whole), rate);
+        }
+    }
+
+    /// Charges a bill's grace days: the penalty on a part, and interest at its own rates on the rest.
+    pub(super) fn accrue_grace(&mut self, bill: Bill, penalised: u64) {
+        if !self.has_old_rates() {
+            return self.accrue_on(bill.grace, penalised);
+        }
+        self.penalty.add(penalised, self.options.penalty_ppm());
+        let is_own = |item: Item| item.bill == bill.number && item.kind.is_principal();
+        self.accrue_interest_of(bill.grace.saturating_sub(penalised), is_own);
+    }
+
+    /// The charges of some days, on a line whose debts bear several rates.
+    pub(super) fn accrue_at_old_rates(&mut self, days: u64) {
+        let charged: BTreeSet<Item> = self
+            .debts
+            .iter()
+            .map(|(item, _)| item)
+            .filter(|it| self.is_charged_daily(*it))
+            .collect();
+        for number in charged.iter().map(|item| item.bill).collect::<BTreeSet<_>>() {
+            let is_own = |item: Item| item.bill == number && charged.contains(&item);
+            let principal = self.debts.sum(is_own);
+            let overdue = self.bills.iter().find(|bill| bill.number == number && bill.is_overdue());
+            let penalised = overdue.map_or(0, |bill| bill.penalised(principal, &self.options));
+            self.penalty.add(penalised.saturating_mul(days), self.options.penalty_ppm());
+            self.accrue_interest_of(
+                principal.saturating_sub(penalised).saturating_mul(days),
+                is_own,
+            );
+        }
+    }
+
+    /// The billing day that the lender has set, while it is not in force yet.
+    #[must_use]
+    pub fn coming_bill_day(&self) -> Option<u8> {
+        self.servicing().repricing.bill_day
+    }
+
+    /// The date of the next bill, with the postponement that a coming billing day will cause.
+    #[must_use]
+    pub fn next_bill_date(&self) -> BusinessDate {
+        let eve = self.next_bill.start().minus_ms(1);
+        self.movable_bill_day().map_or(self.next_bill, |day| day_after(BusinessDate::at(eve), day))
+    }
+
+    fn movable_bill_day(&self) -> Option<u8> {
+        self.coming_bill_day().filter(|_| self.debts.sum(|item| item.bill == FUTURE) == 0)
+    }
+
+    /// Puts a coming billing day in force, if that bills nothing sooner and shortens no plan.
+    /// On the old billing day it must run before the bill is issued.
+    pub(super) fn move_bill_day(&mut self) {
+        let Some(day) = self.movable_bill_day() else { return };
+        let is_billing = self.today == self.next_bill;
+        let next = if is_billing { self.next_bill_date() } else { day_after(self.today, day) };
+        if next >= self.next_bill || self.debts.is_empty() {
+            (self.bill_day, self.next_bill) = (day, next);
+            let today = self.today;
+            let repricing = &mut self.servicing_mut().repricing;
+            (repricing.bill_day, repricing.moved_on) = (None, Some(today));
+        }
+    }
+
+    pub(super) fn tidy_repricing(&mut self) {
+        self.move_bill_day();
+        let open: BTreeSet<u32> = self.plans.keys().copied().collect();
+        self.servicing_mut().repricing.plan_ppm.retain(|number, _| open.contains(number));
+    }
+
+    /// Marks what is owed with the line's rate, unless that is the given one.
+    pub(super) fn keep_rate_apart_from(&mut self, new_ppm: u32) {
+        let old = self.options.interest_ppm();
+        if old == new_ppm {
+            return;
+        }
+        self.mark_rate(|item| item.kind.is_principal() && item.plan.is_none(), RATE_MARK | old);
+        for number in self.plans.keys().copied().collect::<Vec<_>>() {
+            self.servicing_mut().repricing.plan_ppm.entry(number).or_insert(old);
+        }
+    }
+
+    /// Takes over the rates of an earlier state's plans, which a bounce may reopen.
+    pub(super) fn keep_plan_rates_of(&mut self, earlier: &Self) {
+        self.servicing_mut().repricing.plan_ppm.extend(&earlier.servicing().repricing.plan_ppm);
+    }
+
+    fn mark_rate(&mut self, wanted: impl Fn(Item) -> bool, mark: u32) {
+        for (item, amount) in self.debts.take_all(wanted) {
+            self.debts.add(Item { plan: Some(mark), ..item }, amount);
+        }
+    }
+}
+
+impl Outcome {
+    pub(super) fn set_rate(&mut self, daily_ppm: u32) -> Result<(), Rejection> {
+        let line = &mut self.line;
+        line.check_open()?;
+        let max = line.options.interest_ppm_max();
+        if daily_ppm > max {
+            return Err(Rejection::RateAboveCap { requested: daily_ppm.into(), max: max.into() });
+        }
+        line.keep_rate_apart_from(daily_ppm);
+        let marks: BTreeSet<u32> = line.debts.iter().filter_map(|(it, _)| it.rate_mark()).collect();
+        if let Some(&highest) = marks.iter().take(OLD_RATES_MAX).next_back() {
+            line.mark_rate(|item| item.rate_mark() > Some(highest), highest);
+        }
+        line.options.daily_interest = ppm(daily_ppm);
+        Ok(())
+    }
+
+    pub(super) fn set_bill_day(&mut self, day: u8) -> Result<(), Rejection> {
+        let line = &mut self.line;
+        line.check_open()?;
+        line.options.check(day)?;
+        line.servicing_mut().repricing.bill_day = Some(day).filter(|day| *day != line.bill_day);
+        Ok(())
+    }
+}

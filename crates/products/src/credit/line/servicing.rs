@@ -1,0 +1,188 @@
+//! Servicing: what borrower and lender settle between them outside the monthly cycle.
+//!
+//! Each request and decision leaves a [`Case`] with its reason. All of it needs feature level 3.
+
+use bincode::{Decode, Encode};
+use ledger::{Rejection, TransferId};
+
+use super::disputes::Dispute;
+use super::forgiveness::Forgiveness;
+use super::repricing::Repricing;
+use super::restructuring::RestructuringRequest;
+use super::{Line, Outcome, Record};
+
+/// Maximum bytes of a reason. Those of open cases are part of the line's state.
+pub const REASON_BYTES_MAX: usize = 200;
+
+/// A line's open cases, and what past ones still affect.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Servicing {
+    /// Oldest first.
+    pub(super) disputes: Vec<Dispute>,
+    pub(super) request: Option<RestructuringRequest>,
+    pub(super) forgiveness: Forgiveness,
+    pub(super) repricing: Repricing,
+}
+
+/// A lender's correction or answer. Amounts are minor units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Decision {
+    /// Ends the dispute of this purchase in the borrower's favour.
+    Uphold(TransferId),
+    /// Ends it, and bills the amount again.
+    Reject(TransferId),
+    /// Refuses the open request for restructuring.
+    RefuseRestructuring,
+    /// Waives this much of the unpaid penalties, fees and interest, or all of them.
+    Waive(Option<u64>),
+    /// Forgives this much of the debt.
+    Credit(u64),
+    /// Closes the line, and forgives all but this much.
+    SettleForLess(u64),
+    /// Closes the line, and forgives everything.
+    Fraud,
+    /// Sets the daily interest of new borrowing, in parts per million.
+    SetRate(u32),
+    /// Sets the billing day.
+    SetBillDay(u8),
+}
+
+/// What a [`Case`] records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum CaseKind {
+    /// The borrower disputed this purchase.
+    Disputed(TransferId),
+    /// The lender upheld its dispute.
+    Upheld(TransferId),
+    /// The lender rejected its dispute.
+    Rejected(TransferId),
+    /// The merchant refunded the disputed amount.
+    Refunded(TransferId),
+    /// The borrower asked for restructuring over so many periods.
+    Requested(u16),
+    /// The lender restructured the debt.
+    Granted,
+    /// The lender refused to.
+    Refused,
+    /// Charges were waived.
+    Waived,
+    /// A credit was given.
+    Credited,
+    /// The debt was settled for less. The amount is what was forgiven.
+    SettledForLess,
+    /// The debt was written off as fraud.
+    Fraud,
+    /// Part of a refund went to the lender, who had forgiven that debt.
+    Reclaimed,
+    /// The daily interest was set to so many parts per million.
+    RateSet(u32),
+    /// The billing day was set to this.
+    BillDaySet(u8),
+}
+
+/// One entry of a line's servicing history.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Case {
+    /// What happened.
+    pub kind: CaseKind,
+    /// The debt concerned, or zero.
+    pub amount: u64,
+    /// Why, in the words of the borrower or the lender. Empty if a rule decided.
+    pub reason: String,
+}
+
+impl CaseKind {
+    /// The purchase, if the case is about a dispute.
+    #[must_use]
+    pub const fn purchase(self) -> Option<TransferId> {
+        if let Self::Disputed(id) | Self::Upheld(id) | Self::Rejected(id) | Self::Refunded(id) =
+            self
+        {
+            Some(id)
+        } else {
+            None
+        }
+    }
+}
+
+impl Line {
+    pub(super) const fn servicing(&self) -> &Servicing {
+        &self.level_3.0.servicing
+    }
+
+    pub(super) const fn servicing_mut(&mut self) -> &mut Servicing {
+        &mut self.level_3.0.servicing
+    }
+
+    /// A reopened line still gets the refunds of its earlier purchases.
+    pub(super) fn keep_cases_of(&mut self, closed: &Self) {
+        *self.servicing_mut() =
+            Servicing { repricing: Repricing::default(), ..closed.servicing().clone() };
+        if !closed.is_level_3() {
+            self.note_unknown_refunds(Some(closed.today));
+        }
+    }
+
+    /// Carries out a lender's decision on the line's date.
+    ///
+    /// # Errors
+    /// When there is nothing to decide, or a value is out of range.
+    pub fn decide(&self, decision: Decision, reason: &str) -> Result<Outcome, Rejection> {
+        self.service(reason, |next| {
+            Ok(match decision {
+                Decision::Uphold(id) => (CaseKind::Upheld(id), next.uphold(id)?),
+                Decision::Reject(id) => (CaseKind::Rejected(id), next.reject(id)?),
+                Decision::RefuseRestructuring => (CaseKind::Refused, next.refuse_request()?),
+                Decision::Waive(amount) => (CaseKind::Waived, next.waive(amount)?),
+                Decision::Credit(amount) => (CaseKind::Credited, next.give_credit(amount)?),
+                Decision::SettleForLess(amount) => {
+                    (CaseKind::SettledForLess, next.settle_for_less(amount)?)
+                }
+                Decision::Fraud => (CaseKind::Fraud, next.write_off_fraud()?),
+                Decision::SetRate(ppm) => (CaseKind::RateSet(ppm), next.set_rate(ppm).map(|()| 0)?),
+                Decision::SetBillDay(day) => {
+                    (CaseKind::BillDaySet(day), next.set_bill_day(day).map(|()| 0)?)
+                }
+            })
+        })
+    }
+
+    /// Makes a change that returns the kind and amount of its case.
+    pub(super) fn service(
+        &self,
+        reason: &str,
+        change: impl FnOnce(&mut Outcome) -> Result<(CaseKind, u64), Rejection>,
+    ) -> Result<Outcome, Rejection> {
+        if !(1..=REASON_BYTES_MAX).contains(&reason.len()) {
+            return Err(Rejection::InvalidCommand);
+        }
+        let mut next = Outcome::of(self);
+        let (kind, amount) = change(&mut next)?;
+        next.note_case(kind, amount, reason);
+        Ok(next.finish(self))
+    }
+}
+
+impl Outcome {
+    pub(super) fn note_case(&mut self, kind: CaseKind, amount: u64, reason: &str) {
+        self.records.push(Record::Case(Case { kind, amount, reason: reason.to_owned() }));
+    }
+
+    /// Runs at the end of every step, before emptied bills and plans end.
+    pub(super) fn tidy_servicing(&mut self) {
+        if *self.line.servicing() == Servicing::default() && self.line.disputed() == 0 {
+            return;
+        }
+        self.line.release_undisputed();
+        // An acceleration or a bounce can put disputed debt on a bill.
+        self.withhold_disputed(false);
+        let line = &mut self.line;
+        line.tidy_repricing();
+        let (today, is_free) = (line.today, line.debts.is_empty());
+        let servicing = line.servicing_mut();
+        servicing.request.take_if(|_| is_free);
+        if servicing.disputes.is_empty() {
+            servicing.forgiveness.expire(today);
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Paying off, disputes, requests for restructuring, and the lender's corrections.
+
+use bincode::{Decode, Encode};
+use ledger::{AccountId, Amount, OrderId, Parent, Present, Rejection, TransferId};
+
+use super::action::funds;
+use super::draft::Draft;
+use super::journal::Route;
+use super::{Activity, ActivityId, ActivityKind, ActivityState, History};
+use crate::credit::line::{Bought, Decision, Operation, Record};
+use crate::credit::refund;
+use crate::customer::CardId;
+
+/// A request about a line's debt. Needs feature level 3.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Servicing {
+    /// Repays everything, plans included.
+    PayOff {
+        /// The card that pays.
+        card: Option<CardId>,
+        /// The quoted price. A higher one is refused.
+        quoted: Option<Amount>,
+    },
+    /// Disputes a purchase.
+    Dispute {
+        /// Its activity.
+        purchase: TransferId,
+        /// How much of it. The default is all that was not refunded.
+        amount: Option<Amount>,
+        /// Why.
+        reason: String,
+    },
+    /// Asks for restructuring.
+    RequestRestructuring {
+        /// The periods that the borrower proposes.
+        periods: u16,
+        /// Why.
+        reason: String,
+    },
+    /// A lender's decision, and its reason.
+    Decide(Decision, String),
+}
+
+impl Servicing {
+    pub(super) fn operation(&self) -> Option<Operation> {
+        let Self::PayOff { card, .. } = *self else { return None };
+        Some(Operation::PayOff(funds(card)))
+    }
+
+    /// The records that it reads.
+    pub(super) fn reads(&self, line: OrderId) -> Option<[Parent; 2]> {
+        let Self::Dispute { purchase, .. } = *self else { return None };
+        let parts = [History::Activity(ActivityId::Request(purchase)), History::Dispute(purchase)];
+        Some(parts.map(|part| part.parent(line)))
+    }
+
+    /// Its text in the audit log, if it is the lender's.
+    pub(super) fn lenders_decision(&self) -> Option<String> {
+        let Self::Decide(decision, reason) = self else { return None };
+        let what = match *decision {
+            Decision::Uphold(purchase) => format!("upheld the dispute of {purchase}"),
+            Decision::Reject(purchase) => format!("rejected the dispute of {purchase}"),
+            Decision::RefuseRestructuring => "refused to restructure".to_owned(),
+            Decision::Waive(None) => "waived all charges".to_owned(),
+            Decision::Waive(Some(minor)) => format!("waived {minor} minor units of charges"),
+            Decision::Credit(minor) => format!("gave a credit of {minor} minor units"),
+            Decision::SettleForLess(minor) => format!("settled the debt for {minor} minor units"),
+            Decision::Fraud => "wrote off the debt as fraud".to_owned(),
+            Decision::SetRate(ppm) => format!("set the daily interest to {ppm} ppm"),
+            Decision::SetBillDay(day) => format!("set the billing day to {day}"),
+        };
+        Some(format!("{what}: {reason}"))
+    }
+}
+
+impl Activity {
+    /// The order from which a purchase's refunds come: its charge, or the one that refunds an account.
+    #[must_use]
+    pub fn refunder(&self) -> Option<AccountId> {
+        let payee = self.payee?;
+        match (self.id, OrderId::of_payee(payee)) {
+            (ActivityId::Request(id), None) => Some(refund::order_id(id, payee).payee()),
+            (ActivityId::Request(_), Some(_)) => Some(payee),
+            _ => None,
+        }
+    }
+}
+
+impl Draft<'_> {
+    /// As [`Activity::refunder`]. At level 2, only a charge can refund.
+    pub(super) fn refunder(&self, activity: &Activity) -> Option<AccountId> {
+        let is_purchase = activity.kind == ActivityKind::Purchase && self.body.line.is_level_3();
+        if is_purchase { activity.refunder() } else { activity.payee }
+    }
+
+    pub(super) fn service(
+        &mut self,
+        request: Servicing,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let line = &self.body.line;
+        let outcome = match request {
+            Servicing::PayOff { card, quoted } => {
+                let activity = self.activity(ActivityKind::Repayment, 0, present);
+                let operation = Operation::PayOff(funds(card));
+                return self.pay_price(Activity { card, ..activity }, operation, quoted, present);
+            }
+            Servicing::Dispute { purchase, amount, reason } => {
+                line.dispute(self.bought(purchase, present)?, amount.map(Amount::minor), &reason)?
+            }
+            Servicing::RequestRestructuring { periods, reason } => {
+                line.request_restructuring(periods, &reason)?
+            }
+            Servicing::Decide(decision, reason) => return self.decide(decision, &reason, present),
+        };
+        self.commit(outcome, Route::Direct);
+        Ok(())
+    }
+
+    fn bought(&self, id: TransferId, present: Present<'_>) -> Result<Bought, Rejection> {
+        let newest = |part: History| present.newest(part.parent(self.order.id));
+        if newest(History::Dispute(id)).is_some() {
+            return Err(Rejection::AlreadyDisputed);
+        }
+        let found = newest(History::Activity(ActivityId::Request(id))).and_then(Activity::read);
+        let purchase = found
+            .filter(|it| (it.kind, it.state) == (ActivityKind::Purchase, ActivityState::Done))
+            .ok_or(Rejection::NotDisputable)?;
+        let refunder = purchase.refunder().ok_or(Rejection::NotDisputable)?;
+        let converted = self.body.plan_payees.iter().find(|(_, payee)| **payee == refunder);
+        let plan = purchase.plan.or(converted.map(|(number, _)| *number));
+        let Activity { date, amount: price, .. } = purchase;
+        Ok(Bought { id, refunder: refunder.to_u128(), date, price, plan })
+    }
+
+    /// A decision that lowers the debt is a line of the statement.
+    fn decide(
+        &mut self,
+        decision: Decision,
+        reason: &str,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
+        let outcome = self.body.line.decide(decision, reason)?;
+        let amount = outcome.records.iter().rev().find_map(|record| {
+            if let Record::Case(case) = record { Some(case.amount) } else { None }
+        });
+        if let Some(amount @ 1..) = amount.filter(|_| !matches!(decision, Decision::Reject(_))) {
+            let activity = self.activity(ActivityKind::Correction, amount, present);
+            self.record(Activity { date: outcome.line.today(), ..activity }, ActivityState::Done);
+        }
+        // What an upheld dispute returns to the wallet passes a freeze, as a refund does.
+        self.journal.is_refund =
+            matches!(decision, Decision::Uphold(_)) && self.journal.drawn() == 0;
+        self.commit(outcome, Route::Direct);
+        Ok(())
+    }
+}
