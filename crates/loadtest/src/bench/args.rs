@@ -56,12 +56,12 @@ pub struct Args {
     /// Number of accounts
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000_000))]
     pub(super) accounts: u32,
-    /// Maximum requests per frame [default: 8192; 1 for transfer-single, transfer-flood, checkout, offer, repayment and
-    /// wallet; 64 for envelope-rush and spring-festival]
+    /// Maximum requests per frame [default: 8192; 1 for transfer-single, transfer-flood, marketplace, checkout, offer,
+    /// repayment and wallet; 64 for envelope-rush and spring-festival]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=8_192))]
     pub(super) batch: Option<u16>,
-    /// Number of connections [default: 4; 256 for transfer-single and transfer-flood; 64 for checkout, offer, repayment and
-    /// wallet; 50 for envelope-rush and spring-festival]. A flood gets as many again
+    /// Number of connections [default: 4; 256 for transfer-single, transfer-flood and marketplace; 64 for checkout, offer,
+    /// repayment and wallet; 50 for envelope-rush and spring-festival]. A flood gets as many again
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=4_096))]
     pub(super) connections: Option<u16>,
     /// Frames or single calls in flight per connection
@@ -102,8 +102,8 @@ pub struct Args {
     /// pay-score: number of credit lines or scores
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(2..=1_000_000))]
     pub(super) due: u32,
-    /// API to send requests through [default: unary for transfer-single, transfer-flood, checkout, offer, repayment and
-    /// wallet; otherwise session]
+    /// API to send requests through [default: unary for transfer-single, transfer-flood, marketplace, checkout, offer,
+    /// repayment and wallet; otherwise session]
     #[arg(long, visible_alias = "api", value_name = "API", value_enum)]
     pub(super) door: Option<Api>,
     /// Kind of idempotency keys
@@ -187,6 +187,8 @@ pub enum Workload {
     /// Transfers between random accounts, while --due Pay Scores get their 03:00 update halfway through the run. A leader
     /// is killed during the update unless --chaos is given
     PayScore,
+    /// Transactions of three legs, one per call: a buyer pays a seller, a courier and the one fee account
+    Marketplace,
 }
 
 impl Workload {
@@ -202,6 +204,7 @@ impl Workload {
             | Self::TransferHot
             | Self::TransferSingle
             | Self::TransferFlood
+            | Self::Marketplace
             | Self::EnvelopeRush => false,
             Self::SpringFestival
             | Self::Checkout

@@ -54,6 +54,8 @@ pub(super) struct Comparison {
     /// The earlier run's folder.
     dir: String,
     measures: Vec<Measure>,
+    /// This run's `posted_per_s` divided by the earlier one's, rounded down, such as `0.43`.
+    rate_ratio: Option<String>,
     /// Why the numbers may not be comparable.
     caveats: Vec<String>,
 }
@@ -114,7 +116,11 @@ impl Baseline {
         if at(&self.summary, "verdict/ok").and_then(Value::as_bool) != Some(true) {
             caveats.push("its verdict was not OK".to_owned());
         }
-        Comparison { dir: self.dir.clone(), measures: measures.collect(), caveats }
+        let rate = |summary| at(summary, "posted_per_s").and_then(Value::as_u64);
+        let rates = rate(later).zip(rate(&self.summary));
+        let percent = rates.and_then(|(now, before)| now.saturating_mul(100).checked_div(before));
+        let rate_ratio = percent.map(|it| format!("{}.{:02}", it / 100, it % 100));
+        Comparison { dir: self.dir.clone(), measures: measures.collect(), rate_ratio, caveats }
     }
 }
 
@@ -125,6 +131,9 @@ impl Comparison {
         for Measure { name, before, now, change } in &self.measures {
             lines.push(format!("  {name:<20} {before:>10} → {now:>10}  {change:>9}"));
         }
+        lines.extend(
+            self.rate_ratio.iter().map(|it| format!("  the rate is {it} × the baseline's")),
+        );
         lines.extend(self.caveats.iter().map(|caveat| format!("  but {caveat}")));
         lines
     }
@@ -168,7 +177,8 @@ mod tests {
             [("posted_per_s", "+2.5 %"), ("attempts_per_s", ""), ("latency_us/p99", "-25.0 %")]
         );
         assert_eq!(compared.caveats, ["shards was 1, and is 4", "its verdict was not OK"]);
-        assert_eq!(compared.lines().len(), 6);
+        assert_eq!(compared.rate_ratio.as_deref(), Some("1.02"));
+        assert_eq!(compared.lines().len(), 7);
         let steered = Baseline::read(dir.path()).unwrap().compare(&json!({ "steered": [{}] }));
         assert_eq!(steered.caveats[0], "this run was steered by hand");
     }

@@ -26,7 +26,7 @@ pub(crate) const OPENING: u64 = 10_000_000_000;
 /// The largest amount; the smallest is 1.
 const AMOUNT_MAX: u32 = 1_000;
 
-/// The merchant's account in transfer-hot.
+/// The merchant's account in transfer-hot, and the fee account in marketplace.
 pub(super) const MERCHANT: u32 = 0;
 
 const NUMBER_SHIFT: u32 = 12;
@@ -61,6 +61,8 @@ pub(crate) struct Intents {
     pub(crate) flow: Option<Flow>,
     /// Whether they do all sorts of things with their wallets instead.
     pub(crate) is_wallet: bool,
+    /// Whether each transfer is the first leg of a purchase.
+    pub(crate) is_marketplace: bool,
     /// The request with which the last account's flood begins, if there is one. That account takes no other part.
     pub(crate) flood_from: Option<u64>,
     /// When the run began, in milliseconds since 1970: part of every account's id, so that no two runs share one.
@@ -79,6 +81,7 @@ impl Default for Intents {
             rush: None,
             flow: None,
             is_wallet: false,
+            is_marketplace: false,
             flood_from: None,
             began_ms: 0,
         }
@@ -88,6 +91,13 @@ impl Default for Intents {
 impl Intents {
     /// What request `n` asks for.
     pub(crate) fn wanted(&self, n: u64) -> Wanted {
+        if self.is_marketplace {
+            // The fee account neither buys nor sells.
+            let accounts = self.accounts.saturating_sub(1);
+            let sale = Self { accounts, is_marketplace: false, ..*self }.wanted(n);
+            let [debit, credit] = [sale.debit, sale.credit].map(|it| it.saturating_add(1));
+            return Wanted { debit, credit, ..sale };
+        }
         if self.flood_from.is_some() {
             let flooded = self.accounts.saturating_sub(1);
             let ordinary = Self { accounts: flooded, flood_from: None, ..*self }.wanted(n);

@@ -7,7 +7,7 @@
 //!
 //! - Request `n` is a function of the run's seed ([`intents`]): nothing has to be remembered to know what was asked.
 //! - The loader is one thread on the `h2` crate ([`grpc`]): a ready-made client costs more than the gateway it measures.
-//! - Where envelopes are claimed, [`rush`] has what differs; where merchants are paid or cards repaid, [`flow`].
+//! - Where envelopes are claimed, [`rush`] has what differs; where merchants are paid or cards repaid, [`flow`]; for transactions, [`marketplace`].
 //! - Requests that do not wait for each other have a [`rhythm`]; on New Year's Eve a person sees it [`live`], and may steer it ([`steering`]).
 //! - Beside the transfers, many things can come due at once: [`midnight`], and [`mass`] on a test clock.
 //! - One account can be flooded beside the others ([`flood`]), and each leader kill is timed ([`failover`]).
@@ -43,6 +43,7 @@ mod keys;
 mod lane;
 mod live;
 mod load;
+mod marketplace;
 mod mass;
 mod midnight;
 mod page;

@@ -7,6 +7,7 @@ use super::chaos::{Fault, FaultSeries, ScheduledFault};
 use super::flow::{Flow, wallet};
 use super::gate::GatewayAddress;
 use super::history::CALLS_MAX;
+use super::marketplace;
 use super::mass::{MassKind, MassPlan};
 use super::rhythm::Rhythm;
 use super::rush::{self, Rush};
@@ -124,7 +125,8 @@ impl Plan {
         let flow = flow(args)?;
         let is_flow = flow.is_some() || args.workload == Workload::Wallet;
         let is_flood = args.workload == Workload::TransferFlood;
-        let single = args.workload == Workload::TransferSingle || is_flood || is_flow;
+        let is_single = matches!(args.workload, Workload::TransferSingle | Workload::Marketplace);
+        let single = is_single || is_flood || is_flow;
         let api = args.door.unwrap_or(if single { Api::Unary } else { Api::Session });
         let one_each = single || api != Api::Session;
         if one_each && args.batch.is_some_and(|batch| batch != 1) {
@@ -150,6 +152,7 @@ impl Plan {
         let mass = mass(args, length)?;
         let chaos = chaos(args, until, mass)?;
         check_bank(args)?;
+        check_marketplace(args, api)?;
         check_groups(args)?;
         if !args.discovers_shards() {
             check_cross(args, args.shards)?;
@@ -400,6 +403,21 @@ fn check_bank(args: &Args) -> Result<(), exit::Failure> {
         return Err(exit::Failure::usage(
             "--chaos bank-kill needs the repayment or wallet workload",
         ));
+    }
+    Ok(())
+}
+
+fn check_marketplace(args: &Args, api: Api) -> Result<(), exit::Failure> {
+    if args.workload != Workload::Marketplace {
+        return Ok(());
+    }
+    if api != Api::Unary || args.cross.is_some() {
+        return Err(exit::Failure::usage("marketplace needs --api unary and cannot use --cross"));
+    }
+    let least = marketplace::ACCOUNTS_MIN;
+    if args.accounts < least {
+        let why = format!("--accounts is too low for marketplace; use at least {least}");
+        return Err(exit::Failure::usage(why));
     }
     Ok(())
 }

@@ -6,6 +6,7 @@
 use std::time::Instant;
 
 use futures::StreamExt;
+use futures::future::join_all;
 use futures::stream;
 use prost::Message;
 use wire::convert::envelope_name;
@@ -17,6 +18,7 @@ use super::codes::Codes;
 use super::grpc::{MethodHead, encoded};
 use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::{LIVENESS, Load};
+use super::marketplace;
 use super::template::{CURRENCY, Transfer};
 use crate::verify::{Check, Ending};
 
@@ -40,9 +42,8 @@ pub(super) struct Replays {
 /// Asks a sample again.
 pub(super) async fn ask(lane: &Lane, load: &Load) -> anyhow::Result<Replays> {
     let same = Check::of("a request sent again is answered as before");
-    Asker { lane, method: lane.method(BATCH_PATH)?, load, under: Under::SameKey }
-        .ask_all(same)
-        .await
+    let path = if load.intents.is_marketplace { marketplace::PATH } else { BATCH_PATH };
+    Asker { lane, method: lane.method(path)?, load, under: Under::SameKey }.ask_all(same).await
 }
 
 /// Has a sample of claimers claim again, as if for the first time.
@@ -154,6 +155,14 @@ impl Asker<'_> {
     }
 
     async fn attempt(&self, open: &[(u64, Ending)]) -> Option<Vec<Heard>> {
+        // A batch cannot carry transactions.
+        if self.load.intents.is_marketplace {
+            let calls = open.iter().map(|(n, _)| async {
+                let transfer = self.load.transfer(*n);
+                marketplace::buy((self.lane, &self.method), self.load.intents, &transfer).await
+            });
+            return Some(join_all(calls).await);
+        }
         let requests = open.iter().map(|(n, _)| self.request(*n)).collect();
         let batch = encoded(&v1::SubmitBatchRequest { requests });
         let answer = self.lane.call(&self.method, batch).await.ok()?;

@@ -14,7 +14,7 @@ use hdrhistogram::serialization::interval_log::IntervalLogWriterBuilder;
 use tokio::sync::Notify;
 
 use super::accounts;
-use super::args::{Api, flag};
+use super::args::{Api, Workload, flag};
 use super::baseline::Baseline;
 use super::books;
 use super::chaos;
@@ -37,6 +37,7 @@ use super::keys::Keys;
 use super::lane::Lane;
 use super::live::Live;
 use super::load::{Clock, Load, Pace, SharedLoad};
+use super::marketplace::Buyer;
 use super::mass::{CLOCK_START, MassEvent};
 use super::midnight::Midnight;
 use super::page;
@@ -221,6 +222,7 @@ impl Stage<'_> {
             rush: self.plan.rush,
             flow: self.plan.flow,
             is_wallet: self.plan.is_wallet(),
+            is_marketplace: self.plan.workload == Workload::Marketplace,
             flood_from: self.plan.flood_from(),
             began_ms: unix_ms()?,
         })
@@ -338,6 +340,9 @@ impl Stage<'_> {
         let intents = load.borrow().intents;
         if let Some(flow) = self.plan.flow {
             return self.callers(load, || Customer::at(&Lane::to(gate), (flow, intents)));
+        }
+        if intents.is_marketplace {
+            return self.callers(load, || Buyer::at(&Lane::to(gate), intents));
         }
         if let Some(wallets) = wallets {
             return self.callers(load, || Holder::at(&Lane::to(gate), (wallets, intents)));

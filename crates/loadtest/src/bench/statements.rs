@@ -29,7 +29,7 @@ use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::LIVENESS;
 use super::trial::{self, Before};
 use crate::verify::{
-    Balances, Chain, Check, Kept, Line, Once, Requests, StatementWriter, TransferIndex,
+    Balances, Chain, Check, Kept, Legs, Line, Once, Requests, StatementWriter, TransferIndex,
     TransferNumber, Verdict, report_shared,
 };
 use app::exit::Failure;
@@ -131,10 +131,12 @@ pub(super) async fn check(
 ) -> anyhow::Result<Keep> {
     let intents = kept.intents();
     let openings = vec![i64::try_from(OPENING)?; usize::try_from(intents.accounts)?];
+    let legs = Legs::of(kept);
     let findings = RefCell::new(Findings {
         intents,
         index: TransferIndex::of(kept),
-        once: Once::new(kept),
+        legs: &legs,
+        once: Once::new(&legs),
         balances: Balances::new(openings, false),
         chains: Check::of(
             "every statement is unbroken from its newest line to the opening balance",
@@ -144,7 +146,7 @@ pub(super) async fn check(
         keep,
         error: None,
     });
-    let batches = batches::of(intents, kept.count());
+    let batches = batches::of(intents, legs.count());
     // Where a shard has only a few accounts, more batches make up for it.
     let longest = batches.iter().map(Vec::len).max().unwrap_or(1);
     let at_once = CONCURRENT.div_ceil(longest).max(batches::CONCURRENT);
@@ -176,7 +178,8 @@ pub(super) async fn check(
 struct Findings<'a> {
     intents: Intents,
     index: TransferIndex,
-    once: Once<'a, Kept>,
+    legs: &'a Legs<'a>,
+    once: Once<'a, Legs<'a>>,
     balances: Balances,
     chains: Check,
     named: Check,
@@ -223,8 +226,8 @@ async fn read_account(
 ) {
     let intents = findings.borrow().intents;
     let id = intents.account(account);
-    let mut statement =
-        Statement { account, chain: Chain::default(), lines: Vec::new(), opened: false };
+    let chain = Chain::new(intents.is_marketplace);
+    let mut statement = Statement { account, chain, lines: Vec::new(), opened: false };
     loop {
         let Some(PageAnswer { postings, next_page_token }) = page else {
             let why = || format!("account {account} was opened, and is not there");
@@ -308,10 +311,7 @@ impl Findings<'_> {
 
     fn move_money(&mut self, statement: &mut Statement, transfer: TransferNumber, line: Line) {
         self.balances.moved(&line);
-        match self.index.owner(transfer) {
-            Some(n) => self.once.known(n, &line),
-            None => self.once.stranger(transfer.to_u64(), &line),
-        }
+        self.legs.take(&mut self.once, self.index.owner(transfer), transfer, &line);
         match &mut self.keep {
             Keep::Books(books) if line.is_debit => books.journal.push((transfer, line.transfer())),
             Keep::Books(_) => {}

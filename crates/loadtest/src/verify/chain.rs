@@ -12,9 +12,15 @@ pub(crate) struct Chain {
     /// What the next older line must leave as the balance.
     must_be: Option<i128>,
     older_than: Option<TransferNumber>,
+    has_transactions: bool,
 }
 
 impl Chain {
+    /// Transactions are named when they begin and posted when they are decided, so their names are in no order.
+    pub(crate) fn new(has_transactions: bool) -> Self {
+        Self { has_transactions, ..Self::default() }
+    }
+
     /// Takes the next older line, with the balance after it. Says what is wrong with it.
     pub(crate) fn line(
         &mut self,
@@ -46,7 +52,7 @@ impl Chain {
         let out_of_order = older_than.is_some_and(|newer| {
             newer.unpack().shard == transfer.unpack().shard && newer < transfer
         });
-        if out_of_order {
+        if out_of_order && !self.has_transactions {
             return Err(format!("account {}: {} is out of order", line.account, transfer.unpack()));
         }
         Ok(())

@@ -12,6 +12,7 @@ use super::balances::Balances;
 use super::facts::{Line, Requests, TransferNumber};
 use super::history::{End, History};
 use super::kept::{Kept, RushRecord, read_envelopes, read_shares, read_statements};
+use super::legs::Legs;
 use super::once::Once;
 use super::shares::Shares;
 use super::transfer_index::TransferIndex;
@@ -169,15 +170,13 @@ fn check_empty(history: &History, end: &End, verdict: &mut Verdict) {
 fn check_kept(record: &RunRecord, files: &Files) -> anyhow::Result<Verdict> {
     let kept = Kept::read(record.intents(), &files.told())?;
     let index = TransferIndex::of(&kept);
-    let mut once = Once::new(&kept);
+    let legs = Legs::of(&kept);
+    let mut once = Once::new(&legs);
     let mut balances = Balances::new(record.openings(), false);
     let mut stands = Vec::new();
     let take = |transfer: TransferNumber, line: &Line| {
         balances.moved(line);
-        match index.owner(transfer) {
-            Some(n) => once.known(n, line),
-            None => once.stranger(transfer.to_u64(), line),
-        }
+        legs.take(&mut once, index.owner(transfer), transfer, line);
     };
     read_statements(&files.statements(), take, |account, balance| stands.push((account, balance)))?;
     for (account, balance) in stands {

@@ -217,6 +217,28 @@ fn a_flood_is_measured_apart_and_judged_with_the_other_transfers() {
 }
 
 #[test]
+fn marketplace_purchases_are_posted_whole_across_a_leader_kill() {
+    let home = tempfile::tempdir().unwrap();
+    let out = home.path().join("run");
+    let line = "bench marketplace --duration 4s --rate 30 --accounts 12 --connections 8 --shards 2 \
+                --chaos leader-kill@1s -o json --out";
+    let words: Vec<&str> = line.split(' ').chain(out.to_str()).collect();
+    let output = run(home.path(), &words);
+    assert_eq!(output.status.code(), Some(0), "{}", errors(&output));
+
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let posted = summary["posted"].as_u64().unwrap();
+    assert!(posted > 0 && summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "{summary}");
+    assert_eq!(facts(&summary, "every acknowledged transfer"), 3 * posted);
+
+    let verify = || run(home.path(), &["verify", out.to_str().unwrap()]).status.code();
+    assert_eq!(verify(), Some(0));
+    let told = std::fs::read(out.join("told.bin")).unwrap();
+    std::fs::write(out.join("told.bin"), &told[..8]).unwrap();
+    assert_eq!(verify(), Some(1), "nobody asked for the later purchases");
+}
+
+#[test]
 fn repeated_leader_kills_are_each_timed_to_the_next_success() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");

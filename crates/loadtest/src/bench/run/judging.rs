@@ -96,7 +96,9 @@ impl Stage<'_> {
             events.check(&scene.reader, &mut verdict).await;
             return Ok(verdict);
         }
-        let keep = if load.calls.are_whole() && load.intents.accounts <= HISTORY_ACCOUNTS_MAX {
+        // A history has one leg for each call.
+        let fits = !load.intents.is_marketplace && load.intents.accounts <= HISTORY_ACCOUNTS_MAX;
+        let keep = if load.calls.are_whole() && fits {
             Keep::Books(Books::default())
         } else {
             Keep::File(StatementWriter::create(&self.files.statements())?)
