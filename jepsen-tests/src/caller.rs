@@ -8,6 +8,7 @@ mod limits;
 mod offers;
 mod payroll;
 mod repayments;
+mod transactions;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -31,6 +32,7 @@ pub(crate) use credit::open_line;
 pub(crate) use customers::{bind_cards, set_password};
 pub(crate) use limits::set_limit;
 pub(crate) use payroll::pay_batch;
+pub(crate) use transactions::open_traders;
 
 /// How long a caller waits for a request, the SDK's own retries included: about as long as a change of leaders, so
 /// that some are left without an answer.
@@ -114,6 +116,9 @@ async fn change(
         return Ok(Some(told));
     }
     if let Some(told) = customers::change(client, book, call).await? {
+        return Ok(Some(told));
+    }
+    if let Some(told) = Box::pin(transactions::change(client, book, call)).await? {
         return Ok(Some(told));
     }
     let request = book.borrow_mut().request(call)?;
@@ -223,6 +228,11 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
         Call::Move { .. } => Answer::Move(posted),
         Call::Collect { .. } => Answer::Collect(posted),
         Call::Guess { .. } => Answer::Guess(posted),
+        Call::Transaction { .. } => Answer::Transaction(posted),
+        Call::PostTransaction { .. } => Answer::PostTransaction(posted),
+        Call::VoidTransaction { .. } => Answer::VoidTransaction(posted),
+        Call::ReverseTransaction { .. } => Answer::ReverseTransaction(posted),
+        Call::CloseAccount { .. } => Answer::CloseAccount(posted),
         _ => Answer::Transfer(posted),
     };
     (End::Ok(answer), String::new())
@@ -294,6 +304,9 @@ async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<Picture, Erro
                 for found in found {
                     let account = found.record;
                     match account.kind {
+                        AccountKind::Wallet if account.currency != Currency::CNY => {
+                            picture.traders.push(account_seen(&book, &account));
+                        }
                         AccountKind::Wallet => {
                             let seen = account_seen(&book, &account);
                             book.shards.insert(seen.account.clone(), found.shard);
@@ -322,10 +335,17 @@ async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<Picture, Erro
                 picture.holds.extend(found.iter().map(|found| hold_seen(&book, &found.record)));
             }
             Piece::Channels(channels) => {
-                let money = |sum: i64, at: &client::ChannelMoney| {
-                    sum.saturating_add(at.arriving).saturating_add(at.returning)
-                };
-                picture.under_way = channels.iter().fold(picture.under_way, money);
+                for channel in channels {
+                    let sum = if channel.currency == Currency::CNY {
+                        &mut picture.under_way
+                    } else {
+                        picture
+                            .traded_under_way
+                            .entry(channel.currency.code().to_owned())
+                            .or_default()
+                    };
+                    *sum = sum.saturating_add(channel.arriving).saturating_add(channel.returning);
+                }
             }
             Piece::Summary(summary) => picture.discrepancies = summary.audit.discrepancies,
         }
@@ -387,6 +407,7 @@ fn line_seen(book: &Book, line: &Posting) -> StatementLine {
         balance: line.balance,
         counter: book.name(line.counter),
         kind: match line.kind {
+            _ if line.currency != Currency::CNY => LineKind::Transaction,
             JournalKind::Opening => LineKind::Opening,
             JournalKind::Transfer => LineKind::Transfer,
             JournalKind::Post => LineKind::Post,

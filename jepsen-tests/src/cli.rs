@@ -74,7 +74,7 @@ enum Command {
 struct Run {
     /// Workloads: w1 bank, w2 retry storm, w3 envelopes, w4 holds, w5 reads, w6 statements, w8 hot account, w9
     /// administration, w10 charges, w11 card repayments, w12 offers, w13 limits, w14 debit cards, w15 payment codes,
-    /// w16 passwords, w17 payrolls, w18 credit
+    /// w16 passwords, w17 payrolls, w18 credit, w19 or `transactions`
     #[arg(long, value_delimiter = ',', default_value = "w1,w5")]
     workload: Vec<Workload>,
     /// Faults to inject: families n1 to n19, or single faults such as kill-leader
@@ -254,6 +254,7 @@ fn matrix(
         vec![Workload::Cards, Workload::Codes, Workload::Bank],
         vec![Workload::Passwords, Workload::Payroll, Workload::Bank],
         WORKLOADS.iter().map(|(_, workload)| *workload).collect(),
+        vec![Workload::Transactions, Workload::Bank],
     ];
     let mut exits = Vec::new();
     for round in 0..rounds {

@@ -26,8 +26,10 @@ use std::io::BufRead;
 
 use anyhow::Context;
 
-pub(crate) use call::{Call, Route};
-pub(crate) use event::{Answer, Event, FaultWindow, JournalLine, Limits, Meta, Refusal};
+pub(crate) use call::{Call, Leg, Route};
+pub(crate) use event::{
+    Answer, Event, FaultWindow, JournalLine, Limits, Meta, Refusal, Trader, TraderKind,
+};
 pub(crate) use seen::{
     AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, HoldSeen,
     HoldStage, LineKind, LineSeen, OfferSeen, OfferStage, Picture, RepaymentSeen, RepaymentStage,
@@ -107,6 +109,11 @@ impl Op {
                 | Answer::Move(done)
                 | Answer::Collect(done)
                 | Answer::Guess(done)
+                | Answer::Transaction(done)
+                | Answer::PostTransaction(done)
+                | Answer::VoidTransaction(done)
+                | Answer::ReverseTransaction(done)
+                | Answer::CloseAccount(done)
                 | Answer::Lookup(done),
             ) => Some(done),
             End::Ok(

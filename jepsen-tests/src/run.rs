@@ -26,7 +26,8 @@ use crate::nemesis::members::spare;
 use crate::nemesis::{Family, Fault, Needs, Nemesis};
 use crate::recorder::Recorder;
 use crate::workload::{
-    Generator, OPENING, WORKLOADS, Workload, card_holders, credit, guarded, limits, wallets,
+    Generator, OPENING, WORKLOADS, Workload, card_holders, credit, guarded, has_pictures, limits,
+    transactions, wallets,
 };
 
 /// How long everything may take to finish when all is quiet.
@@ -179,6 +180,7 @@ impl Wanted {
             limits: payers,
             credit_limits,
             guarded,
+            traders: transactions::traders(&self.workloads, self.duration.as_secs()),
         }
     }
 }
@@ -200,6 +202,10 @@ const fn cannot_be_looked_up(call: &Call) -> bool {
             | Call::Spend { .. }
             | Call::Move { .. }
             | Call::Collect { .. }
+            | Call::Transaction { .. }
+            | Call::PostTransaction { .. }
+            | Call::VoidTransaction { .. }
+            | Call::ReverseTransaction { .. }
     )
 }
 
@@ -282,7 +288,7 @@ async fn prepare(
     for name in &meta.guarded {
         caller::set_password(first, book, name).await?;
     }
-    Ok(())
+    Box::pin(caller::open_traders(first, book, &meta.traders)).await
 }
 
 impl Shared {
@@ -299,7 +305,7 @@ impl Shared {
         for number in 1..=self.callers {
             callers.push(tokio::task::spawn_local(self.clone().caller(number)));
         }
-        if wanted.workloads.contains(&Workload::Bank) {
+        if has_pictures(&wanted.workloads) {
             callers.push(tokio::task::spawn_local(self.clone().photographer()));
         }
         if wanted.workloads.contains(&Workload::Passwords) {
@@ -307,6 +313,10 @@ impl Shared {
         }
         if wanted.workloads.contains(&Workload::Payroll) {
             callers.push(tokio::task::spawn_local(self.clone().paymaster()));
+        }
+        if wanted.workloads.contains(&Workload::Transactions) {
+            callers.push(tokio::task::spawn_local(self.clone().freezer()));
+            callers.push(tokio::task::spawn_local(self.clone().closer()));
         }
         let began = Instant::now();
         let mut nemesis = Nemesis::new(cluster, &self.recorder, wanted.seed);

@@ -39,6 +39,13 @@ const RACES: &[(Workload, HasMet, &str)] = &[
     ),
     (Workload::Passwords, is_paid_by_password, "no password has paid"),
     (Workload::Payroll, is_row_again, "no row of a payroll was paid before"),
+    (Workload::Transactions, |op| op.rejection() == Some("leg_rejected"), "no leg was rejected"),
+    (Workload::Transactions, |op| op.rejection() == Some("account_in_use"), "no close was refused"),
+    (
+        Workload::Transactions,
+        |op| op.rejection() == Some("reversal_exceeded"),
+        "no reversal was too large",
+    ),
 ];
 
 fn is_paid_by_password(op: &Op) -> bool {

@@ -3,7 +3,7 @@
 //! Wallets have their parts: `a…` move money among themselves, `hot` is what everybody pays, `h…` set money aside, `f…` are frozen
 //! now and then, `e…` send each other envelopes, `p…` pay what `m…` charge, `l…` pay `s…` within their limits,
 //! `b…` buy from `u…` on credit, `r…` repay cards, `c…` have cards of their own, `q…` show codes to `t…`, and `g…` have passwords.
-//! So what a checker needs to know of an account is in its name.
+//! The accounts of [`transactions`] are `d…`, `v…`, `w…`, `x…` and `z…`. So what a checker needs to know of an account is in its name.
 //!
 //! Money goes round: what everybody pays is paid back, and who sets money aside is paid as well as he pays. Otherwise a long
 //! run ends with refusals alone.
@@ -15,6 +15,7 @@ pub(crate) mod limits;
 mod offers;
 pub(crate) mod payroll;
 mod repayments;
+pub(crate) mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::str::FromStr;
@@ -29,6 +30,7 @@ use limits::{Kind as OfLimit, Payers};
 use offers::{Kind as OfOffer, OFFERING, Offers};
 pub(crate) use repayments::card_holders;
 use repayments::{Kind as OfRepayment, REPAYERS, REPAYERS_OPENING, Repayments};
+use transactions::{Kind as OfTransaction, Transactions};
 
 /// Wallets that move money.
 const BANK: u64 = 12;
@@ -99,6 +101,8 @@ pub(crate) enum Workload {
     Payroll,
     /// W18: purchases that race for the rest of a credit limit.
     Credit,
+    /// W19: transactions in two currencies, which race with each other, with freezes and with closes.
+    Transactions,
 }
 
 /// All of them, with the names they have on the command line.
@@ -120,12 +124,14 @@ pub(crate) const WORKLOADS: &[(&str, Workload)] = &[
     ("w16", Workload::Passwords),
     ("w17", Workload::Payroll),
     ("w18", Workload::Credit),
+    ("w19", Workload::Transactions),
 ];
 
 impl FromStr for Workload {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        let text = if text == "transactions" { "w19" } else { text };
         let found = WORKLOADS.iter().find(|(name, _)| *name == text);
         let known = || WORKLOADS.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
         found
@@ -160,6 +166,7 @@ enum Kind {
     Buy,
     ReadLine,
     Collect,
+    Transaction(OfTransaction),
 }
 
 impl Workload {
@@ -174,6 +181,8 @@ impl Workload {
             Some("while log time is ahead of all clocks, no bank is asked again")
         } else if matches!(self, Self::Codes) {
             Some("while log time is ahead of all clocks, every payment code is too old")
+        } else if matches!(self, Self::Transactions) {
+            Some("while log time is ahead of all clocks, no held transaction expires")
         } else {
             None
         }
@@ -217,6 +226,12 @@ impl Workload {
             }
             Self::Codes => &[(Kind::Collect, 16)],
             Self::Credit => &[(Kind::Buy, 16), (Kind::ReadLine, 8)],
+            Self::Transactions => &[
+                (Kind::Transaction(OfTransaction::Create), 16),
+                (Kind::Transaction(OfTransaction::Post), 10),
+                (Kind::Transaction(OfTransaction::Void), 10),
+                (Kind::Transaction(OfTransaction::Reverse), 8),
+            ],
             // Their races are staged beside the mix.
             Self::Passwords | Self::Payroll => &[(Kind::Transfer, 4)],
         }
@@ -244,6 +259,7 @@ pub(crate) struct Generator {
     payers: Payers,
     borrowers: Payers,
     codes: Codes,
+    transactions: Transactions,
     drawn: u64,
 }
 
@@ -266,6 +282,7 @@ impl Generator {
             payers,
             codes,
             borrowers: Payers::default(),
+            transactions: Transactions::default(),
             drawn: 0,
         }
     }
@@ -277,8 +294,8 @@ impl Generator {
         self
     }
 
-    /// The next call.
-    pub(crate) fn next(&mut self) -> Call {
+    /// One kind of call, as often as it weighs.
+    fn kind(&mut self) -> Kind {
         let all = self.mix.iter().map(|(_, weight)| *weight).fold(0, u32::saturating_add);
         let mut at = self.rng.random_range(0..all.max(1));
         let mut kind = Kind::Transfer;
@@ -289,7 +306,12 @@ impl Generator {
             }
             at = at.saturating_sub(*weight);
         }
-        match kind {
+        kind
+    }
+
+    /// The next call.
+    pub(crate) fn next(&mut self) -> Call {
+        match self.kind() {
             Kind::Transfer => self.transfer(),
             Kind::Copy => self.copy(),
             Kind::Hot => self.hot(),
@@ -336,6 +358,10 @@ impl Generator {
                 let id = self.id("q");
                 self.codes.next(id, &mut self.rng)
             }
+            Kind::Transaction(kind) => {
+                let id = self.id("x");
+                self.transactions.next(kind, id, &mut self.rng)
+            }
         }
     }
 
@@ -368,6 +394,7 @@ impl Generator {
         self.offers.learn(call, end);
         self.payers.learn(call, end);
         self.borrowers.learn(call, end);
+        self.transactions.learn(call, end);
     }
 
     fn transfer(&mut self) -> Call {
@@ -533,6 +560,11 @@ pub(crate) fn guarded(workloads: &[Workload], seconds: u64) -> BTreeSet<String> 
     (0..count).map(|n| format!("g{n:03}")).collect()
 }
 
+/// Whether whole pictures are taken beside the mix.
+pub(crate) fn has_pictures(workloads: &[Workload]) -> bool {
+    workloads.contains(&Workload::Bank) || workloads.contains(&Workload::Transactions)
+}
+
 /// The kinds of calls that these workloads make, by the names that histories have for them.
 pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
     let mut kinds: Vec<&str> = workloads
@@ -555,6 +587,10 @@ pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
             Kind::Repayment(OfRepayment::Repay) => "repay",
             Kind::Repayment(OfRepayment::Move) => "move",
             Kind::Collect => "collect",
+            Kind::Transaction(OfTransaction::Create) => "transaction",
+            Kind::Transaction(OfTransaction::Post) => "post-transaction",
+            Kind::Transaction(OfTransaction::Void) => "void-transaction",
+            Kind::Transaction(OfTransaction::Reverse) => "reverse-transaction",
             Kind::Buy => "buy",
             Kind::ReadLine => "read-line",
             Kind::Repayment(OfRepayment::Read) => "read-repayment",
@@ -574,7 +610,7 @@ pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
             Kind::Charge(OfCharge::Read) => "read-charge",
         })
         .collect();
-    if workloads.contains(&Workload::Bank) {
+    if has_pictures(workloads) {
         kinds.push("read-all");
     }
     kinds.sort_unstable();

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use client::{
-    AccountId, Authority, CardId, ChargeId, EnvelopeId, FreezeScope, HoldId, OfferId, RepaymentId,
-    Request,
+    AccountId, Authority, CardId, ChargeId, Currency, EnvelopeId, FreezeScope, HoldId, OfferId,
+    RepaymentId, Request, TransferId,
 };
 
 use super::money;
@@ -23,6 +23,9 @@ pub(crate) struct Book {
     pub(super) charges: BTreeMap<String, ChargeId>,
     pub(super) repayments: BTreeMap<String, RepaymentId>,
     pub(super) offers: BTreeMap<String, OfferId>,
+    pub(super) transactions: BTreeMap<String, TransferId>,
+    /// Each trader's currency.
+    pub(super) currencies: BTreeMap<String, Currency>,
     /// Each customer's debit card, and his credit card.
     pub(super) cards: BTreeMap<String, (CardId, CardId)>,
     /// What each payment code says, and all that any has said.
@@ -115,6 +118,7 @@ impl Book {
             Call::Unfreeze { account, .. } => {
                 Request::unfreeze_account(self.account(account)?, Authority::Risk)
             }
+            Call::CloseAccount { account, .. } => Request::close_account(self.account(account)?),
             Call::Grab { env, user, .. } => {
                 Request::claim_envelope(self.envelope(env)?, self.account(user)?)
             }

@@ -20,6 +20,7 @@ mod planted;
 mod repayments;
 mod snapshots;
 mod statements;
+mod transactions;
 
 use serde::{Deserialize, Serialize};
 
@@ -94,6 +95,7 @@ const ALL: &[Checker] = &[
     cards::check,
     codes::check,
     passwords::check,
+    transactions::check,
     statements::check,
     snapshots::check,
     alive::check,

@@ -146,8 +146,8 @@ fn compare<'a>(
                         *left = left.saturating_sub(1);
                     }
                 }
-                // A return is judged with the line that left, and what orders move by other checkers.
-                LineKind::Opening | LineKind::Return | LineKind::Order => {}
+                // A return is judged with the line that left, and what orders and transactions move by other checkers.
+                LineKind::Opening | LineKind::Return | LineKind::Order | LineKind::Transaction => {}
                 LineKind::Transfer | LineKind::Post | LineKind::Reversal => {
                     let of = (transfer, *account, line.amount, line.counter.as_str());
                     verdict.expect(wanted.remove(&of).is_some(), || {

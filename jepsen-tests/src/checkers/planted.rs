@@ -7,6 +7,7 @@ mod credit;
 mod customers;
 mod limits;
 mod story;
+mod transactions;
 
 use super::judge;
 use crate::history::{OfferStage, RepaymentStage};
@@ -491,11 +492,21 @@ pub(crate) fn self_test() -> anyhow::Result<usize> {
 }
 
 fn sound() -> impl Iterator<Item = &'static (&'static str, Tell)> {
-    SOUND.iter().chain(limits::SOUND).chain(customers::SOUND).chain(credit::SOUND)
+    SOUND
+        .iter()
+        .chain(limits::SOUND)
+        .chain(customers::SOUND)
+        .chain(credit::SOUND)
+        .chain(transactions::SOUND)
 }
 
 fn mistakes() -> impl Iterator<Item = &'static (&'static str, &'static str, Tell)> {
-    MISTAKES.iter().chain(limits::MISTAKES).chain(customers::MISTAKES).chain(credit::MISTAKES)
+    MISTAKES
+        .iter()
+        .chain(limits::MISTAKES)
+        .chain(customers::MISTAKES)
+        .chain(credit::MISTAKES)
+        .chain(transactions::MISTAKES)
 }
 
 #[cfg(test)]

@@ -22,49 +22,12 @@ pub(super) fn check(history: &History) -> Verdict {
             }
             End::Ok(Answer::ReadStale(seen)) => one_value(op, seen, &mut versions, &mut verdict),
             End::Ok(Answer::ReadAll(picture)) => {
-                for seen in &picture.accounts {
+                for seen in picture.accounts.iter().chain(&picture.traders) {
                     one_value(op, seen, &mut versions, &mut verdict);
                     pictured.entry(&seen.account).or_default().push((op, seen.version));
                 }
             }
-            End::Ok(
-                Answer::Transfer(_)
-                | Answer::Hold(_)
-                | Answer::Post(_)
-                | Answer::Void(_)
-                | Answer::Freeze(_)
-                | Answer::Unfreeze(_)
-                | Answer::Envelope(_)
-                | Answer::Grab(_)
-                | Answer::Charge(_)
-                | Answer::Pay(_)
-                | Answer::Close(_)
-                | Answer::Refund(_)
-                | Answer::Share(_)
-                | Answer::ReturnShare(_)
-                | Answer::Settle(_)
-                | Answer::Repay(_)
-                | Answer::Offer(_)
-                | Answer::Accept(_)
-                | Answer::ReturnOffer(_)
-                | Answer::Buy(_)
-                | Answer::Spend(_)
-                | Answer::Move(_)
-                | Answer::Collect(_)
-                | Answer::Guess(_)
-                | Answer::Lookup(_)
-                | Answer::ReadHold(_)
-                | Answer::ReadEnvelope(_)
-                | Answer::ReadCharge(_)
-                | Answer::ReadRepayment(_)
-                | Answer::ReadOffer(_)
-                | Answer::ReadLine(_)
-                | Answer::ReadCustomer(_)
-                | Answer::ReadBank(_)
-                | Answer::Statement(_),
-            )
-            | End::Fail(..)
-            | End::Info => {}
+            End::Ok(_) | End::Fail(..) | End::Info => {}
         }
     }
     for (account, seen) in fresh.into_iter().chain(pictured) {

@@ -26,8 +26,9 @@ pub(super) fn check(history: &History) -> Verdict {
         }
     }
     for (account, all) in &readings {
+        let limit = history.meta.traders.get(*account).map_or(0, |trader| trader.limit);
         for reading in all {
-            one(account, reading, &mut verdict);
+            one(account, limit, reading, &mut verdict);
         }
         grows(account, all, &mut verdict);
         acknowledged(history, account, all, &mut verdict);
@@ -35,14 +36,14 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// A single reading: balances run, nothing is there twice, log time does not run back.
-fn one(account: &str, Reading { op, lines }: &Reading<'_>, verdict: &mut Verdict) {
+/// A single reading: balances run within the limit, nothing is there twice, log time does not run back.
+fn one(account: &str, limit: i64, Reading { op, lines }: &Reading<'_>, verdict: &mut Verdict) {
     let index = op.index;
     let mut seen = BTreeSet::new();
     let (mut balance, mut at_ms) = (0_i64, 0);
     for line in *lines {
         balance = balance.saturating_add(line.amount);
-        verdict.expect(line.balance == balance && balance >= 0, || {
+        verdict.expect(line.balance == balance && balance.saturating_add(limit) >= 0, || {
             format!("line {index}: {account} should have {balance} after {line:?}")
         });
         verdict.expect(

@@ -243,6 +243,46 @@ pub(crate) enum Call {
         /// Whether it is his.
         is_right: bool,
     },
+    /// Post all legs or none, or hold them.
+    Transaction {
+        /// The key's short name; also the transaction's.
+        id: String,
+        /// The legs, in order.
+        legs: Vec<Leg>,
+        /// How long it is held. Without it, it is posted at once.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        ttl_ms: Option<u64>,
+    },
+    /// Post a held transaction.
+    PostTransaction {
+        /// The key's short name.
+        id: String,
+        /// The transaction's short name.
+        of: String,
+    },
+    /// Release a held transaction.
+    VoidTransaction {
+        /// The key's short name.
+        id: String,
+        /// The transaction's short name.
+        of: String,
+    },
+    /// Pay back a part of a transaction.
+    ReverseTransaction {
+        /// The key's short name.
+        id: String,
+        /// The transaction's short name.
+        of: String,
+        /// What goes back of each of its legs, in their order.
+        legs: Vec<Leg>,
+    },
+    /// Close an account.
+    CloseAccount {
+        /// The key's short name.
+        id: String,
+        /// Which account.
+        account: String,
+    },
     /// Ask what became of a key that nothing was done under, as far as its callers were told.
     Lookup {
         /// The key's short name.
@@ -304,6 +344,17 @@ pub(crate) enum Call {
     ReadAll,
 }
 
+/// One leg of a transaction, in the currency of its accounts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Leg {
+    /// Who pays.
+    pub(crate) from: String,
+    /// Who is paid.
+    pub(crate) to: String,
+    /// Minor units.
+    pub(crate) amount: i64,
+}
+
 /// Which way a debit card's money goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -345,6 +396,11 @@ impl Call {
             Self::Move { .. } => "move",
             Self::Collect { .. } => "collect",
             Self::Guess { .. } => "guess",
+            Self::Transaction { .. } => "transaction",
+            Self::PostTransaction { .. } => "post-transaction",
+            Self::VoidTransaction { .. } => "void-transaction",
+            Self::ReverseTransaction { .. } => "reverse-transaction",
+            Self::CloseAccount { .. } => "close-account",
             Self::Lookup { .. } => "lookup",
             Self::Read { .. } => "read",
             Self::ReadStale { .. } => "read-stale",
@@ -393,6 +449,11 @@ impl Call {
             | Self::Move { id, .. }
             | Self::Collect { id, .. }
             | Self::Buy { id, .. }
+            | Self::Transaction { id, .. }
+            | Self::PostTransaction { id, .. }
+            | Self::VoidTransaction { id, .. }
+            | Self::ReverseTransaction { id, .. }
+            | Self::CloseAccount { id, .. }
             | Self::Spend { id, .. } => Some(id),
             _ => None,
         }

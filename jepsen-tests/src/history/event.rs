@@ -62,6 +62,16 @@ pub(crate) enum Answer {
     Collect(Done),
     /// It is his password.
     Guess(Done),
+    /// The transaction is posted or held.
+    Transaction(Done),
+    /// It is posted.
+    PostTransaction(Done),
+    /// It is released.
+    VoidTransaction(Done),
+    /// A part of it went back.
+    ReverseTransaction(Done),
+    /// The account is closed.
+    CloseAccount(Done),
     /// Something was done under the key after all.
     Lookup(Done),
     /// An account.
@@ -124,6 +134,32 @@ pub(crate) struct Meta {
     /// Each borrower's credit limit.
     #[serde(default)]
     pub(crate) credit_limits: BTreeMap<String, i64>,
+    /// The accounts of transactions. They are not among `accounts`, which are in yuan.
+    #[serde(default)]
+    pub(crate) traders: BTreeMap<String, Trader>,
+}
+
+/// An account that transactions use. It opens with nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Trader {
+    /// The code of its currency or asset.
+    pub(crate) currency: String,
+    /// Its kind.
+    pub(crate) kind: TraderKind,
+    /// How far it may go below zero, in minor units.
+    pub(crate) limit: i64,
+}
+
+/// The kind of a trader's account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum TraderKind {
+    /// It never goes below zero.
+    Wallet,
+    /// It may, up to its limit.
+    Overdraft,
+    /// It mirrors money outside.
+    External,
 }
 
 /// What a customer may pay, in minor units.

@@ -1,5 +1,7 @@
 //! What a process was told, and saw.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 /// The ledger did it.
@@ -105,6 +107,8 @@ pub(crate) enum LineKind {
     Return,
     /// Money for an envelope, or from one.
     Order,
+    /// A leg of a transaction, or of its reversal.
+    Transaction,
 }
 
 /// One line of a statement.
@@ -139,6 +143,12 @@ pub(crate) struct Picture {
     pub(crate) suspense: i64,
     /// What the cluster itself says is wrong.
     pub(crate) discrepancies: Vec<String>,
+    /// The traders' accounts. All of the above is in yuan, and these are not.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) traders: Vec<AccountSeen>,
+    /// Their money on its way between shards, by currency.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) traded_under_way: BTreeMap<String, i64>,
 }
 
 /// Where a charge is in its life.

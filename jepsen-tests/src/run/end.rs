@@ -48,7 +48,9 @@ impl Shared {
             let reads = |account: String| {
                 [Call::Read { account: account.clone() }, Call::Statement { account }]
             };
-            let calls = self.meta.accounts.keys().cloned().flat_map(reads).collect();
+            let calls = self.meta.accounts.keys().cloned().flat_map(reads);
+            let traders = self.meta.traders.keys().cloned();
+            let calls = calls.chain(traders.map(|account| Call::Statement { account })).collect();
             self.all_told(gateway, calls).await?;
             self.all_told(gateway, vec![Call::ReadAll]).await?;
         }
@@ -70,12 +72,14 @@ impl Shared {
         try_join_all(readers).await.map(drop)
     }
 
-    /// Waits until no money is on its way any more: a share reaches its claimer after he was told.
+    /// Waits until no money is on its way any more: a share reaches its claimer after he was told. Held transactions expire meanwhile.
     async fn until_arrived(&self) -> anyhow::Result<()> {
         let reader = self.fresh_process();
         loop {
             let end = self.call(reader, 0, &Call::ReadAll).await?;
-            if matches!(&end, End::Ok(Answer::ReadAll(picture)) if picture.under_way == 0) {
+            if matches!(&end, End::Ok(Answer::ReadAll(picture)) if picture.under_way == 0
+                && picture.traders.iter().all(|trader| trader.held == 0))
+            {
                 return Ok(());
             }
             tokio::time::sleep(REST).await;

@@ -4,12 +4,12 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Context;
-use futures::future::try_join_all;
+use futures::future::{try_join, try_join_all};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{REST, Shared};
 use crate::caller;
-use crate::history::{Call, End, Refusal};
+use crate::history::{Call, End, Leg, Refusal};
 use crate::workload::payroll::Batch;
 
 /// How long after one batch began the next does, and after one customer's turn the next's: a look at a password takes a processor some
@@ -71,20 +71,65 @@ impl Shared {
         Ok(())
     }
 
+    /// Freezes one trader after the other while a transaction debits it, and sends another before the thaw.
+    pub(super) async fn freezer(self: Rc<Self>) -> anyhow::Result<()> {
+        let payers = self.meta.traders.keys().filter(|name| name.starts_with(['d', 'w']));
+        for (turn, account) in payers.cycle().enumerate().take_while(|_| !self.over.get()) {
+            let id = |what: &str| format!("{account}-{turn}-{what}");
+            let freeze = Call::Freeze { id: id("freeze"), account: account.clone() };
+            let racing = exchange(id("racing"), (account, "xd"), None);
+            try_join(self.insist(0, &racing), self.insist(1, &freeze)).await?;
+            self.insist(0, &exchange(id("late"), (account, "xd"), None)).await?;
+            self.insist(1, &Call::Unfreeze { id: id("thaw"), account: account.clone() }).await?;
+            sleep(TURN_EVERY).await;
+        }
+        Ok(())
+    }
+
+    /// Closes one empty account after the other while a transaction pays it. Every second one is held first.
+    pub(super) async fn closer(self: Rc<Self>) -> anyhow::Result<()> {
+        let empty = self.meta.traders.keys().filter(|name| name.starts_with('z'));
+        for (turn, account) in empty.enumerate().take_while(|_| !self.over.get()) {
+            let id = |what: &str| format!("{account}-{what}");
+            let ttl_ms = turn.is_multiple_of(2).then_some(2_000);
+            let mut pay = exchange(id("pay"), ("xd", account), ttl_ms);
+            if ttl_ms.is_some() {
+                if !matches!(self.outcome(0, &pay).await?, End::Ok(_)) {
+                    continue;
+                }
+                pay = Call::PostTransaction { id: id("post"), of: id("pay") };
+            }
+            let close = Call::CloseAccount { id: id("close"), account: account.clone() };
+            try_join(self.insist(0, &close), self.insist(1, &pay)).await?;
+            sleep(TURN_EVERY).await;
+        }
+        Ok(())
+    }
+
     async fn guess(&self, gateway: usize, account: &str, is_right: bool) -> anyhow::Result<()> {
         let call = Call::Guess { account: account.to_owned(), is_right };
         self.call(self.fresh_process(), gateway, &call).await.map(drop)
     }
 
     /// Asks one gateway after the other until there is an answer, or the ledger's no.
-    pub(super) async fn insist(&self, mut gateway: usize, call: &Call) -> anyhow::Result<()> {
+    pub(super) async fn insist(&self, gateway: usize, call: &Call) -> anyhow::Result<()> {
+        self.outcome(gateway, call).await.map(drop)
+    }
+
+    async fn outcome(&self, mut gateway: usize, call: &Call) -> anyhow::Result<End> {
         loop {
             let end = self.call(self.fresh_process(), gateway, call).await?;
             if matches!(end, End::Ok(_) | End::Fail(Refusal { rejected: true, .. }, _)) {
-                return Ok(());
+                return Ok(end);
             }
             gateway = gateway.saturating_add(1);
             sleep(REST).await;
         }
     }
+}
+
+/// A transaction that issues a point, and then moves a cent. The issuer's shard coordinates it.
+fn exchange(id: String, dollars: (&str, &str), ttl_ms: Option<u64>) -> Call {
+    let leg = |(from, to): (&str, &str)| Leg { from: from.into(), to: to.into(), amount: 1 };
+    Call::Transaction { id, legs: vec![leg(("xp", "v0")), leg(dollars)], ttl_ms }
 }

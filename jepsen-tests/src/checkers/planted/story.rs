@@ -7,6 +7,7 @@ mod envelopes;
 mod limits;
 mod offers;
 mod repayments;
+mod transactions;
 
 use std::collections::BTreeMap;
 
@@ -91,6 +92,7 @@ impl Story {
         self.time = self.time.saturating_add(self.late);
         self.phase("final");
         self.read_line(0);
+        self.read_traders();
         for account in ["a", "b"] {
             self.statement(account);
         }
@@ -273,6 +275,7 @@ impl Story {
                 .saturating_add(self.kept_by_charges())
                 .saturating_add(self.kept_for_banks())
                 .saturating_add(self.offered()),
+            traders: self.traders(),
             ..Picture::default()
         }
     }
