@@ -140,7 +140,8 @@ fn search(case: &mut Case, moves: &[Move]) -> Verdict {
     it.wait(case.between(0, 7));
     let cost = lines.map(|line| i128::from(it.me.owed(line))).iter().sum::<i128>() - it.cash();
     // The lender's own loans may be cheaper than a draw: 12 periods cost 7.5 % for a mean of 7 months.
-    let ppm = u64::from(rates[0].min(rates[1]).min(300));
+    let has_loan = made.iter().any(|(step, _)| matches!(step, Loan | ConvertBill));
+    let ppm = u64::from(rates[0].min(rates[1]).min(if has_loan { 300 } else { u32::MAX }));
     let least = i128::from(it.cash_days * ppm / 1_000_000) - 10;
     ensure!(cost >= least, "{made:?} of {amount} cost {cost}, and a draw costs {least}");
     Ok(())
