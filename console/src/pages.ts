@@ -7,6 +7,7 @@ import Cluster from './pages/cluster/Cluster.svelte';
 import Faults from './pages/cluster/Faults.svelte';
 import Credit from './pages/credit/Credit.svelte';
 import Envelopes from './pages/envelopes/Envelopes.svelte';
+import Lending from './pages/lending/Lending.svelte';
 import Payments from './pages/payments/Payments.svelte';
 import Score from './pages/score/Score.svelte';
 import Webhooks from './pages/webhooks/Webhooks.svelte';
@@ -27,6 +28,7 @@ export function pagesOf({ scope, is_demo }: Caller): PageEntry[] {
     { path: 'payments', title: t('Transfers and charges', '转账与收款'), icon: 'M4 8h16l-4-4M20 16H4l4 4', component: Payments },
     { path: 'envelopes', title: t('Red envelopes', '红包'), icon: 'M5 3h14v18H5zM5 7l7 4 7-4M12 11v3', component: Envelopes },
     { path: 'credit', title: t('Cards and credit', '银行卡与信用'), icon: 'M3 5h18v14H3zM3 10h18M7 15h4', component: Credit },
+    { path: 'lending', title: t('Lending', '贷款管理'), icon: 'M3 9l9-5 9 5zM6 12v5M12 12v5M18 12v5M3 20h18', component: Lending },
     { path: 'score', title: t('Pay Score', '支付分'), icon: 'M4.5 19a9 9 0 1 1 15 0M12 14l4-5', component: Score },
     { path: 'webhooks', title: t('Webhooks and keys', '回调与密钥'), icon: 'M11 13l9-9M16 8l3 3M12 16a4 4 0 1 1-8 0 4 4 0 0 1 8 0', component: Webhooks },
     scope === 'admin' && is_demo && { path: 'faults', title: t('Faults', '故障演练'), icon: 'M13 3L5 14h6l-1 7 9-11h-6z', component: Faults },

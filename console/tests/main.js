@@ -9,6 +9,7 @@ import './pages/payments.js';
 import './pages/envelopes.js';
 import './pages/credit.js';
 import './pages/score.js';
+import './pages/lending.js';
 import './pages/webhooks.js';
 import './pages/keys.js';
 import './pages/interrupted.js';

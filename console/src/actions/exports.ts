@@ -10,7 +10,7 @@ import { InputError, action, paycore } from './action.svelte';
 /** An export is built in the browser's memory. A daily bill has no such limit. */
 const PAGES_MAX = 10;
 
-function save(file: string, csv: string) {
+export function save(file: string, csv: string) {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(new Blob([csv], { type: 'text/csv' }));
   link.download = file;

@@ -26,7 +26,7 @@ export const createKey = () =>
     fields: {
       name: { label: t('Name', '名称') },
       tenant: { label: t('Tenant', '租户'), kind: 'number', value: '1' },
-      scope: { label: t('Scope', '权限'), choices: choicesOf(['tenant', 'read', 'admin']) },
+      scope: { label: t('Scope', '权限'), choices: choicesOf(['tenant', 'read', 'lender', 'admin']) },
     },
     command: (values) => commandLine('keys new', [], values),
     run: (values, _, mayBeApplied) => create({ ...values, tenant: Number(values.tenant) }, mayBeApplied),

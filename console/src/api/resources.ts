@@ -7,7 +7,7 @@ export interface Posted {
   transfer: string; resource?: string; share_minor?: bigint; credit_activity?: CreditActivity; service_order?: ServiceOrder;
   repayment?: Repayment;
 }
-export interface Caller { tenant: number; scope: 'read' | 'tenant' | 'admin'; key_name: string; is_demo: boolean }
+export interface Caller { tenant: number; scope: 'read' | 'lender' | 'tenant' | 'admin'; key_name: string; is_demo: boolean }
 export interface Clock { time: string; is_test_clock: boolean }
 export interface Alias { alias: string; account: string }
 interface Annotated { name: string; memo?: string; metadata?: Record<string, string> }
@@ -101,3 +101,7 @@ export interface Endpoint {
 }
 export interface ApiKey { name: string; tenant: number; scope: string; expire_time?: string }
 export interface AuditRecord { id: string; create_time: string; action: string; subject: string; detail: string; actor: string; reason: string }
+
+export interface WorkItem {
+  name: string; account: string; product: string; amount?: Money; since_date: string; deadline_time: string; is_late: boolean; days_past_due: number; detail: string;
+}

@@ -11,7 +11,8 @@ class Session {
   revision = $state(0);
 
   isOperator = $derived(this.caller?.scope === 'admin');
-  canWrite = $derived(this.caller?.scope !== 'read');
+  canLend = $derived(this.isOperator || this.caller?.scope === 'lender');
+  canWrite = $derived(this.isOperator || this.caller?.scope === 'tenant');
 
   /** An empty key is enough for a gateway without keys. Only an operator can name a tenant. */
   async signIn(apiKey: string, tenant = '') {

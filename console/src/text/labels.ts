@@ -16,7 +16,7 @@ const CHINESE: Record<string, string> = {
   green: '绿区', yellow: '黄区', red: '红区', opened: '开通', earlier_payments: '历史支付', daily_update: '每日更新', default: '违约',
   complaint: '投诉', blacklist: '黑名单', appeal_upheld: '申诉成立', checked: '服务查询', submitted: '已提交', reviewing: '审核中',
   upheld: '申诉成立', rejected: '已驳回', finally_rejected: '最终驳回', created: '已创建', confirmed: '已确认', completed: '待收款',
-  revoked: '已取消', on: '投递中', off: '已停止', gone: '已失效', read: '只读', tenant: '租户', admin: '管理员',
+  revoked: '已取消', on: '投递中', off: '已停止', gone: '已失效', read: '只读', lender: '贷款方', tenant: '租户', admin: '管理员',
   running: '运行中', stopped: '已停止', cut_off: '已断网', up: '在线', down: '离线', drained: '已排空',
   allow: '放行', allow_by_default: '默认放行', challenge: '需验证', hold: '暂缓', deny: '拒绝', funds: '资金账单', trade: '交易账单',
   opening_balance: '期初余额', freeze: '冻结', password_reset: '重置密码', api_key: 'API 密钥', table: '参数表', suspense: '挂账',

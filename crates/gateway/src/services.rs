@@ -20,6 +20,7 @@ pub(crate) mod envelopes;
 pub(crate) mod events;
 pub(crate) mod faults;
 pub(crate) mod feed;
+mod lending;
 mod lists;
 pub(crate) mod offers;
 mod onboarding;

@@ -68,6 +68,7 @@ fn payment(record: &Record, reading: &Reading) -> Result<Payment, BadRow> {
         Some(Payment {
             amount: Amount::from_decimal(value, reading.currency).ok()?,
             decimals: value.scale(),
+            mark: None,
         })
     });
     payment.ok_or_else(|| BadRow::NoAmount {

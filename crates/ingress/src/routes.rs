@@ -26,6 +26,7 @@ use wire::proto::v1::envelopes_server::EnvelopesServer;
 use wire::proto::v1::events_server::EventsServer;
 use wire::proto::v1::faults_server::FaultsServer;
 use wire::proto::v1::feed_server::FeedServer;
+use wire::proto::v1::lending_server::LendingServer;
 use wire::proto::v1::lists_server::ListsServer;
 use wire::proto::v1::offers_server::OffersServer;
 use wire::proto::v1::onboarding_server::OnboardingServer;
@@ -77,6 +78,7 @@ pub(crate) fn others(
         .add_service(AnnotationsServer::from_arc(api()))
         .add_service(AuditLogServer::from_arc(api()))
         .add_service(BillsServer::from_arc(api()))
+        .add_service(LendingServer::from_arc(api()))
         .add_service(ListsServer::from_arc(api()))
         .add_service(ClockServer::from_arc(api()))
         .add_service(BookmarksServer::from_arc(api()))

@@ -76,6 +76,12 @@ impl BusinessDate {
         Month(self.civil().first_of_month())
     }
 
+    /// Its day of the month, from 1.
+    #[must_use]
+    pub fn day_of_month(self) -> u8 {
+        self.civil().day().unsigned_abs()
+    }
+
     /// Its year.
     #[must_use]
     pub fn year(self) -> i16 {

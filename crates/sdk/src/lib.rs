@@ -49,6 +49,7 @@ mod error;
 mod events;
 pub mod feed;
 mod key;
+pub mod lending;
 mod list_query;
 mod lists;
 mod money;

@@ -62,7 +62,7 @@ pub(crate) fn is_digits(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-fn number(text: &str, mark: DecimalMark) -> Option<Decimal> {
+pub(crate) fn number(text: &str, mark: DecimalMark) -> Option<Decimal> {
     let (mark, other) = match mark {
         DecimalMark::Point => ('.', ','),
         DecimalMark::Comma => (',', '.'),

@@ -10,6 +10,7 @@
 
 mod amount;
 mod bad_row;
+mod cells;
 mod delimited;
 mod encoding;
 mod markup;
@@ -23,6 +24,7 @@ mod totals;
 mod workbook;
 
 pub use bad_row::{BadRow, ColumnName, shown};
+pub use cells::DateOrder;
 pub use delimited::split;
 pub use options::{DecimalMark, Delimiter, HiddenRows, Layout, Options, TotalsRow};
 pub use payments::{Payment, PaymentColumns};

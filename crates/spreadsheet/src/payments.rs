@@ -35,6 +35,8 @@ pub struct Payment {
     pub amount: Amount,
     /// How many decimals it was written with.
     pub decimals: u32,
+    /// The file's decimal mark, if it is known.
+    pub mark: Option<DecimalMark>,
 }
 
 impl Table<'_> {
@@ -338,7 +340,7 @@ impl<'a> Survey<'a> {
         }
         let amount =
             Amount::from_decimal(value, currency).map_err(|_| BadRow::TooLarge(column()))?;
-        Ok(Payment { amount, decimals })
+        Ok(Payment { amount, decimals, mark: self.mark })
     }
 
     fn is_complete(&self, record: &Record) -> bool {

@@ -25,6 +25,7 @@ mod events;
 mod fields;
 mod funding;
 pub mod invalid;
+pub mod lending;
 mod names;
 mod offers;
 mod onboarding;

@@ -16,4 +16,4 @@ pub use feed::FeedCursor;
 pub use filters::metadata_pair;
 pub use pager::{Page, Pager};
 pub use question::{EventList, List, MetadataFilter, ObjectList};
-pub use requests::{AppealedScores, ListRequest};
+pub use requests::{AppealedScores, LinesWithWork, ListRequest};

@@ -45,8 +45,8 @@
             <Line {line} />
           {:else}
             <Panel title={t('Credit', '信用')}>
-              {#snippet tools()}{#if session.isOperator}<Act action={openLine(account)} />{/if}{/snippet}
-              <p class="empty">{t('This account has no credit line. The operator grants one.', '该账户没有信用额度，须由运营方授予。')}</p>
+              {#snippet tools()}{#if session.canLend}<Act action={openLine(account)} isDecision />{/if}{/snippet}
+              <p class="empty">{t('This account has no credit line. The lender grants one.', '该账户没有信用额度，须由贷款方授予。')}</p>
             </Panel>
           {/each}
         {/snippet}

@@ -27,7 +27,7 @@
         {#if !state || state === 'rejected'}
           <Act action={appeal(account, incident)} />
         {:else if state === 'submitted' || state === 'reviewing'}
-          <Act action={decide(account, incident)} />
+          <Act action={decide(account, incident)} isDecision />
         {/if}
       </td>
     {/snippet}

@@ -4,6 +4,9 @@ mod application;
 mod change;
 mod export;
 pub(super) mod flags;
+mod import;
+mod lending;
+mod loan_file;
 mod quote;
 mod read;
 mod refund;
@@ -35,6 +38,8 @@ enum Command {
     Application(Box<application::Command>),
     Refund(Box<refund::Args>),
     Quote(Box<quote::Args>),
+    #[command(flatten)]
+    Lending(Box<lending::Command>),
 }
 
 impl Args {
@@ -46,6 +51,7 @@ impl Args {
             Command::Application(command) => Some(command.reach()),
             Command::Refund(args) => Some(&args.reach),
             Command::Quote(_) => None,
+            Command::Lending(command) => Some(command.reach()),
         }
     }
 }
@@ -61,5 +67,6 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Command::Application(command) => command.run(&CliContext::new(around)?),
         Command::Refund(args) => refund::run(args, &CliContext::new(around)?),
         Command::Quote(args) => quote::run(args, around),
+        Command::Lending(command) => command.run(&CliContext::new(around)?),
     }
 }

@@ -1,7 +1,7 @@
 //! A page of a list, from the leaders of all shards that can have rows.
 
 use ledger::lists::{Slice, Window};
-use ledger::{AccountId, codec};
+use ledger::{AccountId, Time, codec};
 use runtime::Instant;
 use tonic::Status;
 use wire::convert::TenantContext;
@@ -39,6 +39,20 @@ impl Reads {
             self.check_cursor(&list, &pager.read_up_to(), deadline).await?;
         }
         pager.read(fetch).await
+    }
+
+    /// Like [`Self::list`], for a list whose rows depend on the time. Its cursor does not.
+    pub(crate) async fn list_at<R: ListRequest>(
+        &self,
+        now: Time,
+        context: TenantContext<'_>,
+        request: &R,
+        deadline: Instant,
+    ) -> Result<Page<R::Row>, Status> {
+        let (list, query) = request.read(context).map_err(refused)?;
+        let pager = Pager::new(query, 0..self.router.shards().count(), &list).map_err(refused)?;
+        let list = list.at(now);
+        pager.read(|shard, window| self.list_slice(shard, &list, window, deadline)).await
     }
 
     /// One shard's rows in a window of a list.

@@ -12,6 +12,7 @@ mod berka;
 mod cards;
 mod http;
 mod ids;
+mod lending;
 mod person;
 mod rates;
 mod scene;

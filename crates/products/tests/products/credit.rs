@@ -8,6 +8,7 @@
 )]
 
 mod cards;
+mod import;
 mod inputs;
 mod lender;
 mod messages;

@@ -30,6 +30,12 @@ pub(super) async fn rows(replica: &Replica, question: &[u8]) -> Result<ListRows,
     check_ready(replica)?;
     let rows = match &list {
         List::Events(list) => events::rows(replica, *list, window).await.map(ListRows::new),
+        List::Portfolio(list, now) => {
+            Reader { replica, list, window }.portfolio(*now).await.map(ListRows::new)
+        }
+        List::LineWork(list, work, now) => {
+            Reader { replica, list, window }.line_work(*work, *now).await.map(ListRows::new)
+        }
         List::Objects(list) => {
             let reader = Reader { replica, list, window };
             match list.selection.kind {

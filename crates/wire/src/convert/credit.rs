@@ -20,10 +20,13 @@ pub use applications::{ApplicationId, application, assess, new_application};
 pub use cases::ActivityTotals;
 pub(super) use events::{event, event_word};
 pub use instalments::instalment_quote;
-pub(super) use instalments::{optional as optional_instalments, shown_instalments};
+pub(super) use instalments::{
+    optional as optional_instalments, required as required_instalments, shown_instalments,
+};
 pub use names::LineId;
 pub use quote::Quoted;
 pub use requests::{is_lenders, is_purchase, new_purchase};
 pub use servicing::PurchaseRefund;
 pub(crate) use views::LINE_STATES;
+pub(super) use views::money;
 pub use views::{LineView, debts};

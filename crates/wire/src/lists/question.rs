@@ -2,9 +2,10 @@
 
 use bincode::{Decode, Encode};
 use ledger::lists::{Selection, Slice};
-use ledger::{AccountId, OrderId, Parent, Sequence, TenantId, codec};
+use ledger::{AccountId, OrderId, Parent, Sequence, TenantId, Time, codec};
 use prost::Message;
 
+use crate::convert::lending::LineWork;
 use crate::proto::cluster::ListRows;
 
 /// A shard's answer ends with the row that reaches this size.
@@ -17,6 +18,10 @@ pub enum List {
     Objects(ObjectList),
     /// Events.
     Events(EventList),
+    /// Credit lines, as rows of the portfolio report at a time.
+    Portfolio(ObjectList, Time),
+    /// Credit lines that have this work for the lender at a time.
+    LineWork(ObjectList, LineWork, Time),
 }
 
 /// The filters of a list of objects.
@@ -55,12 +60,22 @@ pub struct EventList {
 }
 
 impl List {
+    /// The same list at a time. Days overdue go on counting while a shard is idle and its log time stands still.
+    #[must_use]
+    pub const fn at(mut self, now: Time) -> Self {
+        if let Self::Portfolio(_, time) | Self::LineWork(_, _, time) = &mut self {
+            *time = now;
+        }
+        self
+    }
+
     /// An id on the only shard that can have rows, if the filters name one.
     #[must_use]
     pub fn home(&self) -> Option<AccountId> {
         match self {
             Self::Objects(list) => list.charge.map(OrderId::payee),
             Self::Events(list) => list.account,
+            Self::Portfolio(..) | Self::LineWork(..) => None,
         }
     }
 }

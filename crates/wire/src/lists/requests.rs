@@ -1,7 +1,7 @@
 //! Reads the requests of the `Lists` service.
 
 use ledger::lists::{ListKind, ListState, Selection};
-use ledger::{AccountId, HoldState, ObjectType, metadata_index};
+use ledger::{AccountId, HoldState, ObjectType, Time, metadata_index};
 use products::credit::application;
 use products::credit::order::{LINES, list_state};
 use products::{lists, score, service};
@@ -10,6 +10,7 @@ use prost::Message;
 use super::filters::metadata_pair;
 use super::question::{EventList, List, MetadataFilter, ObjectList};
 use crate::convert::credit::{APPLICATION_STATES, LINE_STATES};
+use crate::convert::lending::LineWork;
 use crate::convert::{
     Metadata, Refusal, TenantContext, charge_id, invalid, named_account, read_annotation,
 };
@@ -128,6 +129,36 @@ impl ListRequest for AppealedScores {
     fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
         let list = plain_objects(context, score::APPEALED, (0, &[(0, score::APPEAL_OPEN)]), "")?;
         Ok((List::Objects(list), self.0.as_ref()))
+    }
+}
+
+impl ListRequest for v1::GetPortfolioRequest {
+    type Row = v1::PortfolioRow;
+
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let states = LINE_STATES.map(|(shown, status)| (shown, list_state(status)));
+        let lines = plain_objects(context, LINES, (0, &states), "")?;
+        Ok((List::Portfolio(lines, Time(0)), self.query.as_ref()))
+    }
+}
+
+/// A request for the credit lines that have some work for the lender. A row has the items of one line.
+#[derive(Clone, Debug)]
+pub struct LinesWithWork {
+    /// The work.
+    pub work: LineWork,
+    /// The page.
+    pub query: Option<v1::ListQuery>,
+}
+
+impl ListRequest for LinesWithWork {
+    type Row = v1::ListLendingWorkResponse;
+
+    fn read(&self, context: TenantContext<'_>) -> Result<(List, Option<&v1::ListQuery>), Refusal> {
+        let possible = LINE_STATES.into_iter().filter(|(_, status)| self.work.may_have(*status));
+        let states: Vec<_> = possible.map(|(shown, status)| (shown, list_state(status))).collect();
+        let lines = plain_objects(context, LINES, (0, &states), "")?;
+        Ok((List::LineWork(lines, self.work, Time(0)), self.query.as_ref()))
     }
 }
 

@@ -68,6 +68,8 @@ fn a_lender_key_decides_for_its_tenant_and_spends_nothing() {
     ] {
         tenants.done(LENDER, &words(decision));
     }
+    assert_eq!(tenants.done(LENDER, "credit portfolio")["data"][0]["principal_minor"], 1_000);
+    assert!(tenants.done(2, "credit portfolio")["data"][0].is_null());
     tenants.fails(LENDER, &words("credit write-off ME"), "NOT_OVERDUE");
     for call in [
         "transfer ME SHOP 1 --currency CNY",

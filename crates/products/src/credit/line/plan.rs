@@ -351,6 +351,10 @@ impl Outcome {
     pub(super) fn bill_periods(&mut self) {
         for (number, plan) in self.line.plans.clone() {
             let line = &mut self.line;
+            // An imported loan may have paid this period in advance.
+            if line.is_level_3() && plan.since >= line.today {
+                continue;
+            }
             let Some(period) = line.schedule(number).first().copied() else { continue };
             let billed = plan.billed.saturating_add(1);
             let principal_months = plan.principal_months.saturating_add(line.debts.of(plan.future));

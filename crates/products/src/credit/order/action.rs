@@ -153,6 +153,8 @@ pub enum Action {
     },
     /// Pays off, disputes, asks for restructuring, or corrects.
     Service(Servicing),
+    /// Takes over a running loan.
+    Import(Box<super::Import>),
 }
 
 impl Terms {
@@ -218,7 +220,9 @@ impl Action {
             Self::Accelerate => Operation::Accelerate,
             Self::WriteOff => Operation::WriteOff,
             Self::Service(ref request) => return request.operation(),
-            Self::SetLimit { .. } | Self::Bounce(_) | Self::AmendMark { .. } => return None,
+            Self::SetLimit { .. } | Self::Bounce(_) | Self::AmendMark { .. } | Self::Import(_) => {
+                return None;
+            }
         })
     }
 
@@ -237,6 +241,10 @@ impl Action {
         };
         match self {
             Self::SetLimit { decision, limit, .. } => Some(granted(*limit, decision)),
+            Self::Import(import) => Some(format!(
+                "imported loan {} of {} minor units",
+                import.id, import.loan.principal
+            )),
             Self::SetFrozen(true) => Some("froze the line".to_owned()),
             Self::SetFrozen(false) => Some("unfroze the line".to_owned()),
             Self::Bounce(repayment) => Some(format!("bounced repayment {repayment}")),

@@ -56,6 +56,7 @@ pub struct Body {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Level3 {
     pub(super) personal: super::person::Personal,
+    pub(super) earned: super::Earned,
 }
 
 /// Whether a bill was paid on time.

@@ -81,6 +81,7 @@ impl<'a> Draft<'a> {
     }
 
     pub(super) fn commit(&mut self, outcome: Outcome, route: Route) {
+        self.body.count_earned(&outcome);
         let Outcome { line, entries, events, records } = outcome;
         self.body.line = line;
         for entry in entries {

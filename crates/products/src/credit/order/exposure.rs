@@ -64,7 +64,8 @@ impl<'a> Draft<'a> {
         let grant = others.grant(&terms.decision, terms.limit)?;
         // Only an application can make a line again.
         let today = BusinessDate::at(now);
-        let mut outcome = match present.open_order(order.id).and_then(Body::read) {
+        let old = present.open_order(order.id).and_then(Body::read);
+        let mut outcome = match &old {
             None => Line::open(options, terms.bill_day, grant, today)?,
             Some(old) if old.can_reopen() => {
                 old.line.reopen(options, terms.bill_day, grant, today)?
@@ -72,6 +73,7 @@ impl<'a> Draft<'a> {
             Some(_) => return Err(Rejection::OrderExists),
         };
         let mut draft = Self::new(order, Body::new(terms, outcome.line.clone(), now), present);
+        draft.body.level_3.earned = old.map(|old| old.level_3.earned).unwrap_or_default();
         outcome.line.clone_from(&draft.body.line);
         draft.check_wallet(present)?;
         draft.effects.push(Effect::RequireOwner(draft.body.account));

@@ -15,6 +15,8 @@ pub(super) enum Route {
     Cleared,
     /// As `Direct`, but with the account of the bank that took its money back.
     Bank(u16),
+    /// The lender's funding for a payout that was made before the loan was imported.
+    Imported,
 }
 
 /// An account of a leg. `None` is the wallet.
@@ -42,6 +44,7 @@ impl Route {
             (Account::PenaltyIncome, _) => Some(AccountKind::PenaltyIncome),
             (Account::Expense, _) => Some(AccountKind::Expense),
             (Account::BankInbound, Self::Bank(bank)) => Some(AccountKind::BankIn(bank)),
+            (Account::BankOutbound, Self::Imported) => Some(AccountKind::LenderFunding),
             (Account::Wallet, Self::Direct | Self::Bank(_)) => WALLET,
             (
                 Account::Wallet | Account::Merchant | Account::BankInbound | Account::BankOutbound,

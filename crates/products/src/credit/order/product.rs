@@ -91,7 +91,10 @@ impl Product for CreditLines {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        if matches!(action(input), Some(Action::AmendMark { .. } | Action::Service(_))) {
+        if matches!(
+            action(input),
+            Some(Action::AmendMark { .. } | Action::Service(_) | Action::Import(_))
+        ) {
             LEVEL_3
         } else {
             LEVEL_2
@@ -105,6 +108,9 @@ impl Product for CreditLines {
     }
 
     fn reads(&self, order: OrderId, input: Input<'_>, each: &mut dyn FnMut(Parent)) {
+        if let Some(Action::Import(import)) = action(input) {
+            each(import.parent(order));
+        }
         if let Some(Action::Bounce(id)) = action(input) {
             each(History::Activity(id).parent(order));
             snapshots(order, id).into_iter().for_each(each);

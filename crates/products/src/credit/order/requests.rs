@@ -83,6 +83,7 @@ impl Draft<'_> {
                 None,
                 present,
             ),
+            Action::Import(import) => self.import(&import, present),
             Action::SetAutopay { autopay, card } => self.set_autopay(autopay, card),
             Action::ConvertPurchase { payee, .. } => self.convert(operation?, payee, present),
             Action::ConvertBill(_) => self.convert(operation?, None, present),
@@ -213,7 +214,10 @@ impl Draft<'_> {
         Ok(pending)
     }
 
-    fn wallet<'p>(&self, present: Present<'p>) -> Result<&'p ledger::Account, Rejection> {
+    pub(super) fn wallet<'p>(
+        &self,
+        present: Present<'p>,
+    ) -> Result<&'p ledger::Account, Rejection> {
         let wallet = present.account(self.body.account);
         wallet.filter(|it| it.tenant == self.order.tenant).ok_or(Rejection::AccountNotFound)
     }
@@ -226,7 +230,7 @@ impl Draft<'_> {
     }
 
     /// Pending plans count too, so that they can start when they are confirmed.
-    fn check_plan_room(&self) -> Result<(), Rejection> {
+    pub(super) fn check_plan_room(&self) -> Result<(), Rejection> {
         let is_plan = |it: &&Pending| matches!(it.operation, Operation::StartPlan(_));
         let pending = self.body.pending.iter().filter(is_plan).count();
         let has_room = self.body.line.plans().count().saturating_add(pending) < PLANS_MAX;

@@ -6,8 +6,9 @@ use consensus::{ReadError, Replica};
 use ledger::lists::{Slice, Window};
 use ledger::{
     AccountId, Annotated, Child, ColdName, ColdValue, HoldId, IndexEntry, Ledger, Order, OrderId,
-    Parent,
+    Parent, Time,
 };
+use wire::convert::lending::{LineWork, portfolio_row};
 use wire::convert::{self, Annotations, Metadata};
 use wire::lists::ObjectList;
 use wire::proto::v1;
@@ -114,6 +115,21 @@ impl Reader<'_> {
                 self.replica
                     .with_ledger(|it| convert::scores::report(&body, it.directory(), it.now())),
             )
+        }))
+    }
+
+    pub(super) async fn portfolio(&self, now: Time) -> Rows<v1::PortfolioRow> {
+        Ok(self.orders().await?.filter_map(|_, order| portfolio_row(&order, now)))
+    }
+
+    pub(super) async fn line_work(
+        &self,
+        work: LineWork,
+        now: Time,
+    ) -> Rows<v1::ListLendingWorkResponse> {
+        Ok(self.orders().await?.filter_map(|_, order| {
+            let items = work.items(&order, now).filter(|items| !items.is_empty())?;
+            Some(v1::ListLendingWorkResponse { items, ..Default::default() })
         }))
     }
 

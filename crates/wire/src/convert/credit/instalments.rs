@@ -17,7 +17,7 @@ use crate::convert::{Refusal, invalid};
 use crate::proto::v1::{self, InstalmentPricing as Kind};
 
 /// Reads the field `instalments`, which must be set.
-pub(super) fn required(
+pub(in crate::convert) fn required(
     fields: &mut Fields<'_>,
     terms: Option<v1::InstalmentTerms>,
 ) -> Option<Instalments> {

@@ -150,7 +150,7 @@ pub fn debts(lines: &[LineView], currency: Currency) -> v1::CreditDebts {
 }
 
 /// Absent if it does not fit the wire's 64 bits.
-pub(super) fn money(currency: Currency, minor: u64) -> Option<v1::Money> {
+pub(in crate::convert) fn money(currency: Currency, minor: u64) -> Option<v1::Money> {
     Some(v1::Money {
         currency_code: currency.code().to_owned(),
         units_minor: minor.try_into().ok()?,

@@ -1,0 +1,54 @@
+<!-- One of the lender's work lists, the earliest deadline first. The API does not sort, so the list is read whole. -->
+<script lang="ts">
+  import { idOf, scan, withQuery } from '../../api/http';
+  import type { WorkItem } from '../../api/resources';
+  import { aliases } from '../../state/aliases.svelte';
+  import { t } from '../../state/preferences.svelte';
+  import { Query } from '../../state/query.svelte';
+  import { href } from '../../state/route.svelte';
+  import { shortId } from '../../text/labels';
+  import { money } from '../../text/money';
+  import { time } from '../../text/time';
+  import Badge from '../../ui/Badge.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
+  import Panel from '../../ui/Panel.svelte';
+  import Sliced from '../../ui/Sliced.svelte';
+
+  const PAGES_MAX = 100;
+
+  let { kind, title }: { kind: string; title: string } = $props();
+  const list = new Query(() => withQuery('credit-work', { kind, oldest_first: true }), (path) => scan<WorkItem>(path, PAGES_MAX));
+  const rows = $derived([...(list.data?.rows ?? [])].sort((one, other) => Date.parse(one.deadline_time) - Date.parse(other.deadline_time)));
+  const isOverdue = $derived(kind === 'overdue');
+  const headings = $derived([
+    t('Customer', '用户'),
+    t('Product', '产品'),
+    t('Since', '起始日'),
+    isOverdue ? t('Write-off review', '核销评审') : t('Deadline', '处理期限'),
+    isOverdue ? t('Days overdue', '逾期天数') : t('Details', '说明'),
+    t('#Amount', '#金额'),
+  ]);
+</script>
+
+<Panel {title}>
+  {#snippet tools()}{#if rows.length}<span class="note">{t(`${rows.length} open`, `共 ${rows.length} 项`)}</span>{/if}{/snippet}
+  <Loaded query={list}>
+    {#snippet children({ isCut })}
+      <Sliced {title} {headings} {rows}>
+        {#snippet row(item: WorkItem)}
+          <th scope="row"><a href={href(kind === 'appeal' ? 'score' : 'credit', idOf(item.account))} title={item.name}>{shortId(aliases.of(item.account))}</a></th>
+          <td>{item.product || '–'}</td>
+          <td>{item.since_date}</td>
+          <td>{time(item.deadline_time).slice(0, 16)} {#if item.is_late}<Badge tone="bad" text={t('Late', '已超时')} />{/if}</td>
+          <td class="detail">{isOverdue ? item.days_past_due : item.detail}</td>
+          <td class="number">{item.amount && money(item.amount)}</td>
+        {/snippet}
+      </Sliced>
+      {#if isCut}<p class="note">{t('The list is incomplete. For all of it, run', '列表不完整。完整列表请运行')} <code>paycore credit work</code></p>{/if}
+    {/snippet}
+  </Loaded>
+</Panel>
+
+<style>
+  .detail { white-space: normal; min-width: 10rem; overflow-wrap: anywhere; }
+</style>

@@ -1,0 +1,179 @@
+//! The `Lending` service.
+
+use ledger::directory::LEVEL_3;
+use ledger::{ChildScan, Order, OrderId, Rejection, codec};
+use products::bookmark;
+use products::credit::line::ImportedLoan;
+use runtime::Instant;
+use tonic::{Code, Request, Response, Status};
+use wire::convert::lending::{self, LineWork, LoanImport};
+use wire::convert::{Refusal, ToIntent, bookmark_id, invalid};
+use wire::lists::{AppealedScores, LinesWithWork, Page};
+use wire::proto::v1::lending_server::Lending;
+use wire::proto::v1::{self, LendingWorkKind};
+use wire::status;
+
+use crate::api::{Api, refused};
+use crate::auth::Grant;
+use crate::call::Caller;
+use crate::reads::read;
+use crate::services::payments::is_rejected;
+
+type Reply<T> = Result<Response<T>, Status>;
+
+#[tonic::async_trait]
+impl Lending for Api {
+    async fn get_portfolio(
+        &self,
+        call: Request<v1::GetPortfolioRequest>,
+    ) -> Reply<v1::GetPortfolioResponse> {
+        let (grant, caller) = self.authorize_read(&call)?;
+        self.reads.require_level(LEVEL_3, caller.deadline).await?;
+        let now = self.now(caller.deadline).await?;
+        let Page { rows, next_page_token, .. } =
+            self.reads.list_at(now, grant.context(), call.get_ref(), caller.deadline).await?;
+        let rows = lending::sum_by_product(rows);
+        Ok(Response::new(v1::GetPortfolioResponse { rows, next_page_token }))
+    }
+
+    async fn list_lending_work(
+        &self,
+        call: Request<v1::ListLendingWorkRequest>,
+    ) -> Reply<v1::ListLendingWorkResponse> {
+        let ((grant, caller), asked) = (self.authorize_read(&call)?, call.get_ref());
+        let (context, query, deadline) = (grant.context(), asked.query.clone(), caller.deadline);
+        self.reads.require_level(LEVEL_3, deadline).await?;
+        let now = self.now(deadline).await?;
+        let work = match asked.kind() {
+            LendingWorkKind::Unspecified => {
+                let kinds = "application, overdue, dispute, restructuring or appeal";
+                return Err(refused(Refusal::field("kind", invalid::choice(asked.kind, kinds))));
+            }
+            LendingWorkKind::Application => {
+                let state = v1::CreditApplicationState::Referred.into();
+                let referred =
+                    v1::ListCreditApplicationsRequest { query, state, ..Default::default() };
+                let page = self.reads.list(context, &referred, deadline).await?;
+                return Ok(items(page, |it| vec![lending::application(it, now)]));
+            }
+            LendingWorkKind::Appeal => {
+                let page = self.reads.list(context, &AppealedScores(query), deadline).await?;
+                return Ok(items(page, |score| lending::appeals(score, now)));
+            }
+            LendingWorkKind::Overdue => LineWork::Overdue(asked.min_days_past_due),
+            LendingWorkKind::Dispute => LineWork::Disputes,
+            LendingWorkKind::Restructuring => LineWork::Restructuring,
+        };
+        let page =
+            self.reads.list_at(now, context, &LinesWithWork { work, query }, deadline).await?;
+        Ok(items(page, |of_line| of_line.items))
+    }
+
+    /// Each write is safe to repeat, so a retry finishes an import that stopped between them.
+    async fn import_loan(&self, call: Request<v1::ImportLoanRequest>) -> Reply<v1::ImportedLoan> {
+        let (grant, caller) = self.authorize_lender(&call)?;
+        let loan = LoanImport::read(call.get_ref(), grant.context()).map_err(refused)?;
+        self.reads.require_level(LEVEL_3, caller.deadline).await?;
+        let importer = Importer { api: self, grant, loan, deadline: caller.deadline };
+        Box::pin(importer.run(call.get_ref().validate_only, caller)).await.map(Response::new)
+    }
+}
+
+fn items<T>(
+    page: Page<T>,
+    of_row: impl Fn(T) -> Vec<v1::LendingWorkItem>,
+) -> Response<v1::ListLendingWorkResponse> {
+    let items = page.rows.into_iter().flat_map(of_row).collect();
+    Response::new(v1::ListLendingWorkResponse { items, next_page_token: page.next_page_token })
+}
+
+/// One authorized import.
+struct Importer<'a> {
+    api: &'a Api,
+    grant: Grant,
+    loan: LoanImport,
+    deadline: Instant,
+}
+
+impl Importer<'_> {
+    async fn run(&self, validate_only: bool, caller: Caller) -> Result<v1::ImportedLoan, Status> {
+        let Self { api, ref grant, ref loan, deadline } = *self;
+        let wallet = (grant.tenant, loan.line.account);
+        let (wallet, _) = api.reads.account_by_id(wallet, (false, deadline)).await?;
+        if wallet.currency != loan.currency {
+            return Err(status::rejection(&Rejection::CurrencyMismatch, false));
+        }
+        self.check_id().await?;
+        let line = self.find(loan.order()).await?;
+        if let Some(earlier) = self.record().await? {
+            return Ok(loan.view(earlier, true));
+        }
+        let rejected = |why| status::rejection(&why, false);
+        wallet.check_open().map_err(rejected)?;
+        if line.is_none() && wallet.freezes.stops_debit() {
+            return Err(rejected(Rejection::AccountFrozen));
+        }
+        let now = api.now(deadline).await?;
+        let preview =
+            || loan.preview(line.as_ref(), wallet.available(), &api.follower.known(), now);
+        let mut expected = preview();
+        if expected.is_err() && line.is_none() {
+            // The product may just have been published.
+            api.follower.look(deadline).await?;
+            expected = preview();
+        }
+        let expected = expected?;
+        if validate_only {
+            return Ok(loan.view(expected, false));
+        }
+        let is_new = self.write(line.is_none(), caller).await?;
+        Ok(loan.view(read(self.record().await?)?, !is_new))
+    }
+
+    /// Returns whether this call imported the loan, and not another at the same time.
+    async fn write(&self, opens_line: bool, caller: Caller) -> Result<bool, Status> {
+        let Self { api, ref grant, ref loan, deadline } = *self;
+        let is_new = |sent: Result<v1::Posted, Status>| {
+            let exists = is_rejected(&sent) == Some(Rejection::OrderExists.code());
+            if exists { Ok(false) } else { sent.map(|_| true) }
+        };
+        if opens_line {
+            api.link_owners(grant, vec![loan.line.account], deadline).await?;
+            let open = grant.allow(loan.open_line()).map_err(refused)?;
+            is_new(api.send(open, deadline.into()).await)?;
+        }
+        let bookmark = loan.bookmark().to_intent(grant.context()).map_err(refused)?;
+        if let Err(why) = api.send(bookmark, deadline.into()).await {
+            self.check_id().await?;
+            return Err(why);
+        }
+        is_new(api.carry_out(grant.allow(loan.intent()), caller).await)
+    }
+
+    /// Refuses an id that is tied to another line.
+    async fn check_id(&self) -> Result<(), Status> {
+        let own = self.loan.bookmark();
+        let found = self.find(bookmark_id(self.grant.tenant, &own.name).map_err(refused)?).await?;
+        match found.as_ref().and_then(|order| bookmark::content(&order.body)) {
+            Some(line) if line != own.content => Err(refused(self.loan.taken_by(line))),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    async fn find(&self, id: OrderId) -> Result<Option<Order>, Status> {
+        match self.api.reads.order(self.grant.context(), id, (false, self.deadline)).await {
+            Ok((order, ..)) => Ok(Some(order)),
+            Err(status) if status.code() == Code::NotFound => Ok(None),
+            Err(status) => Err(status),
+        }
+    }
+
+    /// What an import of this loan has recorded. The line's id derives from the tenant, so it is the caller's own.
+    async fn record(&self) -> Result<Option<ImportedLoan>, Status> {
+        let line = self.loan.order();
+        let shard = self.api.router.shards().shard(line.slot());
+        let scans = [ChildScan::newest(self.loan.import.parent(line))];
+        let found = self.api.reads.children(shard, &scans, self.deadline).await?.concat();
+        found.first().map(|child| read(codec::get_cold(&child.value).ok())).transpose()
+    }
+}
