@@ -96,7 +96,7 @@ pub enum Reason {
     ShortHistory,
     /// Referred: the limit is above what is granted automatically.
     LargeLimit,
-    /// Referred: the lender has frozen or cut one of the person's lines.
+    /// Referred: the lender has frozen, cut, restructured or written off one of the person's lines.
     EarlierDecision,
     /// The limit follows from the score's band and the history.
     ScoreAndHistory,

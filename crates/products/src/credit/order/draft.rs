@@ -137,6 +137,11 @@ impl<'a> Draft<'a> {
     }
 
     fn store(&mut self, record: Record) {
+        if let Record::Credit(Mark::WrittenOff(_) | Mark::SettledForLess(_) | Mark::Fraud(_)) =
+            record
+        {
+            self.body.level_3.personal.is_cut |= self.body.line.is_level_3();
+        }
         let mut decision = String::new();
         let (history, event) = match record {
             Record::Bill(statement) => {

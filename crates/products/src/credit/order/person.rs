@@ -14,7 +14,7 @@ use crate::person::Standing;
 /// What a line keeps for these rules.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Personal {
-    /// Whether the lender's latest limit was a cut, which no score undoes.
+    /// Whether the lender has cut the limit or given up debt. No score or application undoes that.
     pub(super) is_cut: bool,
     /// Whether its arrears were restructured, and the lender has not unfrozen it since.
     pub(super) is_restructured: bool,

@@ -147,6 +147,20 @@ fn a_closed_line_is_opened_again_unless_the_lender_had_restricted_it() {
 }
 
 #[test]
+fn only_the_lender_lends_again_after_a_write_off() {
+    let mut me = person(LEVEL_3);
+    let (wallet, line) = (me.wallets[1], me.it.line);
+    me.open_score(wallet, 800);
+    me.buy(5_000);
+    me.wait(62);
+    me.on(line, &line::Action::WriteOff).unwrap();
+    assert_eq!(me.apply(&terms(wallet, CASH_LOAN), BUSY).1.2, [Reason::Arrears]);
+    me.on(line, &repay(me.owed(line), None)).unwrap();
+    let (_, answer) = me.apply(&terms(wallet, CASH_LOAN), BUSY);
+    assert_eq!(answer, (Referred, 600_000, vec![Reason::EarlierDecision]));
+}
+
+#[test]
 fn a_table_sets_the_policy_and_the_answer_names_its_version() {
     let mut me = person(LEVEL_3);
     let (wallet, from) = (me.wallets[0], me.it.today().plus_days(2).to_string());
