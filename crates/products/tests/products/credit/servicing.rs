@@ -7,7 +7,7 @@ use ledger::{
 };
 use products::bank::Word;
 use products::credit::line::{
-    BillPart, CaseKind, DISPUTES_MAX, Decision, PartKind, Record, Status,
+    BillPart, CaseKind, DISPUTES_MAX, Decision, Grant, PartKind, Record, Status,
 };
 use products::credit::order::{
     Action, ActivityId, CreditEvent, History, Instalments, Purchase, Servicing,
@@ -117,6 +117,9 @@ fn borrower() -> Borrower {
 fn a_merchant_of_any_shard_and_tenant_refunds_a_direct_purchase() {
     for (layout, tenant) in LAYOUTS.into_iter().zip([1, 2, 1]) {
         let mut it = Borrower::of(Scene::new(LEVEL_3, layout, tenant));
+        if tenant == 2 {
+            it.scene.set_pair(ledger::directory::Record::Allowed);
+        }
         let bought = it.shop(30_000, Some(THREE_PERIODS), false).unwrap();
         it.refund(bought, 10_000).unwrap();
         assert_eq!((it.debt(), it.gained(), it.settled().schedule(1).len()), (20_000, 0, 2));
@@ -242,13 +245,15 @@ fn corrections_are_booked_and_audited() {
     it.ask(&repay(10_000, None)).unwrap();
     it.ask(&decide(Decision::Fraud)).unwrap();
     assert_eq!((it.owes(), it.settled().status()), (0, Status::Closed));
-    let payer = it.scene.payer;
-    it.apply_for(payer, products::tables::PAY_LATER, 1_000).unwrap();
+    let (closed, grant) = (it.settled(), Grant { limit: 1, exposure_elsewhere: 0 });
+    let reopened = closed.reopen(closed.options().clone(), 1, grant, closed.today()).unwrap().line;
+    let refunded = reopened.take_refund(0, 50_000, None).unwrap();
+    assert_eq!(refunded.entries.last().map(|entry| entry.amount), Some(9_800), "to the wallet");
     it.refund(bought, 50_000).unwrap();
     assert_eq!((it.gained(), it.scene.total(AccountKind::Expense)), (-200, 0));
-    let scan = ChildScan::new(AuditAction::Credit.parent(), Direction::NewestFirst, 2);
+    let scan = ChildScan::new(AuditAction::Credit.parent(), Direction::NewestFirst, 1);
     let record: AuditRecord =
-        codec::get_cold(&it.scene.groups[0].children(&scan)[1].value).unwrap();
+        codec::get_cold(&it.scene.groups[0].children(&scan)[0].value).unwrap();
     assert!(format!("{record:?}").contains("as fraud: agreed by phone"), "{record:?}");
 }
 
