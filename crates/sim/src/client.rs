@@ -16,6 +16,7 @@ mod products;
 mod refunds;
 mod service_orders;
 mod settings;
+mod transactions;
 mod wallets;
 
 use std::sync::Arc;
@@ -146,6 +147,7 @@ impl Client {
                 Work::BillAutopay => self.autopay_by_bill().await,
                 Work::Annotation => self.annotated_transfer().await,
                 Work::ServiceOrder => self.service_orders().await,
+                Work::Transaction => Box::pin(self.transact()).await,
                 Work::Appeal => self.appeal_against_freeze().await,
             }
             let pause = self.session.rng.time(0, 250);
@@ -471,8 +473,7 @@ impl Client {
 
     /// What a shard says became of a request: nothing, or a reply. `None`: nobody answered for the ledger.
     async fn what_became_of(&mut self, request: &Request) -> Option<Option<Reply>> {
-        let slot = ledger::Slot::of(request.command.subject());
-        let shard = self.session.cluster.plan.shards.shard(slot);
+        let shard = self.session.shard_of(request);
         let mut scoped_key = Vec::new();
         codec::put_hot(&request.scoped_key(), &mut scoped_key);
         let question = Question::Outcome(OutcomeQuestion { scoped_key: scoped_key.into() });

@@ -100,7 +100,7 @@ impl Draw {
         }
         let mut work: BTreeMap<Work, u64> = BTreeMap::new();
         let mut products = Rng::of(seed, "products");
-        for kind in Work::ALL.into_iter().filter(|kind| seed > FIRST_SEEDS || !kind.is_later()) {
+        for kind in Work::drawn().filter(|kind| seed > FIRST_SEEDS || !kind.is_later()) {
             let rng = if kind.draws_apart() { &mut products } else { &mut rng };
             let is_on = has_all || kind == Work::Transfer || rng.happens(600);
             work.insert(kind, if is_on { rng.between(1, 6) } else { 0 });
@@ -133,8 +133,20 @@ impl Draw {
         }
     }
 
+    /// The same with transactions as half of the work. They take the place of credit, whose skipped days would end their holds.
+    #[must_use]
+    pub fn with_transactions(mut self) -> Self {
+        self.work.remove(&Work::Credit);
+        self.work.insert(Work::Transaction, self.work.values().sum());
+        self
+    }
+
+    pub(crate) fn has(&self, work: Work) -> bool {
+        self.work.get(&work).is_some_and(|weight| *weight > 0)
+    }
+
     pub(crate) fn calendar(&self) -> Calendar {
-        if self.work.get(&Work::Credit).is_some_and(|weight| *weight > 0) {
+        if self.has(Work::Credit) {
             Calendar::NIGHTS
         } else if self.has_quota {
             Calendar::WITH_QUOTA
@@ -307,7 +319,7 @@ mod tests {
 
     #[test]
     fn later_work_is_left_to_later_seeds() {
-        for kind in Work::ALL.into_iter().filter(|kind| kind.is_later()) {
+        for kind in Work::drawn().filter(|kind| kind.is_later()) {
             assert!(
                 (1..=FIRST_SEEDS).all(|seed| !Draw::of(seed).work.contains_key(&kind)),
                 "{kind}"

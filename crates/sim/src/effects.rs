@@ -5,6 +5,7 @@ mod envelopes;
 mod fees;
 mod files;
 pub(crate) mod service_orders;
+mod transactions;
 mod wallets;
 
 use std::collections::BTreeMap;
@@ -102,6 +103,8 @@ pub(crate) struct Effects {
     pub(crate) cleared: BTreeMap<OrderId, u64>,
     /// How often each payment code has paid, by whose it is and until when it is good.
     pub(crate) codes: BTreeMap<(AccountId, Option<Time>), u64>,
+    /// Transactions by their names.
+    pub(crate) transactions: BTreeMap<TransferId, transactions::TransactionEffect>,
     /// Transfers by their names, with the legs that were posted.
     transfers: BTreeMap<TransferId, Vec<Leg>>,
 }
@@ -140,6 +143,7 @@ impl Effects {
         for hold in holds {
             effects.moves(hold.debit, hold.credit, hold.moved());
         }
+        effects.post_transactions(promises);
         effects.open_envelopes(promises, given);
         effects.settle_orders(promises, bank);
         effects.expire_envelopes();

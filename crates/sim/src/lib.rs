@@ -56,6 +56,7 @@ mod run;
 mod sdk;
 mod session;
 mod trace;
+mod traders;
 mod weather;
 mod wires;
 mod work;

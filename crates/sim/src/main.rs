@@ -30,6 +30,9 @@ struct Flags {
     /// Keep a fault in force and require progress: `minority`, `drained`, or six bits for cuts among three nodes
     #[arg(long, conflicts_with = "draw")]
     lasting: Option<Lasting>,
+    /// Add transactions to the work that each seed chooses
+    #[arg(long, conflicts_with_all = ["draw", "lasting"])]
+    transactions: bool,
     /// Number of seeds to run
     #[arg(long, default_value_t = 50, conflicts_with = "within")]
     seeds: u64,
@@ -52,7 +55,8 @@ struct Flags {
 
 impl Flags {
     fn draw_of(&self, seed: u64) -> Draw {
-        self.lasting.map_or_else(|| Draw::of(seed), Lasting::draw)
+        let draw = self.lasting.map_or_else(|| Draw::of(seed), Lasting::draw);
+        if self.transactions { draw.with_transactions() } else { draw }
     }
 }
 

@@ -26,6 +26,7 @@ use crate::owners::Owners;
 use crate::report::Report;
 use crate::session::Session;
 use crate::trace::Trace;
+use crate::work::Work;
 use crate::{credit, nights};
 
 /// How long everything may take to be well, without harm: to begin with, and in the end.
@@ -63,10 +64,9 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     let (bites, streams) = (Bites::default(), Arc::new(AtomicU64::new(1)));
     let operator = Operator::new(cluster.clone(), bites.clone());
     let gateways = Gateways::new(seed, &draw, cluster.clone(), oracle.clone());
-    let client = |number, goes_through: &[u64]| {
+    let client = |number, via: &[u64]| {
         let around = (cluster.clone(), gateways.clone(), oracle.clone());
-        let through = (goes_through, draw.sessions);
-        let session = Session::new((seed, number), around, Arc::clone(&streams), through);
+        let session = Session::new((seed, number), around, streams.clone(), (via, draw.sessions));
         Client::new(session, draw.clone(), Arc::clone(&accounts))
     };
     let around = (cluster.clone(), gateways.clone(), oracle.clone());
@@ -74,7 +74,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     observe(cluster.owners.clone(), nemesis.clone());
 
     let mut first = client(draw.clients, &[]);
-    begin(&cluster, &oracle, &mut first).await;
+    begin(&cluster, &oracle, &draw, &mut first).await;
     for id in gateways.ids() {
         gateways.start(id).await;
     }
@@ -90,8 +90,9 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         oracle.accuses("liveness: clients still wait for outcomes".to_owned());
     }
 
-    let statements = statements(&cluster, &accounts).await;
-    let events = events(&cluster, &[&accounts[..], &oracle.spares()].concat()).await;
+    let all = [&accounts[..], &oracle.spares()].concat();
+    let listed = if draw.has(Work::Transaction) { &all } else { &*accounts };
+    let (statements, events) = (statements(&cluster, listed).await, events(&cluster, &all).await);
     let effects = effects(&cluster, &oracle, &accounts).await;
     let view = View {
         cluster: &cluster,
@@ -165,7 +166,7 @@ async fn credit_lines(cluster: &Cluster, oracle: &Oracle) -> Option<Vec<credit::
 }
 
 /// Starts all nodes, opens all accounts, and waits until the shards can use the tables.
-async fn begin(cluster: &Cluster, oracle: &Oracle, first: &mut Client) {
+async fn begin(cluster: &Cluster, oracle: &Oracle, draw: &Draw, first: &mut Client) {
     for id in cluster.ids() {
         if let Err(error) = cluster.start(id).await {
             oracle.accuses(format!("node {id} does not open a new disk: {error}"));
@@ -179,6 +180,11 @@ async fn begin(cluster: &Cluster, oracle: &Oracle, first: &mut Client) {
     }
     if simulated::timeout(LIVENESS, first_directory_message(cluster)).await.is_none() {
         oracle.accuses("liveness: a new shard does not hear from the meta group".to_owned());
+    }
+    if draw.has(Work::Transaction)
+        && simulated::timeout(LIVENESS, Box::pin(first.open_traders())).await.is_none()
+    {
+        oracle.accuses("liveness: no accounts in dollars and points".to_owned());
     }
 }
 

@@ -256,8 +256,14 @@ impl Session {
         words
     }
 
-    fn shard_of(&self, request: &Request) -> u16 {
-        self.cluster.plan.shards.shard(Slot::of(request.command.subject()))
+    /// The shard that takes a request, or the meta group.
+    pub(crate) fn shard_of(&self, Request { command, .. }: &Request) -> u16 {
+        let shards = self.cluster.plan.shards;
+        if command.is_for_meta() {
+            shards.meta()
+        } else {
+            shards.shard(Slot::of(command.subject()))
+        }
     }
 
     fn believed(&self, shard: u16) -> u64 {

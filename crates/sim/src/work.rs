@@ -88,11 +88,13 @@ pub enum Work {
     Appeal,
     /// Borrowers race with bills, autopay, arrears and closing. The run skips from midnight to midnight.
     Credit,
+    /// Transactions in three currencies race with each other, with freezes and with closes. No seed draws it by itself.
+    Transaction,
 }
 
 impl Work {
     /// All of it.
-    pub const ALL: [Self; 40] = [
+    pub const ALL: [Self; 41] = [
         Self::Transfer,
         Self::Hot,
         Self::Storm,
@@ -133,6 +135,7 @@ impl Work {
         Self::ServiceOrder,
         Self::Appeal,
         Self::Credit,
+        Self::Transaction,
     ];
 
     /// Its name, as it is written and read.
@@ -179,7 +182,13 @@ impl Work {
             Self::ServiceOrder => "service-order",
             Self::Appeal => "appeal",
             Self::Credit => "credit",
+            Self::Transaction => "transaction",
         }
+    }
+
+    /// The kinds that seeds draw.
+    pub(crate) fn drawn() -> impl Iterator<Item = Self> {
+        Self::ALL.into_iter().filter(|kind| *kind != Self::Transaction)
     }
 
     /// Whether it came later than the first kinds, and draws apart from them: so what seeds drew before stays as it was.

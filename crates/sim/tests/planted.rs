@@ -14,7 +14,7 @@ use ledger::Plant;
 
 /// Bugs, and a seed that catches each. When what seeds draw has changed it may be another's turn; then the first
 /// that catches it stands in the output.
-const CAUGHT: [(Plant, u64); 39] = [
+const CAUGHT: [(Plant, u64); 42] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
     (Plant::VoteUnwritten, 2),
@@ -54,6 +54,9 @@ const CAUGHT: [(Plant, u64); 39] = [
     (Plant::MixCheckpoints, 1),
     (Plant::ForgetChannels, 3),
     (Plant::RetireEarly, 1),
+    (Plant::PrepareWithoutHold, 1),
+    (Plant::CloseWhilePrepared, 1),
+    (Plant::AbortAlone, 1),
 ];
 
 /// What clusters are drawn to be for [`Plant::PlainRead`]: it takes many reads, and leaders that do not hear of the next one.
@@ -82,6 +85,10 @@ const GROUPS: &str = "nodes=3 shards=4 replicas=3 clients=3 groups=2 harm=12000 
 /// The same for [`Plant::ForgetChannels`]: the work must end with a merge, because any later payment wakes its channel.
 const LAST_MERGE: &str =
     "nodes=3 shards=8 replicas=3 clients=40 harm=300 work=transfer:1 faults=regroup";
+
+/// The same for the bugs of transactions, which no seed draws by itself.
+const TRANSACTIONS: &str =
+    "nodes=3 shards=3 replicas=3 clients=16 harm=4000 work=transaction:1 faults=kill,lead";
 
 /// A bug that so many seeds do not notice is missed.
 const SEEDS_MAX: u64 = 100;
@@ -130,6 +137,9 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
         Plant::LeaveChargeOpen => Some(CODES),
         Plant::ServeSealed | Plant::MixCheckpoints | Plant::RetireEarly => Some(GROUPS),
         Plant::ForgetChannels => Some(LAST_MERGE),
+        Plant::PrepareWithoutHold | Plant::CloseWhilePrepared | Plant::AbortAlone => {
+            Some(TRANSACTIONS)
+        }
         _ => None,
     }
 }

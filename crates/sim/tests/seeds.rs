@@ -196,6 +196,26 @@ fn credit_holds_and_every_race_goes_both_ways() {
 }
 
 #[test]
+fn transactions_hold_through_leader_deaths_splits_and_merges() {
+    let draw = "nodes=3 shards=4 replicas=3 clients=20 groups=2 gateways=1 harm=7000 \
+                work=transaction:6,transfer:1,read:1 faults=kill,lead,cut-off,regroup";
+    let ends = "posted posted-later voided already-expired reversed reversal-exceeded insufficient \
+                account-frozen stopped-by-court closed-first close-refused";
+    let mut summary = Summary::default();
+    for seed in 1..=SEEDS {
+        let report = run(seed, &draw.parse().unwrap(), false);
+        assert!(report.broken.is_empty(), "{report}");
+        summary.add(&report);
+        let has = |end| summary.ends.contains_key(&format!("transaction:{end}"));
+        let has_faults = summary.counted > 0 && summary.splits > 0 && summary.merges > 0;
+        if has_faults && ends.split(' ').all(has) {
+            return;
+        }
+    }
+    panic!("too few faults, or not all of {ends}: {summary}");
+}
+
+#[test]
 fn seeds_that_ever_failed_hold() {
     let lines = FAILED_ONCE.lines().filter(|line| !line.starts_with('#'));
     let runs: Vec<_> = lines

@@ -1,9 +1,11 @@
 //! I14: an account pays nothing, and has nothing held, between the entry that freezes it and the one that thaws it, or after the one that
 //! closes it; and a closed one has nothing. (That what was refused has moved no money, I6 sees to.)
+//!
+//! A transaction counts where it is prepared. Its outcome names that place only for the coordinator, so clients check the other shards.
 
 use std::collections::BTreeMap;
 
-use ledger::{AccountId, Command, TransferId};
+use ledger::{AccountId, Command, TransactionAction, TransferId};
 
 use super::View;
 
@@ -24,6 +26,12 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
             closed.insert(account, place);
         } else if let Command::Transfer { debit, .. } | Command::Hold { debit, .. } = command {
             debits.push((debit, place));
+        } else if let Command::Transaction { action, .. } = command
+            && let TransactionAction::Create { legs, .. } = *action
+        {
+            let shards = view.cluster.plan.shards;
+            let here = legs.iter().filter(|leg| shards.shard(leg.debit.slot()) == place.shard);
+            debits.extend(here.map(|leg| (leg.debit, place)));
         }
     }
     let mut broken = Vec::new();

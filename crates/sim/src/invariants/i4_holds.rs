@@ -1,12 +1,14 @@
 //! I4, seen from outside: a hold that nobody ended is active until its time, with what the posts left of it; and one that
 //! was ended holds nothing. (That an account holds what its holds say, each ledger's own audit looks at.)
+//! No account ever goes below its limit, and no transaction leaves anything held.
 
 use ledger::HoldState;
 
 use super::View;
+use crate::traders;
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
-    let mut broken = Vec::new();
+    let mut broken = limits(view);
     for (id, told) in view.effects.iter().flat_map(|effects| &effects.holds) {
         let shard = view.cluster.plan.shards.shard(told.debit.slot());
         for (node, replica) in view.cluster.replicas(shard) {
@@ -19,6 +21,24 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
             if !is_right {
                 broken.push(format!("I4: {id} on node {node} is {found:?}, and was {told:?}"));
             }
+        }
+    }
+    broken
+}
+
+fn limits(view: &View<'_>) -> Vec<String> {
+    let (shards, mut broken) = (view.cluster.plan.shards, Vec::new());
+    let traders = traders::all(shards);
+    for (account, statement) in view.statements {
+        let limit = traders.iter().find(|it| it.id == *account).map_or(0, |it| it.limit);
+        let below = statement.iter().find(|line| line.balance.saturating_add(limit.into()) < 0);
+        broken.extend(below.map(|line| format!("I4: {line:?} is beyond a limit of {limit}")));
+    }
+    for id in traders.iter().map(|it| it.id) {
+        for (node, replica) in view.cluster.replicas(shards.shard(id.slot())) {
+            let found = replica.with_ledger(|ledger| ledger.account(&id));
+            let held = found.map(|it| it.held).filter(|held| *held > 0);
+            broken.extend(held.map(|held| format!("I4: {id:?} on node {node} still holds {held}")));
         }
     }
     broken

@@ -15,6 +15,7 @@ mod i13_settings;
 mod i14_frozen;
 mod i15_replicas;
 mod i17_owners;
+mod i18_transactions;
 mod i3_channels;
 mod i4_holds;
 mod i5_envelopes;
@@ -28,7 +29,7 @@ mod statements;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AccountId, AccountKind, Event, EventPlace, Order, OrderId, Posting};
+use ledger::{AccountId, AccountKind, Currency, Event, EventPlace, Order, OrderId, Posting};
 
 use crate::cluster::Cluster;
 use crate::effects::Effects;
@@ -56,15 +57,20 @@ pub(crate) struct View<'a> {
 }
 
 impl View<'_> {
-    /// What the accounts of some kinds have on all shards together, by one replica of each.
+    /// What the accounts of some kinds have in yuan on all shards together, by one replica of each.
     fn total(&self, is_wanted: impl Fn(AccountKind) -> bool) -> i128 {
+        self.total_in(Currency::CNY, is_wanted)
+    }
+
+    fn total_in(&self, currency: Currency, is_wanted: impl Fn(AccountKind) -> bool) -> i128 {
         let mut total = 0_i128;
         for shard in self.cluster.plan.shards.groups() {
             let Some((_, replica)) = self.cluster.replicas(shard).into_iter().next() else {
                 continue;
             };
             total = replica.with_ledger(|ledger| {
-                let wanted = ledger.totals().iter().filter(|((_, kind), _)| is_wanted(*kind));
+                let totals = ledger.totals().iter();
+                let wanted = totals.filter(|((of, kind), _)| *of == currency && is_wanted(*kind));
                 wanted.map(|(_, sum)| *sum).fold(total, i128::saturating_add)
             });
         }
@@ -77,6 +83,7 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
     let checks = [
         i17_owners::check,
         a4_outcomes::check,
+        i18_transactions::check,
         service_orders::check,
         appeals::check,
         a5_money::check,
@@ -110,4 +117,5 @@ pub(crate) fn is_at_rest(cluster: &Cluster, keepers: &Keepers) -> bool {
         && i17_owners::are_settled(cluster)
         && i3_channels::are_empty(cluster)
         && i7_repayments::are_over(cluster)
+        && i18_transactions::are_over(cluster)
 }
