@@ -80,7 +80,7 @@ impl Ledger {
                 self.mailbox.0.push_back((**message).clone());
                 self.output.unanswered.push((from, *number, None));
             }
-            Message::Treasury(message) => self.take_treasury(position, from, message),
+            Message::Treasury(message) => self.take_treasury(position, from, *number, message),
             Message::Transaction(message) => {
                 self.deliver_transaction(position, from, message);
                 self.output.unanswered.push((from, *number, None));

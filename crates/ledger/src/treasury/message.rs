@@ -65,9 +65,16 @@ impl Ledger {
         self.channels.send(peer, Message::Treasury(Box::new(message)));
     }
 
-    /// A message that is not meant for this kind of group changes nothing.
+    /// Takes a message, which is then settled like a notice. One that is not meant for this kind of group changes nothing else.
     #[cold]
-    pub(crate) fn take_treasury(&mut self, position: u16, from: u16, message: &TreasuryMessage) {
+    pub(crate) fn take_treasury(
+        &mut self,
+        position: u16,
+        from: u16,
+        number: u64,
+        message: &TreasuryMessage,
+    ) {
+        self.output.unanswered.push((from, number, None));
         match (message, self.is_meta()) {
             (TreasuryMessage::Reserve(raise), true) => {
                 let reserved = self.reserve_cap(raise);
