@@ -873,31 +873,31 @@ generate::rejections! {
         #[error("the credit record has no such mark that can be amended")]
         #[action("Take the id from the line's marks. Only a mark against the borrower can be amended.")]
         MarkNotFound,
-        #[code("NOT_DISPUTABLE", 280, PRECONDITION)]
+        #[code("NOT_DISPUTABLE", 220, PRECONDITION)]
         #[error("the credit line has no such purchase that can be disputed")]
         #[action("Check the activity's id. Only a completed purchase of the last 180 days that was not refunded in full can be disputed.")]
         NotDisputable,
-        #[code("ALREADY_DISPUTED", 281, PRECONDITION)]
+        #[code("ALREADY_DISPUTED", 221, PRECONDITION)]
         #[error("the purchase has been disputed already")]
         #[action("Read the line's cases. A purchase can be disputed once.")]
         AlreadyDisputed,
-        #[code("TOO_MANY_DISPUTES", 282, PRECONDITION)]
+        #[code("TOO_MANY_DISPUTES", 222, PRECONDITION)]
         #[error("a credit line has at most 8 open disputes")]
         #[action("Wait until the lender decides one, then use a new idempotency key.")]
         TooManyDisputes,
-        #[code("DISPUTE_NOT_FOUND", 283, NOT_FOUND)]
+        #[code("DISPUTE_NOT_FOUND", 223, NOT_FOUND)]
         #[error("the purchase has no open dispute")]
         #[action("Check the activity's id. The dispute may have ended.")]
         DisputeNotFound,
-        #[code("RESTRUCTURING_REQUESTED", 284, PRECONDITION)]
+        #[code("RESTRUCTURING_REQUESTED", 224, PRECONDITION)]
         #[error("the credit line has an open request for restructuring already")]
         #[action("Wait for the lender's answer.")]
         RestructuringRequested,
-        #[code("NO_RESTRUCTURING_REQUEST", 285, PRECONDITION)]
+        #[code("NO_RESTRUCTURING_REQUEST", 225, PRECONDITION)]
         #[error("the credit line has no open request for restructuring")]
         #[action("Read the line's cases. The request may have been answered, or the debt repaid.")]
         NoRestructuringRequest,
-        #[code("RATE_ABOVE_CAP", 286, PRECONDITION)]
+        #[code("RATE_ABOVE_CAP", 226, PRECONDITION)]
         #[error("daily interest: {requested} ppm is above the product's cap; use at most {max}")]
         #[action("Send a lower rate, with a new idempotency key.")]
         RateAboveCap {
@@ -906,7 +906,7 @@ generate::rejections! {
             /// The highest daily rate allowed, in parts per million.
             max: u64,
         },
-        #[code("BILL_NOT_FOUND", 287, NOT_FOUND)]
+        #[code("BILL_NOT_FOUND", 227, NOT_FOUND)]
         #[error("the credit line has no such bill")]
         #[action("Check the number in the line's list of bills.")]
         BillNotFound,
