@@ -23,7 +23,7 @@ fn an_owners_wallets_share_their_cap_their_arrears_and_one_history() {
     let charge = scene.json("charge create fourth 100 --currency CNY");
     scene.fails(
         &format!("credit pay first {} 100", charge["charge"].as_str().unwrap()),
-        "PURCHASE_FROM_SELF",
+        "ORDER_NOT_PAYABLE",
     );
 
     scene.json("credit pay first shop 6000");
