@@ -301,6 +301,9 @@ impl Shared {
         // The first picture tells which shard has which account.
         self.call(0, 0, &Call::ReadAll).await?;
         anyhow::ensure!(self.book.borrow().shards() >= 3, "the accounts are on too few shards");
+        if !self.meta.traders.is_empty() {
+            Box::pin(self.insist(0, &transactions::funding())).await?;
+        }
         let mut callers: Vec<JoinHandle<anyhow::Result<()>>> = Vec::new();
         for number in 1..=self.callers {
             callers.push(tokio::task::spawn_local(self.clone().caller(number)));

@@ -21,6 +21,9 @@ const IN_POINTS: &[&str] = &["xp", "v0", "v1", "v2", "v3", "v4"];
 const OVERDRAFT_LIMIT: i64 = 2_000;
 const EXTERNAL_LIMIT: i64 = 1_000_000_000_000;
 
+/// What each of the others is paid first. Without it, most early transactions are rejected.
+const FUNDS: i64 = 3_000;
+
 /// The most that a usual leg moves. One leg in 16 moves up to 20 times as much, so that payers run out.
 const LEG_MAX: i64 = 300;
 
@@ -57,6 +60,17 @@ pub(crate) fn traders(workloads: &[Workload], seconds: u64) -> BTreeMap<String, 
         (name, Trader { currency: currency.to_owned(), kind, limit })
     })
     .collect()
+}
+
+/// The first transaction of a run: each external account pays the others of its currency.
+pub(crate) fn funding() -> Call {
+    let mut legs = Vec::new();
+    for (from, others) in [IN_DOLLARS, IN_POINTS].into_iter().filter_map(<[&str]>::split_first) {
+        for to in others {
+            legs.push(Leg { from: (*from).to_owned(), to: (*to).to_owned(), amount: FUNDS });
+        }
+    }
+    Call::Transaction { id: "funding".to_owned(), legs, ttl_ms: None }
 }
 
 /// Draws transactions, and calls about those that were acknowledged.
@@ -122,8 +136,6 @@ fn leg(rng: &mut StdRng) -> Leg {
     while to == from {
         to = pick();
     }
-    // External accounts pay much, so that the others soon have something.
-    let is_large = from.starts_with('x') && rng.random_ratio(1, 8) || rng.random_ratio(1, 16);
-    let most = if is_large { LEG_MAX * 20 } else { LEG_MAX };
+    let most = if rng.random_ratio(1, 16) { LEG_MAX * 20 } else { LEG_MAX };
     Leg { from, to, amount: rng.random_range(1..=most) }
 }
