@@ -5,12 +5,12 @@ use std::time::Duration;
 use client::{AuthorizedPayment, NewAuthorization, NewTransaction, PasswordRequest, Verification};
 
 use super::{PASSWORD, fen, open, used};
-use crate::support::Cluster;
 use crate::support::bank::Bank;
+use crate::support::{Cluster, free};
 
 #[test]
 fn a_dry_run_uses_no_authorization_and_a_void_frees_the_limits() {
-    let cluster = Cluster::builder().shards(2).start();
+    let cluster = Cluster::builder().shards(2).start_with_bank(&free(), 60);
     cluster.introduced();
     let Bank { client, runtime, .. } = &Bank::open(&cluster.endpoint);
     runtime.block_on(Box::pin(async {
