@@ -53,7 +53,11 @@ fn a_lender_key_decides_for_its_tenant_and_spends_nothing() {
     let tenants = Tenants::start();
     let (me, shop, foreign) = (tenants.open(1, ""), tenants.open(1, ""), tenants.open(2, ""));
     let words = |text: &str| text.replace("ME", &me).replace("SHOP", &shop);
-    for call in ["score open ME --born 1990-05-17", "score blacklist ME --decision d-1"] {
+    for call in [
+        "customer identity ME --class 3 --name-checked --face-checked",
+        "score open ME --born 1990-05-17",
+        "score blacklist ME --decision d-1",
+    ] {
         tenants.done(1, &words(call));
     }
     tenants.done(1, &words("score appeal ME 1 --statement mistaken"));

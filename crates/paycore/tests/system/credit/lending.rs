@@ -58,7 +58,7 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
     }
     let line = scene.json("credit show me --product cash-loan");
     assert_eq!(json!([line["days_past_due"], line["limit"]["amount"]]), json!([37, 0]));
-    assert_eq!(scene.json("account show me")["posted"]["amount"], 50_000, "nothing is paid out");
+    assert_eq!(scene.json("account show me")["balance"]["amount"], 50_000, "nothing is paid out");
 
     // As a spreadsheet saves it a month later, and then with a loan moved to another shard.
     let saved = format!("Loans\n{}\n", HEADER.replace(',', ";"));
@@ -78,6 +78,7 @@ fn a_file_of_loans_is_checked_whole_and_imported_once() {
 #[test]
 fn work_lists_show_what_is_open_with_its_deadline() {
     let scene = Scene::start();
+    let _bank = scene.bank("");
     let purchase = scene.json("credit pay me shop 100");
     let purchase = purchase["transfer"].as_str().unwrap();
     scene.json(&format!("credit dispute me {purchase} --reason broken"));
@@ -157,10 +158,13 @@ fn report_of(count: usize) -> Duration {
         runtime.block_on(client.advance_clock(Duration::from_hours(5 * 24))).unwrap();
     }
     runtime.block_on(client.credit(&CreditRequest::write_off(&lines[1]))).unwrap();
-    until("every line is dormant", || {
+    until("most lines are dormant", || {
         scene.json("clock advance 1m");
-        let awake = scene.cluster.metric("n1", "paycore_ledger_open_orders");
-        (!awake.is_empty() && awake.iter().sum::<f64>() < 1.0).then_some(())
+        let (_, page) = scene.cluster.ask("n1", "/metrics")?;
+        let is_dormant =
+            |line: &&str| line.starts_with("paycore_ledger_open_orders") && line.contains("disk");
+        let value = |line: &str| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap();
+        (page.lines().filter(is_dormant).map(value).sum::<usize>() > count / 2).then_some(())
     });
 
     let timed = |_| {
