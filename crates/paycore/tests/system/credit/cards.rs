@@ -61,7 +61,8 @@ fn card_money_changes_the_debt_only_once_the_bank_confirms_it() {
     assert_eq!(bill()["unpaid"]["amount"], past_due);
     assert_eq!(past_due, 302_550 + 1_050, "the bill, and the penalty since its grace days");
     scene.fails("credit repay me 5000 --card salary", "CREDIT_OUT_OF_RANGE");
-    scene.json("credit repay me 3036");
+    scene.json("credit repay me 3036 --card salary");
+    assert_eq!(decided(&scene), "done");
     assert_eq!(bill()["state"], "settled");
     scene.json("audit");
 }
