@@ -15,6 +15,15 @@ impl Line {
         self.receivables().total().saturating_add(self.written_off)
     }
 
+    fn note_waived(&mut self, taken: &[(Item, u64)]) {
+        for (item, amount) in taken.iter().filter(|(item, _)| !item.kind.is_principal()) {
+            if let Some(number) = item.plan {
+                let waived = self.servicing_mut().waived.entry(number).or_default();
+                *waived = waived.saturating_add(*amount);
+            }
+        }
+    }
+
     fn forgive(&mut self, amount: u64) {
         let (unforgiven, today) = (self.payable_purchases(), self.today);
         self.servicing_mut().forgiveness.forgive(amount, unforgiven, today);
@@ -44,6 +53,7 @@ impl Outcome {
     }
 
     pub(super) fn post_waived(&mut self, charges: &[(Item, u64)]) {
+        self.line.note_waived(charges);
         for &(item, amount) in charges {
             if item.kind == Kind::Interest {
                 self.post(Account::InterestIncome, Account::Interest, amount);
@@ -64,6 +74,7 @@ impl Outcome {
         for (item, _) in taken.iter().filter(|(item, _)| item.bill == FUTURE) {
             item.plan.into_iter().for_each(|number| self.record_schedule(number));
         }
+        self.line.note_waived(&taken);
         let taken: Receivables = taken.into_iter().collect();
         self.post_paid(Account::Expense, taken);
         self.line.written_off = self.line.written_off.saturating_sub(rest);

@@ -170,6 +170,7 @@ impl Outcome {
         let unearned = plan.interest_on(lent_days(billed, line.today, due));
         let mut rebate = (if details.is_daily { unearned } else { 0 })
             .max(plan.cost.excess(line.options.cost_cap))
+            .saturating_sub(line.servicing().waived.get(&number).copied().unwrap_or(0))
             .min(line.debts.of(plan.future).saturating_sub(1));
         let is_flat = matches!(plan.terms.model, Model::FlatFee(_));
         let taken = line.debts.take(&mut rebate, |item| item.plan == Some(number));

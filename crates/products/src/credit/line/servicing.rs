@@ -2,6 +2,8 @@
 //!
 //! Each request and decision leaves a [`Case`] with its reason. All of it needs feature level 3.
 
+use std::collections::BTreeMap;
+
 use bincode::{Decode, Encode};
 use ledger::{Rejection, TransferId};
 
@@ -22,6 +24,8 @@ pub(super) struct Servicing {
     pub(super) request: Option<RestructuringRequest>,
     pub(super) forgiveness: Forgiveness,
     pub(super) repricing: Repricing,
+    /// The charges of each open plan that the lender gave up. A settlement must not give them back.
+    pub(super) waived: BTreeMap<u32, u64>,
 }
 
 /// A lender's correction or answer. Amounts are minor units.
@@ -179,7 +183,8 @@ impl Outcome {
         let line = &mut self.line;
         line.tidy_repricing();
         let (today, is_free) = (line.today, line.debts.is_empty());
-        let servicing = line.servicing_mut();
+        let servicing = &mut line.level_3.0.servicing;
+        servicing.waived.retain(|number, _| line.plans.contains_key(number));
         servicing.request.take_if(|_| is_free);
         if servicing.disputes.is_empty() {
             servicing.forgiveness.expire(today);

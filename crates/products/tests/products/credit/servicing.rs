@@ -232,6 +232,21 @@ fn the_refund_of_a_forgiven_purchase_pays_no_other_debt() {
 }
 
 #[test]
+fn a_settlement_gives_back_no_fee_that_was_never_paid() {
+    for decision in [Decision::Waive(None), Decision::Credit(750)] {
+        let mut it = borrower();
+        it.reach("01-28");
+        it.shop(120_000, Some(Instalments { periods: 12, ..THREE_PERIODS }), true).unwrap();
+        it.reach("02-01");
+        it.ask(&decide(decision)).unwrap();
+        it.fund();
+        let before = it.gained();
+        it.ask(&PAY_OFF).unwrap();
+        assert_eq!(before - it.gained(), 120_000);
+    }
+}
+
+#[test]
 fn corrections_are_booked_and_audited() {
     let mut it = borrower();
     let bought = it.shop(50_000, None, true).unwrap();
