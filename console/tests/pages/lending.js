@@ -11,6 +11,7 @@ test('Lending: the portfolio, its CSV, and the work lists', async () => {
     L-1,acc_late,1200,12,listed,2026-07-01,4 L-2,acc_later,2400,12,listed,2026-07-01,0 > loans.csv
     paycore credit import loans.csv --currency CNY
     paycore customer identity acc_late --class 3 --name-checked --face-checked
+    echo 6200000000000013 | paycore card bind acc_late sim --label salary
     paycore score open acc_late --born 1990-05-17
     paycore score complaint acc_late --case C-1`);
   await api(`${late}/score/incidents/1:appeal`, { statement: MARKUP });

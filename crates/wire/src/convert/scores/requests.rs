@@ -1,6 +1,5 @@
 //! Reads the requests of the `Scores` service.
 
-use ledger::codec::get_hot;
 use ledger::{AMOUNT_MAX, Command, Currency, Key, Order, SubKind};
 use products::BusinessDate;
 use products::score::{
@@ -66,7 +65,7 @@ pub fn count_earlier(record: &Order, payments: DailyCounts) -> Intent {
 pub fn decides_appeal(command: &Command) -> bool {
     let Command::Act { order, action } = command else { return false };
     order.product() == Some(SubKind::Score.into())
-        && matches!(get_hot(action), Ok(Action::Review { .. } | Action::Decide { .. }))
+        && matches!(Action::read(action), Some(Action::Review { .. } | Action::Decide { .. }))
 }
 
 impl ToIntent for v1::SetScoreInputsRequest {
