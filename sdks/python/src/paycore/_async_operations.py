@@ -28,6 +28,14 @@ class AsyncOperations:
         """Advances a test clock."""
         return await self._transport.json(Request("POST", "/v1/clock:advance", "unkeyed", body=body or {}), options)
 
+    async def amend_credit_mark(self, id: str, credit_line: str, mark: str, body: m.AmendCreditMark, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Withdraws a mark against the borrower, or corrects its amount."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/marks/{mark}:amend", "keyed", [id, credit_line, mark], body=body), options)
+
+    async def apply_for_credit(self, id: str, body: m.ApplyForCredit, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Applies for a credit line."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-applications", "keyed", [id], body=body), options)
+
     async def authorize_service(self, id: str, service: str, body: m.AuthorizeService | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Lets a service create orders for a customer without confirmation."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/services/{service}:authorize", "keyed", [id, service], body=body or {}), options)
@@ -68,6 +76,10 @@ class AsyncOperations:
         """Verifies the payment password."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/password:check", "keyed", [id], body=body), options)
 
+    async def check_transaction(self, body: m.CheckTransaction | None = None, **options: Unpack[Options]) -> m.CheckTransactionResponse:
+        """Try a transaction as a dry run Returns the legs that it would post now, or the rejection that it would get."""
+        return await self._transport.json(Request("POST", "/v1/transactions:check", "unkeyed", body=body or {}), options)
+
     async def claim_balance(self, id: str, body: m.ClaimBalance, **options: Unpack[WriteOptions]) -> m.Posted:
         """Pays a closed wallet's unclaimed money to a card."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/closure:claim", "keyed", [id], body=body), options)
@@ -89,8 +101,12 @@ class AsyncOperations:
         return await self._transport.json(Request("POST", "/v1/charges/{id}:close", "keyed", [id], body=body or {}), options)
 
     async def close_credit_line(self, id: str, credit_line: str = "", body: m.CloseCreditLine | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Closes a line for good."""
+        """Closes a line."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:close", "keyed", [id, credit_line], body=body or {}), options)
+
+    async def close_period(self, body: m.ClosePeriod, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Closes the tenant's books to back-dating through a day."""
+        return await self._transport.json(Request("POST", "/v1/closed-period", "keyed", body=body), options)
 
     async def collect_charge(self, body: m.CollectCharge, **options: Unpack[WriteOptions]) -> m.Posted:
         """Creates a charge and pays it with a customer's payment code (`Customers/CreatePaymentCode`)."""
@@ -120,6 +136,10 @@ class AsyncOperations:
         """Turns the current bill, or unbilled purchases, into instalments."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:convert", "keyed", [id, credit_line], body=body), options)
 
+    async def correct_credit(self, id: str, credit_line: str, body: m.CorrectCredit, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Waives charges, gives a credit, settles for less, or writes off for fraud."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:correct", "keyed", [id, credit_line], body=body), options)
+
     async def correct_repayment(self, id: str, body: m.CorrectRepayment, **options: Unpack[WriteOptions]) -> m.Posted:
         """Books to suspense the difference between a completed payment and the bank's settlement files."""
         return await self._transport.json(Request("POST", "/v1/repayments/{id}:correct", "keyed", [id], body=body), options)
@@ -131,6 +151,10 @@ class AsyncOperations:
     async def create_api_key(self, body: m.CreateApiKey | None = None, **options: Unpack[Options]) -> m.CreateApiKeyResponse:
         """Creates an API key."""
         return await self._transport.json(Request("POST", "/v1/api-keys", "unkeyed", body=body or {}), options)
+
+    async def create_asset(self, body: m.CreateAsset, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Creates an asset of the tenant's own, such as points."""
+        return await self._transport.json(Request("POST", "/v1/assets", "keyed", body=body), options)
 
     async def create_authorization(self, id: str, body: m.CreateAuthorization, **options: Unpack[WriteOptions]) -> m.Authorization:
         """Verifies the payer, and authorizes each of the given payments once."""
@@ -168,9 +192,25 @@ class AsyncOperations:
         """Allows small payments without the password."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/standing-authorizations", "keyed", [id], body=body), options)
 
+    async def create_transaction(self, body: m.CreateTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Create a transaction Posts all its legs or none, or holds them."""
+        return await self._transport.json(Request("POST", "/v1/transactions", "keyed", body=body or {}), options)
+
+    async def create_transfer_reversal(self, id: str, body: m.CreateTransferReversal | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Reverse a transfer, whole or in part Like `ReverseTransaction`, for a transfer, a multi-leg transfer or a posted hold."""
+        return await self._transport.json(Request("POST", "/v1/transfers/{id}/reversals", "keyed", [id], body=body or {}), options)
+
     async def decide_appeal(self, id: str, score_incident: str, body: m.DecideAppeal, **options: Unpack[WriteOptions]) -> m.Posted:
         """Upholds or rejects an appeal."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/score/incidents/{score_incident}:decide", "keyed", [id, score_incident], body=body), options)
+
+    async def decide_credit_application(self, id: str, credit_application: str, body: m.DecideCreditApplication, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Grants or refuses a referred application."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-applications/{credit_application}:decide", "keyed", [id, credit_application], body=body), options)
+
+    async def decide_credit_dispute(self, id: str, credit_line: str, activitie: str, body: m.DecideCreditDispute, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Upholds or rejects a dispute."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:decide-dispute", "keyed", [id, credit_line, activitie], body=body), options)
 
     async def delete_alias(self, id: str, body: m.DeleteAlias | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Deletes an alias."""
@@ -183,6 +223,10 @@ class AsyncOperations:
     async def dismiss_objection(self, id: str, body: m.DismissObjection | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Dismisses an objection, so that the close goes ahead."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/closure:dismiss", "keyed", [id], body=body or {}), options)
+
+    async def dispute_credit_purchase(self, id: str, credit_line: str, activitie: str, body: m.DisputeCreditPurchase, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Disputes a purchase."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:dispute", "keyed", [id, credit_line, activitie], body=body), options)
 
     async def download_bill(self, id: str, date: str, query: m.DownloadBillQuery, **options: Unpack[Options]) -> bytes:
         """Download a daily bill."""
@@ -264,6 +308,10 @@ class AsyncOperations:
         """Reads the clock."""
         return await self._transport.json(Request("GET", "/v1/clock", "read"), options)
 
+    async def get_closed_period(self, **options: Unpack[Options]) -> m.ClosedPeriod:
+        """Reads through which day the tenant's books are closed."""
+        return await self._transport.json(Request("GET", "/v1/closed-period", "read"), options)
+
     async def get_closure(self, id: str, **options: Unpack[Options]) -> m.Closure:
         """Reads how far the closing of a wallet has come."""
         return await self._transport.json(Request("GET", "/v1/accounts/{id}/closure", "read", [id]), options)
@@ -271,6 +319,14 @@ class AsyncOperations:
     async def get_credit_activity(self, id: str, credit_line: str = "", activitie: str = "", **options: Unpack[Options]) -> m.CreditActivity:
         """Reads a purchase, draw, refund or repayment."""
         return await self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}", "read", [id, credit_line, activitie]), options)
+
+    async def get_credit_application(self, id: str, credit_application: str, **options: Unpack[Options]) -> m.CreditApplication:
+        """Reads an application."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/credit-applications/{credit_application}", "read", [id, credit_application]), options)
+
+    async def get_credit_bill(self, id: str, credit_line: str = "", bill: str, **options: Unpack[Options]) -> m.ItemizedCreditBill:
+        """Reads a bill with its items."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills/{bill}", "read", [id, credit_line, bill]), options)
 
     async def get_credit_debts(self, id: str, **options: Unpack[Options]) -> m.CreditDebts:
         """Quotes everything that a wallet owes, dearest first."""
@@ -291,6 +347,10 @@ class AsyncOperations:
     async def get_customer(self, id: str, query: m.GetCustomerQuery | None = None, **options: Unpack[Options]) -> m.Customer:
         """Reads a customer."""
         return await self._transport.json(Request("GET", "/v1/accounts/{id}/customer", "read", [id], query=query), options)
+
+    async def get_day_balances(self, id: str, date: str, **options: Unpack[Options]) -> m.DayBalances:
+        """Reads an account's balances at the end of a day, by value date and as booked."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/balances/{date}", "read", [id, date]), options)
 
     async def get_endpoint(self, id: str, query: m.GetEndpointQuery | None = None, **options: Unpack[Options]) -> m.Endpoint:
         """Returns an account's webhook endpoint and its latest deliveries."""
@@ -316,6 +376,10 @@ class AsyncOperations:
         """Calculates a schedule from its terms."""
         return await self._transport.json(Request("GET", "/v1/instalment-quote", "read", query=query), options)
 
+    async def get_merchant_fee(self, id: str, **options: Unpack[Options]) -> m.MerchantFee:
+        """Reads a merchant's own fee rate."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/fee-rate", "read", [id]), options)
+
     async def get_offer(self, id: str, query: m.GetOfferQuery | None = None, **options: Unpack[Options]) -> m.Offer:
         """Reads an offer."""
         return await self._transport.json(Request("GET", "/v1/offers/{id}", "read", [id], query=query), options)
@@ -323,6 +387,14 @@ class AsyncOperations:
     async def get_pending_balance(self, id: str, query: m.GetPendingBalanceQuery | None = None, **options: Unpack[Options]) -> m.PendingBalance:
         """Reads the total of a merchant's paid but unsettled charges."""
         return await self._transport.json(Request("GET", "/v1/accounts/{id}/pending", "read", [id], query=query), options)
+
+    async def get_portfolio(self, query: m.GetPortfolioQuery | None = None, **options: Unpack[Options]) -> m.GetPortfolioResponse:
+        """Sums a page of the tenant's credit lines by product."""
+        return await self._transport.json(Request("GET", "/v1/credit-portfolio", "read", query=query), options)
+
+    def iter_get_portfolio(self, query: m.GetPortfolioQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.PortfolioRow]:
+        """Every row of `get_portfolio`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/credit-portfolio", "read", query=query), options)
 
     async def get_protection(self, id: str, **options: Unpack[Options]) -> m.Protection:
         """Lists an account's authorizations and limits."""
@@ -372,6 +444,10 @@ class AsyncOperations:
         """Returns the signing secrets and encryption keys of the tenant's endpoint."""
         return await self._transport.json(Request("GET", "/v1/endpoint/secret", "read"), options)
 
+    async def get_transaction(self, id: str, **options: Unpack[Options]) -> m.Transaction:
+        """Get a transaction."""
+        return await self._transport.json(Request("GET", "/v1/transactions/{id}", "read", [id]), options)
+
     async def get_transfer(self, id: str, **options: Unpack[Options]) -> m.TransferDetails:
         """Get a transfer Takes any transfer name from a statement, or from the answer to a request that moved money."""
         return await self._transport.json(Request("GET", "/v1/transfers/{id}", "read", [id]), options)
@@ -379,6 +455,10 @@ class AsyncOperations:
     async def get_wallet_defaults(self, **options: Unpack[Options]) -> m.WalletDefaults:
         """Reads the tenant's defaults."""
         return await self._transport.json(Request("GET", "/v1/wallet-defaults", "read"), options)
+
+    async def import_loan(self, id: str, body: m.ImportLoan, **options: Unpack[Options]) -> m.ImportedLoan:
+        """Takes over a running loan without paying it out."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}:import-loan", "unkeyed", [id], body=body), options)
 
     async def label_card(self, id: str, card: str, body: m.LabelCard, **options: Unpack[WriteOptions]) -> m.Posted:
         """Changes a card's label."""
@@ -408,6 +488,10 @@ class AsyncOperations:
         """Every row of `list_aliases`, page after page."""
         return self._transport.rows(Request("GET", "/v1/aliases", "read", query=query), options)
 
+    async def list_assets(self, **options: Unpack[Options]) -> m.ListAssetsResponse:
+        """Lists the tenant's assets, of which there are at most 16."""
+        return await self._transport.json(Request("GET", "/v1/assets", "read"), options)
+
     async def list_audit_records(self, query: m.ListAuditRecordsQuery | None = None, **options: Unpack[Options]) -> m.ListAuditRecordsResponse:
         """Lists privileged actions from all shards and the meta group."""
         return await self._transport.json(Request("GET", "/v1/audit/records", "read", query=query), options)
@@ -432,6 +516,14 @@ class AsyncOperations:
         """Every row of `list_credit_activities`, page after page."""
         return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/activities", "read", [id, credit_line], query=query), options)
 
+    async def list_credit_applications(self, query: m.ListCreditApplicationsQuery | None = None, **options: Unpack[Options]) -> m.ListCreditApplicationsResponse:
+        """Lists the tenant's applications."""
+        return await self._transport.json(Request("GET", "/v1/credit-applications", "read", query=query), options)
+
+    def iter_credit_applications(self, query: m.ListCreditApplicationsQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.CreditApplication]:
+        """Every row of `list_credit_applications`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/credit-applications", "read", query=query), options)
+
     async def list_credit_bills(self, id: str, credit_line: str = "", query: m.ListCreditBillsQuery | None = None, **options: Unpack[Options]) -> m.ListCreditBillsResponse:
         """Lists a line's bills."""
         return await self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills", "read", [id, credit_line], query=query), options)
@@ -439,6 +531,14 @@ class AsyncOperations:
     def iter_credit_bills(self, id: str, credit_line: str = "", query: m.ListCreditBillsQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.CreditBill]:
         """Every row of `list_credit_bills`, page after page."""
         return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills", "read", [id, credit_line], query=query), options)
+
+    async def list_credit_cases(self, id: str, credit_line: str = "", query: m.ListCreditCasesQuery | None = None, **options: Unpack[Options]) -> m.ListCreditCasesResponse:
+        """Lists a line's disputes, requests and corrections, with their reasons."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/cases", "read", [id, credit_line], query=query), options)
+
+    def iter_credit_cases(self, id: str, credit_line: str = "", query: m.ListCreditCasesQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.CreditCase]:
+        """Every row of `list_credit_cases`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/cases", "read", [id, credit_line], query=query), options)
 
     async def list_credit_lines(self, query: m.ListCreditLinesQuery | None = None, **options: Unpack[Options]) -> m.ListCreditLinesResponse:
         """Lists the tenant's lines."""
@@ -483,6 +583,18 @@ class AsyncOperations:
     def iter_holds(self, query: m.ListHoldsQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.Hold]:
         """Every row of `list_holds`, page after page."""
         return self._transport.rows(Request("GET", "/v1/holds", "read", query=query), options)
+
+    async def list_lending_work(self, query: m.ListLendingWorkQuery, **options: Unpack[Options]) -> m.ListLendingWorkResponse:
+        """Lists one kind of work that waits for the lender."""
+        return await self._transport.json(Request("GET", "/v1/credit-work", "read", query=query), options)
+
+    def iter_lending_work(self, query: m.ListLendingWorkQuery, **options: Unpack[Options]) -> AsyncIterator[m.LendingWorkItem]:
+        """Every row of `list_lending_work`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/credit-work", "read", query=query), options)
+
+    async def list_overdraft_caps(self, **options: Unpack[Options]) -> m.ListOverdraftCapsResponse:
+        """Lists the tenant's overdraft caps, one for each currency."""
+        return await self._transport.json(Request("GET", "/v1/overdraft-caps", "read"), options)
 
     async def list_postings(self, id: str, query: m.ListPostingsQuery | None = None, **options: Unpack[Options]) -> m.Statement:
         """Lists an account's postings, newest first."""
@@ -564,6 +676,14 @@ class AsyncOperations:
         """Every row of `list_tenant_events`, page after page."""
         return self._transport.rows(Request("GET", "/v1/events", "read", query=query), options)
 
+    async def list_transactions(self, query: m.ListTransactionsQuery | None = None, **options: Unpack[Options]) -> m.ListTransactionsResponse:
+        """List transactions Lists the tenant's transactions across all shards, including reversals."""
+        return await self._transport.json(Request("GET", "/v1/transactions", "read", query=query), options)
+
+    def iter_transactions(self, query: m.ListTransactionsQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.Transaction]:
+        """Every row of `list_transactions`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/transactions", "read", query=query), options)
+
     async def list_transfers(self, query: m.ListTransfersQuery | None = None, **options: Unpack[Options]) -> m.ListTransfersResponse:
         """List transfers Lists the transfers that the tenant's accounts paid, across all shards, each once."""
         return await self._transport.json(Request("GET", "/v1/transfers", "read", query=query), options)
@@ -579,6 +699,14 @@ class AsyncOperations:
     def iter_unclaimed(self, query: m.ListUnclaimedQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.Unclaimed]:
         """Every row of `list_unclaimed`, page after page."""
         return self._transport.rows(Request("GET", "/v1/unclaimed", "read", query=query), options)
+
+    async def list_value_postings(self, id: str, query: m.ListValuePostingsQuery | None = None, **options: Unpack[Options]) -> m.Statement:
+        """Lists an account's postings by value date, newest first."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/value-postings", "read", [id], query=query), options)
+
+    def iter_value_postings(self, id: str, query: m.ListValuePostingsQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.Posting]:
+        """Every row of `list_value_postings`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/accounts/{id}/value-postings", "read", [id], query=query), options)
 
     async def lookup_outcome(self, query: m.LookupOutcomeQuery, **options: Unpack[Options]) -> m.Outcome:
         """Looks up a request's outcome by idempotency key, without resending the request."""
@@ -624,6 +752,14 @@ class AsyncOperations:
         """Pays an account, a charge or a scanned QR code."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}:pay", "keyed", [id], body=body), options)
 
+    async def pay_off_credit(self, id: str, credit_line: str = "", body: m.PayOffCredit | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Repays everything that a line owes, plans included."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:pay-off", "keyed", [id, credit_line], body=body or {}), options)
+
+    async def pay_out_income(self, body: m.PayOutIncome, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Pays income from fees and interest into an account."""
+        return await self._transport.json(Request("POST", "/v1/income-payouts", "keyed", body=body), options)
+
     async def pay_service_order(self, id: str, body: m.PayServiceOrder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Pays a completed order at the customer's request."""
         return await self._transport.json(Request("POST", "/v1/service-orders/{id}:pay", "keyed", [id], body=body or {}), options)
@@ -639,6 +775,10 @@ class AsyncOperations:
     async def post_hold(self, id: str, body: m.PostHold | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Posts (captures) held funds."""
         return await self._transport.json(Request("POST", "/v1/holds/{id}:post", "keyed", [id], body=body or {}), options)
+
+    async def post_transaction(self, id: str, body: m.PostTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Post a held transaction Only a judicial freeze of a payer stops it, or a closed period that has its value date."""
+        return await self._transport.json(Request("POST", "/v1/transactions/{id}:post", "keyed", [id], body=body or {}), options)
 
     async def prepay_credit_plan(self, id: str, credit_line: str, plan: str, body: m.PrepayCreditPlan, **options: Unpack[WriteOptions]) -> m.Posted:
         """Repays part of a plan early."""
@@ -664,6 +804,14 @@ class AsyncOperations:
         """Refunds all or part of a charge."""
         return await self._transport.json(Request("POST", "/v1/charges/{id}:refund", "keyed", [id], body=body or {}), options)
 
+    async def refund_credit_purchase(self, body: m.RefundCreditPurchase, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Refunds a purchase that a line paid straight to one of the tenant's accounts."""
+        return await self._transport.json(Request("POST", "/v1/credit-refunds", "keyed", body=body), options)
+
+    async def refuse_credit_restructuring(self, id: str, credit_line: str, body: m.RefuseCreditRestructuring, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Refuses the open request for restructuring."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:refuse-restructuring", "keyed", [id, credit_line], body=body), options)
+
     async def release_unclaimed(self, id: str, body: m.ReleaseUnclaimed, **options: Unpack[WriteOptions]) -> m.Posted:
         """Pays unclaimed funds to a different account."""
         return await self._transport.json(Request("POST", "/v1/unclaimed/{id}:release", "keyed", [id], body=body), options)
@@ -683,6 +831,10 @@ class AsyncOperations:
     async def replay_tenant_events(self, body: m.ReplayTenantEvents, **options: Unpack[WriteOptions]) -> m.Posted:
         """Redelivers the tenant's events from a time on."""
         return await self._transport.json(Request("POST", "/v1/endpoint:replay", "keyed", body=body), options)
+
+    async def request_credit_restructuring(self, id: str, credit_line: str, body: m.RequestCreditRestructuring, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Asks the lender to restructure all of a line's debt."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:request-restructuring", "keyed", [id, credit_line], body=body), options)
 
     async def resolve_repayment(self, id: str, body: m.ResolveRepayment, **options: Unpack[WriteOptions]) -> m.Posted:
         """Records a result that the bank gave to an operator, directly or in a settlement file."""
@@ -707,6 +859,10 @@ class AsyncOperations:
     async def return_share(self, id: str, body: m.ReturnShare, **options: Unpack[WriteOptions]) -> m.Posted:
         """Returns all or part of a profit share."""
         return await self._transport.json(Request("POST", "/v1/charges/{id}:return-share", "keyed", [id], body=body), options)
+
+    async def reverse_transaction(self, id: str, body: m.ReverseTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Reverse a transaction, whole or in part Creates a transaction in which the payees pay back."""
+        return await self._transport.json(Request("POST", "/v1/transactions/{id}:reverse", "keyed", [id], body=body or {}), options)
 
     async def reverse_transfer(self, id: str, body: m.ReverseTransfer | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Reverses a transfer in full."""
@@ -760,6 +916,10 @@ class AsyncOperations:
         """Sets a limit, which may be below the debt."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:set-limit", "keyed", [id, credit_line], body=body), options)
 
+    async def set_credit_terms(self, id: str, credit_line: str, body: m.SetCreditTerms, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets the daily interest of new borrowing, or the billing day."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:set-terms", "keyed", [id, credit_line], body=body), options)
+
     async def set_dormancy(self, id: str, body: m.SetDormancy | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Starts or stops a wallet's dormancy timer."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/closure:set-dormancy", "keyed", [id], body=body or {}), options)
@@ -784,9 +944,21 @@ class AsyncOperations:
         """Sets a daily limit chosen by the customer."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/customer:set-limit", "keyed", [id], body=body or {}), options)
 
+    async def set_merchant_fee(self, id: str, body: m.SetMerchantFee | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets or removes a merchant's own fee rate, for the charges that it creates from now on."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/fee-rate", "keyed", [id], body=body or {}), options)
+
     async def set_node_condition(self, body: m.SetNodeCondition, **options: Unpack[Options]) -> m.FaultStatus:
         """Stops a node, cuts it off from the network, or lets it run again."""
         return await self._transport.json(Request("POST", "/v1/faults:set-node", "unkeyed", body=body), options)
+
+    async def set_overdraft_cap(self, body: m.SetOverdraftCap, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets the most that a tenant's overdraft limits in one currency may add up to."""
+        return await self._transport.json(Request("POST", "/v1/overdraft-caps", "keyed", body=body), options)
+
+    async def set_overdraft_limit(self, id: str, body: m.SetOverdraftLimit, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets how far an overdraft or external account may go below zero."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/overdraft-limit", "keyed", [id], body=body), options)
 
     async def set_password(self, id: str, body: m.SetPassword | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets, changes or removes the payment password."""
@@ -927,6 +1099,10 @@ class AsyncOperations:
     async def void_hold(self, id: str, body: m.VoidHold | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Releases the remaining amount of a hold."""
         return await self._transport.json(Request("POST", "/v1/holds/{id}:void", "keyed", [id], body=body or {}), options)
+
+    async def void_transaction(self, id: str, body: m.VoidTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Void a held transaction."""
+        return await self._transport.json(Request("POST", "/v1/transactions/{id}:void", "keyed", [id], body=body or {}), options)
 
     async def waive_service_gates(self, id: str, body: m.WaiveServiceGates, **options: Unpack[WriteOptions]) -> m.Posted:
         """Moves a service to a later stage without its gates."""

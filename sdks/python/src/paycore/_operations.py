@@ -28,6 +28,14 @@ class Operations:
         """Advances a test clock."""
         return self._transport.json(Request("POST", "/v1/clock:advance", "unkeyed", body=body or {}), options)
 
+    def amend_credit_mark(self, id: str, credit_line: str, mark: str, body: m.AmendCreditMark, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Withdraws a mark against the borrower, or corrects its amount."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/marks/{mark}:amend", "keyed", [id, credit_line, mark], body=body), options)
+
+    def apply_for_credit(self, id: str, body: m.ApplyForCredit, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Applies for a credit line."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-applications", "keyed", [id], body=body), options)
+
     def authorize_service(self, id: str, service: str, body: m.AuthorizeService | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Lets a service create orders for a customer without confirmation."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/services/{service}:authorize", "keyed", [id, service], body=body or {}), options)
@@ -68,6 +76,10 @@ class Operations:
         """Verifies the payment password."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/password:check", "keyed", [id], body=body), options)
 
+    def check_transaction(self, body: m.CheckTransaction | None = None, **options: Unpack[Options]) -> m.CheckTransactionResponse:
+        """Try a transaction as a dry run Returns the legs that it would post now, or the rejection that it would get."""
+        return self._transport.json(Request("POST", "/v1/transactions:check", "unkeyed", body=body or {}), options)
+
     def claim_balance(self, id: str, body: m.ClaimBalance, **options: Unpack[WriteOptions]) -> m.Posted:
         """Pays a closed wallet's unclaimed money to a card."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/closure:claim", "keyed", [id], body=body), options)
@@ -89,8 +101,12 @@ class Operations:
         return self._transport.json(Request("POST", "/v1/charges/{id}:close", "keyed", [id], body=body or {}), options)
 
     def close_credit_line(self, id: str, credit_line: str = "", body: m.CloseCreditLine | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
-        """Closes a line for good."""
+        """Closes a line."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:close", "keyed", [id, credit_line], body=body or {}), options)
+
+    def close_period(self, body: m.ClosePeriod, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Closes the tenant's books to back-dating through a day."""
+        return self._transport.json(Request("POST", "/v1/closed-period", "keyed", body=body), options)
 
     def collect_charge(self, body: m.CollectCharge, **options: Unpack[WriteOptions]) -> m.Posted:
         """Creates a charge and pays it with a customer's payment code (`Customers/CreatePaymentCode`)."""
@@ -120,6 +136,10 @@ class Operations:
         """Turns the current bill, or unbilled purchases, into instalments."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:convert", "keyed", [id, credit_line], body=body), options)
 
+    def correct_credit(self, id: str, credit_line: str, body: m.CorrectCredit, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Waives charges, gives a credit, settles for less, or writes off for fraud."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:correct", "keyed", [id, credit_line], body=body), options)
+
     def correct_repayment(self, id: str, body: m.CorrectRepayment, **options: Unpack[WriteOptions]) -> m.Posted:
         """Books to suspense the difference between a completed payment and the bank's settlement files."""
         return self._transport.json(Request("POST", "/v1/repayments/{id}:correct", "keyed", [id], body=body), options)
@@ -131,6 +151,10 @@ class Operations:
     def create_api_key(self, body: m.CreateApiKey | None = None, **options: Unpack[Options]) -> m.CreateApiKeyResponse:
         """Creates an API key."""
         return self._transport.json(Request("POST", "/v1/api-keys", "unkeyed", body=body or {}), options)
+
+    def create_asset(self, body: m.CreateAsset, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Creates an asset of the tenant's own, such as points."""
+        return self._transport.json(Request("POST", "/v1/assets", "keyed", body=body), options)
 
     def create_authorization(self, id: str, body: m.CreateAuthorization, **options: Unpack[WriteOptions]) -> m.Authorization:
         """Verifies the payer, and authorizes each of the given payments once."""
@@ -168,9 +192,25 @@ class Operations:
         """Allows small payments without the password."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/standing-authorizations", "keyed", [id], body=body), options)
 
+    def create_transaction(self, body: m.CreateTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Create a transaction Posts all its legs or none, or holds them."""
+        return self._transport.json(Request("POST", "/v1/transactions", "keyed", body=body or {}), options)
+
+    def create_transfer_reversal(self, id: str, body: m.CreateTransferReversal | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Reverse a transfer, whole or in part Like `ReverseTransaction`, for a transfer, a multi-leg transfer or a posted hold."""
+        return self._transport.json(Request("POST", "/v1/transfers/{id}/reversals", "keyed", [id], body=body or {}), options)
+
     def decide_appeal(self, id: str, score_incident: str, body: m.DecideAppeal, **options: Unpack[WriteOptions]) -> m.Posted:
         """Upholds or rejects an appeal."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/score/incidents/{score_incident}:decide", "keyed", [id, score_incident], body=body), options)
+
+    def decide_credit_application(self, id: str, credit_application: str, body: m.DecideCreditApplication, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Grants or refuses a referred application."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-applications/{credit_application}:decide", "keyed", [id, credit_application], body=body), options)
+
+    def decide_credit_dispute(self, id: str, credit_line: str, activitie: str, body: m.DecideCreditDispute, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Upholds or rejects a dispute."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:decide-dispute", "keyed", [id, credit_line, activitie], body=body), options)
 
     def delete_alias(self, id: str, body: m.DeleteAlias | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Deletes an alias."""
@@ -183,6 +223,10 @@ class Operations:
     def dismiss_objection(self, id: str, body: m.DismissObjection | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Dismisses an objection, so that the close goes ahead."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/closure:dismiss", "keyed", [id], body=body or {}), options)
+
+    def dispute_credit_purchase(self, id: str, credit_line: str, activitie: str, body: m.DisputeCreditPurchase, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Disputes a purchase."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:dispute", "keyed", [id, credit_line, activitie], body=body), options)
 
     def download_bill(self, id: str, date: str, query: m.DownloadBillQuery, **options: Unpack[Options]) -> bytes:
         """Download a daily bill."""
@@ -264,6 +308,10 @@ class Operations:
         """Reads the clock."""
         return self._transport.json(Request("GET", "/v1/clock", "read"), options)
 
+    def get_closed_period(self, **options: Unpack[Options]) -> m.ClosedPeriod:
+        """Reads through which day the tenant's books are closed."""
+        return self._transport.json(Request("GET", "/v1/closed-period", "read"), options)
+
     def get_closure(self, id: str, **options: Unpack[Options]) -> m.Closure:
         """Reads how far the closing of a wallet has come."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/closure", "read", [id]), options)
@@ -271,6 +319,14 @@ class Operations:
     def get_credit_activity(self, id: str, credit_line: str = "", activitie: str = "", **options: Unpack[Options]) -> m.CreditActivity:
         """Reads a purchase, draw, refund or repayment."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}", "read", [id, credit_line, activitie]), options)
+
+    def get_credit_application(self, id: str, credit_application: str, **options: Unpack[Options]) -> m.CreditApplication:
+        """Reads an application."""
+        return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-applications/{credit_application}", "read", [id, credit_application]), options)
+
+    def get_credit_bill(self, id: str, credit_line: str = "", bill: str, **options: Unpack[Options]) -> m.ItemizedCreditBill:
+        """Reads a bill with its items."""
+        return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills/{bill}", "read", [id, credit_line, bill]), options)
 
     def get_credit_debts(self, id: str, **options: Unpack[Options]) -> m.CreditDebts:
         """Quotes everything that a wallet owes, dearest first."""
@@ -291,6 +347,10 @@ class Operations:
     def get_customer(self, id: str, query: m.GetCustomerQuery | None = None, **options: Unpack[Options]) -> m.Customer:
         """Reads a customer."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/customer", "read", [id], query=query), options)
+
+    def get_day_balances(self, id: str, date: str, **options: Unpack[Options]) -> m.DayBalances:
+        """Reads an account's balances at the end of a day, by value date and as booked."""
+        return self._transport.json(Request("GET", "/v1/accounts/{id}/balances/{date}", "read", [id, date]), options)
 
     def get_endpoint(self, id: str, query: m.GetEndpointQuery | None = None, **options: Unpack[Options]) -> m.Endpoint:
         """Returns an account's webhook endpoint and its latest deliveries."""
@@ -316,6 +376,10 @@ class Operations:
         """Calculates a schedule from its terms."""
         return self._transport.json(Request("GET", "/v1/instalment-quote", "read", query=query), options)
 
+    def get_merchant_fee(self, id: str, **options: Unpack[Options]) -> m.MerchantFee:
+        """Reads a merchant's own fee rate."""
+        return self._transport.json(Request("GET", "/v1/accounts/{id}/fee-rate", "read", [id]), options)
+
     def get_offer(self, id: str, query: m.GetOfferQuery | None = None, **options: Unpack[Options]) -> m.Offer:
         """Reads an offer."""
         return self._transport.json(Request("GET", "/v1/offers/{id}", "read", [id], query=query), options)
@@ -323,6 +387,14 @@ class Operations:
     def get_pending_balance(self, id: str, query: m.GetPendingBalanceQuery | None = None, **options: Unpack[Options]) -> m.PendingBalance:
         """Reads the total of a merchant's paid but unsettled charges."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/pending", "read", [id], query=query), options)
+
+    def get_portfolio(self, query: m.GetPortfolioQuery | None = None, **options: Unpack[Options]) -> m.GetPortfolioResponse:
+        """Sums a page of the tenant's credit lines by product."""
+        return self._transport.json(Request("GET", "/v1/credit-portfolio", "read", query=query), options)
+
+    def iter_get_portfolio(self, query: m.GetPortfolioQuery | None = None, **options: Unpack[Options]) -> Iterator[m.PortfolioRow]:
+        """Every row of `get_portfolio`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/credit-portfolio", "read", query=query), options)
 
     def get_protection(self, id: str, **options: Unpack[Options]) -> m.Protection:
         """Lists an account's authorizations and limits."""
@@ -372,6 +444,10 @@ class Operations:
         """Returns the signing secrets and encryption keys of the tenant's endpoint."""
         return self._transport.json(Request("GET", "/v1/endpoint/secret", "read"), options)
 
+    def get_transaction(self, id: str, **options: Unpack[Options]) -> m.Transaction:
+        """Get a transaction."""
+        return self._transport.json(Request("GET", "/v1/transactions/{id}", "read", [id]), options)
+
     def get_transfer(self, id: str, **options: Unpack[Options]) -> m.TransferDetails:
         """Get a transfer Takes any transfer name from a statement, or from the answer to a request that moved money."""
         return self._transport.json(Request("GET", "/v1/transfers/{id}", "read", [id]), options)
@@ -379,6 +455,10 @@ class Operations:
     def get_wallet_defaults(self, **options: Unpack[Options]) -> m.WalletDefaults:
         """Reads the tenant's defaults."""
         return self._transport.json(Request("GET", "/v1/wallet-defaults", "read"), options)
+
+    def import_loan(self, id: str, body: m.ImportLoan, **options: Unpack[Options]) -> m.ImportedLoan:
+        """Takes over a running loan without paying it out."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}:import-loan", "unkeyed", [id], body=body), options)
 
     def label_card(self, id: str, card: str, body: m.LabelCard, **options: Unpack[WriteOptions]) -> m.Posted:
         """Changes a card's label."""
@@ -408,6 +488,10 @@ class Operations:
         """Every row of `list_aliases`, page after page."""
         return self._transport.rows(Request("GET", "/v1/aliases", "read", query=query), options)
 
+    def list_assets(self, **options: Unpack[Options]) -> m.ListAssetsResponse:
+        """Lists the tenant's assets, of which there are at most 16."""
+        return self._transport.json(Request("GET", "/v1/assets", "read"), options)
+
     def list_audit_records(self, query: m.ListAuditRecordsQuery | None = None, **options: Unpack[Options]) -> m.ListAuditRecordsResponse:
         """Lists privileged actions from all shards and the meta group."""
         return self._transport.json(Request("GET", "/v1/audit/records", "read", query=query), options)
@@ -432,6 +516,14 @@ class Operations:
         """Every row of `list_credit_activities`, page after page."""
         return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/activities", "read", [id, credit_line], query=query), options)
 
+    def list_credit_applications(self, query: m.ListCreditApplicationsQuery | None = None, **options: Unpack[Options]) -> m.ListCreditApplicationsResponse:
+        """Lists the tenant's applications."""
+        return self._transport.json(Request("GET", "/v1/credit-applications", "read", query=query), options)
+
+    def iter_credit_applications(self, query: m.ListCreditApplicationsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditApplication]:
+        """Every row of `list_credit_applications`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/credit-applications", "read", query=query), options)
+
     def list_credit_bills(self, id: str, credit_line: str = "", query: m.ListCreditBillsQuery | None = None, **options: Unpack[Options]) -> m.ListCreditBillsResponse:
         """Lists a line's bills."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills", "read", [id, credit_line], query=query), options)
@@ -439,6 +531,14 @@ class Operations:
     def iter_credit_bills(self, id: str, credit_line: str = "", query: m.ListCreditBillsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditBill]:
         """Every row of `list_credit_bills`, page after page."""
         return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills", "read", [id, credit_line], query=query), options)
+
+    def list_credit_cases(self, id: str, credit_line: str = "", query: m.ListCreditCasesQuery | None = None, **options: Unpack[Options]) -> m.ListCreditCasesResponse:
+        """Lists a line's disputes, requests and corrections, with their reasons."""
+        return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/cases", "read", [id, credit_line], query=query), options)
+
+    def iter_credit_cases(self, id: str, credit_line: str = "", query: m.ListCreditCasesQuery | None = None, **options: Unpack[Options]) -> Iterator[m.CreditCase]:
+        """Every row of `list_credit_cases`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/cases", "read", [id, credit_line], query=query), options)
 
     def list_credit_lines(self, query: m.ListCreditLinesQuery | None = None, **options: Unpack[Options]) -> m.ListCreditLinesResponse:
         """Lists the tenant's lines."""
@@ -483,6 +583,18 @@ class Operations:
     def iter_holds(self, query: m.ListHoldsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.Hold]:
         """Every row of `list_holds`, page after page."""
         return self._transport.rows(Request("GET", "/v1/holds", "read", query=query), options)
+
+    def list_lending_work(self, query: m.ListLendingWorkQuery, **options: Unpack[Options]) -> m.ListLendingWorkResponse:
+        """Lists one kind of work that waits for the lender."""
+        return self._transport.json(Request("GET", "/v1/credit-work", "read", query=query), options)
+
+    def iter_lending_work(self, query: m.ListLendingWorkQuery, **options: Unpack[Options]) -> Iterator[m.LendingWorkItem]:
+        """Every row of `list_lending_work`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/credit-work", "read", query=query), options)
+
+    def list_overdraft_caps(self, **options: Unpack[Options]) -> m.ListOverdraftCapsResponse:
+        """Lists the tenant's overdraft caps, one for each currency."""
+        return self._transport.json(Request("GET", "/v1/overdraft-caps", "read"), options)
 
     def list_postings(self, id: str, query: m.ListPostingsQuery | None = None, **options: Unpack[Options]) -> m.Statement:
         """Lists an account's postings, newest first."""
@@ -564,6 +676,14 @@ class Operations:
         """Every row of `list_tenant_events`, page after page."""
         return self._transport.rows(Request("GET", "/v1/events", "read", query=query), options)
 
+    def list_transactions(self, query: m.ListTransactionsQuery | None = None, **options: Unpack[Options]) -> m.ListTransactionsResponse:
+        """List transactions Lists the tenant's transactions across all shards, including reversals."""
+        return self._transport.json(Request("GET", "/v1/transactions", "read", query=query), options)
+
+    def iter_transactions(self, query: m.ListTransactionsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.Transaction]:
+        """Every row of `list_transactions`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/transactions", "read", query=query), options)
+
     def list_transfers(self, query: m.ListTransfersQuery | None = None, **options: Unpack[Options]) -> m.ListTransfersResponse:
         """List transfers Lists the transfers that the tenant's accounts paid, across all shards, each once."""
         return self._transport.json(Request("GET", "/v1/transfers", "read", query=query), options)
@@ -579,6 +699,14 @@ class Operations:
     def iter_unclaimed(self, query: m.ListUnclaimedQuery | None = None, **options: Unpack[Options]) -> Iterator[m.Unclaimed]:
         """Every row of `list_unclaimed`, page after page."""
         return self._transport.rows(Request("GET", "/v1/unclaimed", "read", query=query), options)
+
+    def list_value_postings(self, id: str, query: m.ListValuePostingsQuery | None = None, **options: Unpack[Options]) -> m.Statement:
+        """Lists an account's postings by value date, newest first."""
+        return self._transport.json(Request("GET", "/v1/accounts/{id}/value-postings", "read", [id], query=query), options)
+
+    def iter_value_postings(self, id: str, query: m.ListValuePostingsQuery | None = None, **options: Unpack[Options]) -> Iterator[m.Posting]:
+        """Every row of `list_value_postings`, page after page."""
+        return self._transport.rows(Request("GET", "/v1/accounts/{id}/value-postings", "read", [id], query=query), options)
 
     def lookup_outcome(self, query: m.LookupOutcomeQuery, **options: Unpack[Options]) -> m.Outcome:
         """Looks up a request's outcome by idempotency key, without resending the request."""
@@ -624,6 +752,14 @@ class Operations:
         """Pays an account, a charge or a scanned QR code."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}:pay", "keyed", [id], body=body), options)
 
+    def pay_off_credit(self, id: str, credit_line: str = "", body: m.PayOffCredit | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Repays everything that a line owes, plans included."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:pay-off", "keyed", [id, credit_line], body=body or {}), options)
+
+    def pay_out_income(self, body: m.PayOutIncome, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Pays income from fees and interest into an account."""
+        return self._transport.json(Request("POST", "/v1/income-payouts", "keyed", body=body), options)
+
     def pay_service_order(self, id: str, body: m.PayServiceOrder | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Pays a completed order at the customer's request."""
         return self._transport.json(Request("POST", "/v1/service-orders/{id}:pay", "keyed", [id], body=body or {}), options)
@@ -639,6 +775,10 @@ class Operations:
     def post_hold(self, id: str, body: m.PostHold | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Posts (captures) held funds."""
         return self._transport.json(Request("POST", "/v1/holds/{id}:post", "keyed", [id], body=body or {}), options)
+
+    def post_transaction(self, id: str, body: m.PostTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Post a held transaction Only a judicial freeze of a payer stops it, or a closed period that has its value date."""
+        return self._transport.json(Request("POST", "/v1/transactions/{id}:post", "keyed", [id], body=body or {}), options)
 
     def prepay_credit_plan(self, id: str, credit_line: str, plan: str, body: m.PrepayCreditPlan, **options: Unpack[WriteOptions]) -> m.Posted:
         """Repays part of a plan early."""
@@ -664,6 +804,14 @@ class Operations:
         """Refunds all or part of a charge."""
         return self._transport.json(Request("POST", "/v1/charges/{id}:refund", "keyed", [id], body=body or {}), options)
 
+    def refund_credit_purchase(self, body: m.RefundCreditPurchase, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Refunds a purchase that a line paid straight to one of the tenant's accounts."""
+        return self._transport.json(Request("POST", "/v1/credit-refunds", "keyed", body=body), options)
+
+    def refuse_credit_restructuring(self, id: str, credit_line: str, body: m.RefuseCreditRestructuring, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Refuses the open request for restructuring."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:refuse-restructuring", "keyed", [id, credit_line], body=body), options)
+
     def release_unclaimed(self, id: str, body: m.ReleaseUnclaimed, **options: Unpack[WriteOptions]) -> m.Posted:
         """Pays unclaimed funds to a different account."""
         return self._transport.json(Request("POST", "/v1/unclaimed/{id}:release", "keyed", [id], body=body), options)
@@ -683,6 +831,10 @@ class Operations:
     def replay_tenant_events(self, body: m.ReplayTenantEvents, **options: Unpack[WriteOptions]) -> m.Posted:
         """Redelivers the tenant's events from a time on."""
         return self._transport.json(Request("POST", "/v1/endpoint:replay", "keyed", body=body), options)
+
+    def request_credit_restructuring(self, id: str, credit_line: str, body: m.RequestCreditRestructuring, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Asks the lender to restructure all of a line's debt."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:request-restructuring", "keyed", [id, credit_line], body=body), options)
 
     def resolve_repayment(self, id: str, body: m.ResolveRepayment, **options: Unpack[WriteOptions]) -> m.Posted:
         """Records a result that the bank gave to an operator, directly or in a settlement file."""
@@ -707,6 +859,10 @@ class Operations:
     def return_share(self, id: str, body: m.ReturnShare, **options: Unpack[WriteOptions]) -> m.Posted:
         """Returns all or part of a profit share."""
         return self._transport.json(Request("POST", "/v1/charges/{id}:return-share", "keyed", [id], body=body), options)
+
+    def reverse_transaction(self, id: str, body: m.ReverseTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Reverse a transaction, whole or in part Creates a transaction in which the payees pay back."""
+        return self._transport.json(Request("POST", "/v1/transactions/{id}:reverse", "keyed", [id], body=body or {}), options)
 
     def reverse_transfer(self, id: str, body: m.ReverseTransfer | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Reverses a transfer in full."""
@@ -760,6 +916,10 @@ class Operations:
         """Sets a limit, which may be below the debt."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:set-limit", "keyed", [id, credit_line], body=body), options)
 
+    def set_credit_terms(self, id: str, credit_line: str, body: m.SetCreditTerms, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets the daily interest of new borrowing, or the billing day."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/credit-lines/{credit_line}:set-terms", "keyed", [id, credit_line], body=body), options)
+
     def set_dormancy(self, id: str, body: m.SetDormancy | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Starts or stops a wallet's dormancy timer."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/closure:set-dormancy", "keyed", [id], body=body or {}), options)
@@ -784,9 +944,21 @@ class Operations:
         """Sets a daily limit chosen by the customer."""
         return self._transport.json(Request("POST", "/v1/accounts/{id}/customer:set-limit", "keyed", [id], body=body or {}), options)
 
+    def set_merchant_fee(self, id: str, body: m.SetMerchantFee | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets or removes a merchant's own fee rate, for the charges that it creates from now on."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/fee-rate", "keyed", [id], body=body or {}), options)
+
     def set_node_condition(self, body: m.SetNodeCondition, **options: Unpack[Options]) -> m.FaultStatus:
         """Stops a node, cuts it off from the network, or lets it run again."""
         return self._transport.json(Request("POST", "/v1/faults:set-node", "unkeyed", body=body), options)
+
+    def set_overdraft_cap(self, body: m.SetOverdraftCap, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets the most that a tenant's overdraft limits in one currency may add up to."""
+        return self._transport.json(Request("POST", "/v1/overdraft-caps", "keyed", body=body), options)
+
+    def set_overdraft_limit(self, id: str, body: m.SetOverdraftLimit, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets how far an overdraft or external account may go below zero."""
+        return self._transport.json(Request("POST", "/v1/accounts/{id}/overdraft-limit", "keyed", [id], body=body), options)
 
     def set_password(self, id: str, body: m.SetPassword | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets, changes or removes the payment password."""
@@ -927,6 +1099,10 @@ class Operations:
     def void_hold(self, id: str, body: m.VoidHold | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Releases the remaining amount of a hold."""
         return self._transport.json(Request("POST", "/v1/holds/{id}:void", "keyed", [id], body=body or {}), options)
+
+    def void_transaction(self, id: str, body: m.VoidTransaction | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Void a held transaction."""
+        return self._transport.json(Request("POST", "/v1/transactions/{id}:void", "keyed", [id], body=body or {}), options)
 
     def waive_service_gates(self, id: str, body: m.WaiveServiceGates, **options: Unpack[WriteOptions]) -> m.Posted:
         """Moves a service to a later stage without its gates."""

@@ -35,9 +35,11 @@ AccountKind: TypeAlias = Literal[
     "bank_in",
     "endpoint",
     "reserve",
+    "overdraft",
+    "external",
 ]
 """
-The kind of account. Callers can open only wallets; all other kinds are system accounts.
+The kind of account. Callers can open wallets, overdraft accounts and external accounts; all other kinds are system accounts.
 
 - `unspecified`: In a request, defaults to a wallet.
 - `wallet`: Customer funds. Credits increase the balance, which is never negative.
@@ -57,6 +59,8 @@ The kind of account. Callers can open only wallets; all other kinds are system a
 - `bank_in`: Receivable from a bank for its collections.
 - `endpoint`: The control account for webhook endpoints. Always zero.
 - `reserve`: A bank's net settlements: inflows less outflows.
+- `overdraft`: An account that may go below zero, as far as its limit. Only in requests: it is read as a wallet with an `exact_kind`.
+- `external`: The same, for the mirror of money outside, such as a bank account or an asset's issuer. Only in requests.
 """
 
 
@@ -105,7 +109,7 @@ Why an order is abnormal.
 """
 
 
-ApiKeyScope: TypeAlias = Literal["unspecified", "read", "tenant", "admin"]
+ApiKeyScope: TypeAlias = Literal["unspecified", "read", "tenant", "admin", "lender"]
 """
 The permissions of an API key.
 
@@ -113,6 +117,7 @@ The permissions of an API key.
 - `read`: Read its tenant's accounts, holds and outcomes.
 - `tenant`: Read access, plus moving the tenant's money.
 - `admin`: Operator access: all tenants, and cluster-wide operations.
+- `lender`: Read access, plus the tenant's lending decisions and score appeals. It cannot spend from accounts. Needs feature level 3.
 """
 
 
@@ -129,6 +134,17 @@ The state of an appeal.
 - `rejected`: The incident stands. The customer may appeal again.
 - `finally_rejected`: The third review rejected it. Final.
 """
+
+
+class Asset(TypedDict):
+    """A tenant's own asset."""
+
+    code: str
+    """The code without its scale."""
+    currency_code: str
+    """What to send wherever a currency is asked for: the code, a slash and the scale, such as `PTS/0`."""
+    scale: int
+    """Digits after the decimal point."""
 
 
 class Audit(TypedDict):
@@ -151,6 +167,7 @@ AuditAction: TypeAlias = Literal[
     "service",
     "credit",
     "operator_write",
+    "treasury",
 ]
 """
 The kind of a privileged action.
@@ -170,6 +187,7 @@ The kind of a privileged action.
 - `service`: A merchant's service was reviewed, configured, promoted or suspended, or its gates were waived.
 - `credit`: A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
 - `operator_write`: The operator made any other write for a tenant. Needs feature level 3.
+- `treasury`: An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
 """
 
 
@@ -275,10 +293,10 @@ class Balance(TypedDict):
     amount: int
     """
     The amount in minor units, such as fen, cents or yen. In a request, 1 to 10^15. Balances can be 0, and those of
-    system accounts can be negative.
+    system, overdraft and external accounts can be negative.
     """
     currency: str
-    """ISO 4217 currency code in upper case, such as `CNY`."""
+    """ISO 4217 currency code in upper case, such as `CNY`, or a tenant's own asset, such as `PTS/0`."""
 
 
 class BalanceAt(TypedDict):
@@ -533,6 +551,20 @@ class CloseCreditLine(TypedDict):
     """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
 
 
+class ClosePeriod(TypedDict):
+    """Closes a period."""
+
+    closed_through: str
+    """The last closed day: yesterday or earlier."""
+
+
+class ClosedPeriod(TypedDict):
+    """The days that take no more back-dated postings."""
+
+    closed_through: NotRequired[str]
+    """The last closed day. Empty if the tenant has closed none."""
+
+
 ClosureCause: TypeAlias = Literal["unspecified", "dormancy", "risk"]
 """
 Why a wallet is closed by force.
@@ -693,6 +725,15 @@ class CreateApiKeyResponse(TypedDict):
     """The secret, `pk_…`. It cannot be retrieved again."""
 
 
+class CreateAsset(TypedDict):
+    """Creates an asset."""
+
+    code: str
+    """Three capital letters, such as `PTS`, that are not an ISO 4217 currency."""
+    scale: NotRequired[int]
+    """Digits after the decimal point: 0 to 2, or up to 9 if the code begins with X. Defaults to 0."""
+
+
 class CreatePaymentCode(TypedDict):
     """Creates a payment code."""
 
@@ -708,6 +749,7 @@ CreditActivityKind: TypeAlias = Literal[
     "refund",
     "repayment",
     "conversion",
+    "correction",
 ]
 """
 What an activity does.
@@ -719,6 +761,7 @@ What an activity does.
 - `refund`: Takes a merchant's refund.
 - `repayment`: Repays debt, or settles or prepays a plan.
 - `conversion`: Turns debt into a plan.
+- `correction`: The lender gives up debt. The line's cases say why.
 """
 
 
@@ -733,6 +776,66 @@ How far an activity is.
 - `done`: It has changed the debt.
 - `failed`: It was declined or returned, and has changed nothing.
 - `bounced`: The bank took the repayment back.
+"""
+
+
+CreditApplicationReason: TypeAlias = Literal[
+    "unspecified",
+    "identity_not_verified",
+    "under_age",
+    "no_card",
+    "wallet_blocked",
+    "line_exists",
+    "already_referred",
+    "arrears",
+    "sanctioned",
+    "score_too_low",
+    "exposure_cap",
+    "no_score",
+    "short_history",
+    "large_limit",
+    "earlier_decision",
+    "score_and_history",
+    "as_requested",
+    "lender_decided",
+    "not_offered",
+]
+"""
+Why an application got its answer.
+
+- `unspecified`: Not set.
+- `identity_not_verified`: Refused: the name or the face is not checked.
+- `under_age`: Refused: the applicant is too young.
+- `no_card`: Refused: no card of the applicant's own is bound.
+- `wallet_blocked`: Refused: the wallet is frozen or closed.
+- `line_exists`: Refused: the wallet has an open line of the product, or a closed one with debt.
+- `already_referred`: Refused: another application of the person for the product waits for the lender.
+- `arrears`: Refused: the person has overdue, restructured or written-off debt.
+- `sanctioned`: Refused: a Pay Score of the person is frozen, blacklisted or in the red zone.
+- `score_too_low`: Refused: the score is below every band of the policy.
+- `exposure_cap`: The cap on a person's credit lowered the limit, or left no room for one.
+- `no_score`: Referred: the wallet has no Pay Score.
+- `short_history`: Referred: the history supports less than the least limit.
+- `large_limit`: Referred: the limit is above what is granted automatically.
+- `earlier_decision`: Referred: the lender has frozen, cut, restructured or written off one of the person's lines.
+- `score_and_history`: The limit follows from the score's band and the history.
+- `as_requested`: The limit is the one that the applicant asked for.
+- `lender_decided`: The lender decided.
+- `not_offered`: Refused: the product has stopped taking applications.
+"""
+
+
+CreditApplicationState: TypeAlias = Literal[
+    "unspecified", "assessing", "referred", "granted", "refused"
+]
+"""
+How far an application is.
+
+- `unspecified`: Not set.
+- `assessing`: Its call was interrupted. A retry with the same key completes it.
+- `referred`: It waits for the lender.
+- `granted`: The line was opened.
+- `refused`: It was refused.
 """
 
 
@@ -758,6 +861,34 @@ class CreditAutopayStatus(TypedDict):
     """The line: `accounts/acc_…/credit-lines/PRODUCT`."""
 
 
+CreditBillPartKind: TypeAlias = Literal[
+    "unspecified",
+    "purchases",
+    "cash",
+    "revolving",
+    "instalment",
+    "interest",
+    "fee",
+    "penalty",
+    "past_due",
+    "principal",
+]
+"""
+A kind of debt on a bill.
+
+- `unspecified`: Not set.
+- `purchases`: Purchases, less refunds and repayments.
+- `cash`: Cash draws, less repayments.
+- `revolving`: Principal that earlier bills left to revolve.
+- `instalment`: A plan's principal.
+- `interest`: Interest.
+- `fee`: Fees. On a bill from before feature level 3, penalties too.
+- `penalty`: Penalties and late fees.
+- `past_due`: What was overdue from earlier bills.
+- `principal`: All principal of a bill from before feature level 3.
+"""
+
+
 CreditBillState: TypeAlias = Literal[
     "unspecified",
     "billed",
@@ -768,9 +899,10 @@ CreditBillState: TypeAlias = Literal[
     "converted",
     "merged",
     "written_off",
+    "disputed",
 ]
 """
-Where a bill stands. All but the first two are final.
+Where a bill stands. All but the first two are final, unless a repayment bounces.
 
 - `unspecified`: Not set.
 - `billed`: It can still be paid on time.
@@ -779,13 +911,66 @@ Where a bill stands. All but the first two are final.
 - `minimum_paid`: The minimum was paid, and the rest revolves.
 - `settled`: Paid late.
 - `converted`: Turned into a plan.
-- `merged`: Added to the oldest overdue bill.
+- `merged`: Not paid in full. What is left is on the oldest overdue bill, or joins the next one.
 - `written_off`: Written off.
+- `disputed`: All that was left of it is withheld by a dispute.
+"""
+
+
+CreditCaseKind: TypeAlias = Literal[
+    "unspecified",
+    "disputed",
+    "dispute_upheld",
+    "dispute_rejected",
+    "dispute_refunded",
+    "restructuring_requested",
+    "restructuring_granted",
+    "restructuring_refused",
+    "waived",
+    "credited",
+    "settled_for_less",
+    "fraud",
+    "reclaimed",
+    "rate_set",
+    "bill_day_set",
+]
+"""
+What a case records.
+
+- `unspecified`: Not set.
+- `disputed`: The borrower disputed a purchase.
+- `dispute_upheld`: The lender upheld the dispute.
+- `dispute_rejected`: The lender rejected it.
+- `dispute_refunded`: The merchant refunded the disputed amount.
+- `restructuring_requested`: The borrower asked for restructuring.
+- `restructuring_granted`: The lender restructured the debt.
+- `restructuring_refused`: The lender refused to.
+- `waived`: Charges were waived.
+- `credited`: A credit was given.
+- `settled_for_less`: The debt was settled for less. The amount is what was forgiven.
+- `fraud`: The debt was written off as fraud.
+- `reclaimed`: Part of a refund went to the lender, who had forgiven that debt.
+- `rate_set`: The daily interest was set.
+- `bill_day_set`: The billing day was set.
+"""
+
+
+CreditCorrection: TypeAlias = Literal[
+    "unspecified", "waiver", "credit", "settlement", "fraud"
+]
+"""
+What the lender gives up, and what `amount` means for it.
+
+- `unspecified`: Not set.
+- `waiver`: Unpaid penalties, fees and interest, in that order. Without an amount, all of them.
+- `credit`: This much of any debt. It cannot exceed the debt.
+- `settlement`: All but this much, which bears no more interest. It closes the line.
+- `fraud`: All debt, with no claim on the borrower. It takes no amount, and closes the line.
 """
 
 
 CreditDebtKind: TypeAlias = Literal[
-    "unspecified", "bill", "unbilled", "plan", "written_off"
+    "unspecified", "bill", "unbilled", "plan", "written_off", "disputed"
 ]
 """
 Where a debt stands.
@@ -795,7 +980,23 @@ Where a debt stands.
 - `unbilled`: In the open cycle.
 - `plan`: In a plan's unbilled periods.
 - `written_off`: Written off.
+- `disputed`: Withheld by an open dispute.
 """
+
+
+class CreditDispute(TypedDict):
+    """A dispute that waits for the lender."""
+
+    amount: Balance
+    """The disputed amount, less refunds since."""
+    decide_date: str
+    """When the lender should have decided."""
+    open_date: str
+    """When it was opened."""
+    purchase: str
+    """The purchase's activity."""
+    reason: str
+    """The borrower's words."""
 
 
 class CreditEventData(TypedDict):
@@ -803,12 +1004,23 @@ class CreditEventData(TypedDict):
 
     activity: NotRequired[str]
     """The name of the activity concerned."""
+    application: NotRequired[str]
+    """The name of the application concerned."""
     bill: NotRequired[int]
     """The number of the bill concerned."""
     days_past_due: NotRequired[int]
     """The step of the arrears ladder: 1, 3, 7, 30 or 90."""
     plan: NotRequired[int]
     """The number of the plan concerned."""
+
+
+class CreditInstalmentFee(TypedDict):
+    """The listed price of a plan."""
+
+    fee_ppm: int
+    """Its whole fee, as a share of the principal."""
+    periods: int
+    """Its monthly periods."""
 
 
 CreditLineState: TypeAlias = Literal[
@@ -837,6 +1049,9 @@ CreditMarkKind: TypeAlias = Literal[
     "written_off",
     "recovered",
     "closed",
+    "amended",
+    "settled_for_less",
+    "fraud",
 ]
 """
 What a mark records.
@@ -851,6 +1066,9 @@ What a mark records.
 - `written_off`: The debt was written off.
 - `recovered`: Written-off debt was paid.
 - `closed`: The line was closed.
+- `amended`: An earlier mark was withdrawn or corrected.
+- `settled_for_less`: The debt was settled, and this much of it forgiven.
+- `fraud`: The debt was written off as fraud, with no claim on the borrower.
 """
 
 
@@ -869,6 +1087,25 @@ Where a plan stands.
 """
 
 
+class CreditRates(TypedDict):
+    """The prices of a line. Rates are in parts per million, and the daily ones are within the cost cap."""
+
+    annual_interest_ppm: int
+    """The same as a simple annual rate."""
+    cost_cap_ppm: int
+    """The cap on interest, fees and penalties together, as a simple annual rate. 0 is none."""
+    daily_interest_ppm: int
+    """Interest for one day on cash and on revolving principal."""
+    daily_penalty_ppm: int
+    """The penalty for one day on overdue principal. 0 if there is a late fee instead."""
+    instalment_fees: list[CreditInstalmentFee]
+    """The plans that the line offers."""
+    late_fee_min: NotRequired[Balance]
+    """The lowest late fee. Absent if there is none."""
+    late_fee_ppm: int
+    """The late fee, as a share of the unpaid minimum payment."""
+
+
 class CreditReceipt(TypedDict):
     """The parts of a repayment."""
 
@@ -882,6 +1119,19 @@ class CreditReceipt(TypedDict):
     """Principal."""
     recovered: Balance
     """Written-off debt."""
+
+
+class CreditRestructuring(TypedDict):
+    """A request for restructuring that waits for the lender."""
+
+    decide_date: str
+    """When the lender should have answered."""
+    open_date: str
+    """When it was made."""
+    periods: int
+    """The periods that the borrower proposes."""
+    reason: str
+    """The borrower's words."""
 
 
 class CreditSum(TypedDict):
@@ -912,6 +1162,19 @@ class CreditSum(TypedDict):
     """Principal that borrowers owe."""
     written_off_minor: int
     """Debt that was written off, less what was recovered."""
+
+
+class CreditTotal(TypedDict):
+    """The sum of one kind of a line's activities over a period."""
+
+    amount: Balance
+    """Their sum."""
+    count: int
+    """How many there were."""
+    kind: CreditActivityKind
+    """What they do."""
+    line: str
+    """The line."""
 
 
 DayCount: TypeAlias = Literal[
@@ -945,6 +1208,15 @@ class DecideAppeal(TypedDict):
     """The id of a person's decision in the tenant's systems."""
     is_upheld: bool
     """Whether the customer is right."""
+
+
+class DecideCreditDispute(TypedDict):
+    """Ends a dispute."""
+
+    is_upheld: bool
+    """Whether the borrower is right."""
+    reason: str
+    """Why, for the line's cases and the audit log: 1 to 200 bytes."""
 
 
 class DeleteAlias(TypedDict):
@@ -1229,6 +1501,22 @@ class GetPendingBalanceQuery(TypedDict):
     """Allow a stale read. By default the response reflects every write acknowledged before the request."""
 
 
+class GetPortfolioQuery(TypedDict):
+    limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
+    cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
+    since: NotRequired[str]
+    """Only results created at or after this log time."""
+    until: NotRequired[str]
+    """Only results created before this log time."""
+    oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
+
+
 class GetRepaymentQuery(TypedDict):
     stale_ok: NotRequired[bool]
     """Allow a stale read. By default the response reflects every write acknowledged before the request."""
@@ -1273,6 +1561,21 @@ The state of a hold.
 """
 
 
+class ImportedLoan(TypedDict):
+    """A loan as it was taken over."""
+
+    already_imported: bool
+    """Whether a loan with this id was imported before. Nothing has changed then, and the figures are those of that import."""
+    arrears: NotRequired[Balance]
+    """What was unpaid of the periods due before the import, with the penalties."""
+    last_due_date: str
+    """The due date of its last period."""
+    plan: str
+    """Its plan: `accounts/acc_…/credit-lines/PRODUCT/plans/NUMBER`."""
+    principal: NotRequired[Balance]
+    """The principal that was still owed."""
+
+
 IncidentKind: TypeAlias = Literal["unspecified", "default", "complaint", "blacklist"]
 """
 What counts against a customer.
@@ -1282,6 +1585,17 @@ What counts against a customer.
 - `complaint`: A complaint.
 - `blacklist`: A blacklisting.
 """
+
+
+class IncomeSum(TypedDict):
+    """The operator's income in one currency across all shards, in minor units."""
+
+    collected_minor: int
+    """Fees, interest and penalties, less what is still receivable, was refunded or was written off."""
+    paid_out_minor: int
+    """All payouts so far."""
+    payable_minor: int
+    """What can be paid out now. Negative if refunds or write-offs came after a payout."""
 
 
 class InstalmentPeriod(TypedDict):
@@ -1418,6 +1732,21 @@ class LatencyBucket(TypedDict):
     """The upper bound, in microseconds. The last bucket also has all slower calls."""
 
 
+LendingWorkKind: TypeAlias = Literal[
+    "unspecified", "application", "overdue", "dispute", "restructuring", "appeal"
+]
+"""
+A work list.
+
+- `unspecified`: Not set.
+- `application`: Applications that were referred to the lender.
+- `overdue`: Lines with an overdue bill.
+- `dispute`: Open disputes of purchases.
+- `restructuring`: Open requests for restructuring.
+- `appeal`: Open appeals against incidents of a Pay Score.
+"""
+
+
 class ListAbnormalOrdersQuery(TypedDict):
     limit: NotRequired[int]
     """
@@ -1473,6 +1802,13 @@ class ListAliasesResponse(TypedDict):
     """Whether another page follows."""
     next_cursor: str | None
     """The next page's token. Empty on the last page. An empty value is `null`."""
+
+
+class ListAssetsResponse(TypedDict):
+    """A tenant's assets."""
+
+    assets: list[Asset]
+    """The assets."""
 
 
 class ListAuditRecordsQuery(TypedDict):
@@ -1548,7 +1884,43 @@ class ListCreditActivitiesQuery(TypedDict):
     """Start with the oldest result instead of the newest."""
 
 
+class ListCreditApplicationsQuery(TypedDict):
+    limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
+    cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
+    since: NotRequired[str]
+    """Only results created at or after this log time."""
+    until: NotRequired[str]
+    """Only results created before this log time."""
+    oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
+    account: NotRequired[str]
+    """Only this wallet's applications."""
+    state: NotRequired[CreditApplicationState]
+    """Only applications in this state."""
+
+
 class ListCreditBillsQuery(TypedDict):
+    limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
+    cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
+    since: NotRequired[str]
+    """Only results created at or after this log time."""
+    until: NotRequired[str]
+    """Only results created before this log time."""
+    oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
+
+
+class ListCreditCasesQuery(TypedDict):
     limit: NotRequired[int]
     """
     Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
@@ -1653,6 +2025,26 @@ class ListHoldsQuery(TypedDict):
     """Only holds that have this metadata pair. At most one."""
     state: NotRequired[HoldState]
     """Only holds in this state."""
+
+
+class ListLendingWorkQuery(TypedDict):
+    limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
+    cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
+    since: NotRequired[str]
+    """Only results created at or after this log time."""
+    until: NotRequired[str]
+    """Only results created before this log time."""
+    oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
+    kind: LendingWorkKind
+    """The list."""
+    min_days_past_due: NotRequired[int]
+    """For overdue lines: only those that are at least this many days overdue."""
 
 
 class ListRefundsQuery(TypedDict):
@@ -1774,6 +2166,24 @@ class ListUnclaimedQuery(TypedDict):
     """The previous page's `next_cursor`; empty for the first page."""
 
 
+ListValuePostingsQuery = TypedDict(
+    "ListValuePostingsQuery",
+    {
+        "limit": NotRequired[int],
+        "cursor": NotRequired[str],
+        "from": NotRequired[str],
+        "to": NotRequired[str],
+    },
+)
+
+
+class MerchantFee(TypedDict):
+    """A merchant's own fee rate."""
+
+    fee_ppm: NotRequired[int]
+    """The rate in parts per million. Absent if the rate of the `charges` table applies."""
+
+
 class Money(TypedDict):
     """An amount with its currency."""
 
@@ -1860,7 +2270,7 @@ class OpenCreditLine(TypedDict):
     """`pay-later`, `cash-loan`, or any NAME with a table `credit.NAME`."""
 
 
-OpenKind: TypeAlias = Literal["wallet"]
+OpenKind: TypeAlias = Literal["wallet", "overdraft", "external"]
 """The kinds of account that a caller can open."""
 
 
@@ -1903,6 +2313,15 @@ transfer.
 - `change_endpoint`: Any webhook endpoint operation. Subject: the account.
 - `set_account_metadata`: `SetAccountMetadata`. Subject: the account.
 """
+
+
+class OverdraftCap(TypedDict):
+    """A tenant's overdraft cap in one currency."""
+
+    cap: Balance
+    """The most that the limits may add up to."""
+    used: Balance
+    """The sum of the limits. A limit that was just lowered may still count at its old value."""
 
 
 Part: TypeAlias = Literal["full", "minimum", "fixed", "nothing"]
@@ -1961,6 +2380,24 @@ class PayCharge(TypedDict):
     The payer. Like a transfer, this call acts on the tenant's authority: no payment password or customer limit
     applies. Use `Customers/Pay` for payments that a customer initiates.
     """
+
+
+class PayOffCredit(TypedDict):
+    """Repays everything."""
+
+    card: NotRequired[str]
+    """A bound card to pay from. Defaults to the wallet."""
+    quoted: NotRequired[Money]
+    """The quoted price. A higher one is refused."""
+
+
+class PayOutIncome(TypedDict):
+    """Pays out income."""
+
+    amount: Money
+    """The amount."""
+    credit_account: str
+    """The account that is paid, of any tenant: `accounts/acc_…`."""
 
 
 class PayServiceOrder(TypedDict):
@@ -2045,6 +2482,55 @@ The state of a plan's entry.
 """
 
 
+class PortfolioRow(TypedDict):
+    """Sums over the lines of one product, in minor units. Interest that has accrued but is not posted yet is left out."""
+
+    currency_code: str
+    """ISO 4217 currency code."""
+    current_minor: int
+    """The outstanding amount of lines without an overdue bill."""
+    due_in_30_days_minor: int
+    """The same within 30 days, including the first 7."""
+    due_in_7_days_minor: int
+    """What is not overdue and falls due within 7 days: bills, the open cycle, and instalments with their charges."""
+    due_in_90_days_minor: int
+    """The same within 90 days, including the first 30."""
+    fee_income_minor: int
+    """The same for the borrowers' fees."""
+    fees_minor: int
+    """The receivable of fees and penalties."""
+    interest_income_minor: int
+    """Interest charged since feature level 3, less what was waived."""
+    interest_minor: int
+    """The interest receivable."""
+    lines: int
+    """The number of lines, closed ones included."""
+    lines_overdue: int
+    """The number of lines with an overdue bill."""
+    lines_with_debt: int
+    """The number of lines with receivables."""
+    outstanding_minor: int
+    """The three receivables together. The five ageing buckets add up to it."""
+    overdue_1_to_30_minor: int
+    """The outstanding amount of lines whose oldest bill is 1 to 30 days overdue."""
+    overdue_31_to_60_minor: int
+    """The same for 31 to 60 days."""
+    overdue_61_to_90_minor: int
+    """The same for 61 to 90 days."""
+    overdue_over_90_minor: int
+    """The same for more than 90 days."""
+    past_due_minor: int
+    """The unpaid rest of overdue bills."""
+    penalty_income_minor: int
+    """The same for penalties and late fees."""
+    principal_minor: int
+    """The principal receivable."""
+    product: str
+    """The product's name."""
+    written_off_minor: int
+    """What was written off or given up, less what was recovered."""
+
+
 Portion: TypeAlias = Literal["full", "minimum", "partial", "free"]
 """
 How the payer chose the repayment amount. It is not verified, because the bill may have changed since the payer saw
@@ -2077,6 +2563,10 @@ class PostHold(TypedDict):
     """The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount."""
 
 
+class PostTransaction(TypedDict):
+    """Names a held transaction to post."""
+
+
 Power: TypeAlias = Literal["user", "risk", "judicial"]
 """The authority behind a freeze. Each can lift only its own freeze."""
 
@@ -2101,7 +2591,15 @@ class ProtectWallet(TypedDict):
 
 
 QuotedOperation: TypeAlias = Literal[
-    "unspecified", "pay", "draw", "repay", "convert", "settle", "prepay", "restructure"
+    "unspecified",
+    "pay",
+    "draw",
+    "repay",
+    "convert",
+    "settle",
+    "prepay",
+    "restructure",
+    "pay_off",
 ]
 """
 What a quote is for, and the fields that it takes.
@@ -2114,6 +2612,7 @@ What a quote is for, and the fields that it takes.
 - `settle`: `plan`.
 - `prepay`: `plan`, `amount_minor` and `lower_payment`.
 - `restructure`: Instalments, and `amount_minor` for a waiver.
+- `pay_off`: Nothing else.
 """
 
 
@@ -2188,6 +2687,22 @@ class RefundCharge(TypedDict):
     """Optional reason of up to 80 bytes. Needs feature level 2."""
     units_minor: NotRequired[int]
     """The amount, in minor units of the charge's currency."""
+
+
+class RefundCreditPurchase(TypedDict):
+    """Refunds a purchase out of the account that it paid, within 365 days."""
+
+    amount: NotRequired[Money]
+    """The amount. Defaults to all that was not refunded."""
+    transfer: str
+    """The transfer that paid it, `transfers/tr_…`, or its activity. A purchase from before feature level 3 may need the activity."""
+
+
+class RefuseCreditRestructuring(TypedDict):
+    """Refuses to restructure."""
+
+    reason: str
+    """Why, for the line's cases and the audit log: 1 to 200 bytes."""
 
 
 class Rejected(TypedDict):
@@ -2293,6 +2808,17 @@ class ReplayTenantEvents(TypedDict):
     """Events at or after this log time are sent again."""
 
 
+class RequestCreditRestructuring(TypedDict):
+    """Asks for restructuring."""
+
+    password: NotRequired[str]
+    """The payment password, as consent to exactly this request. A protected wallet needs it."""
+    periods: int
+    """The monthly periods that the borrower proposes."""
+    reason: str
+    """Why, for the lender: 1 to 200 bytes."""
+
+
 class RequestRate(TypedDict):
     """A rate limit."""
 
@@ -2360,6 +2886,8 @@ class ReverseTransfer(TypedDict):
 
     credit_account: NotRequired[str]
     """An account that the transfer credited. Optional from feature level 2 on."""
+    value_date: NotRequired[str]
+    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3."""
 
 
 class ReviewAppeal(TypedDict):
@@ -2783,6 +3311,17 @@ class SetCreditLimit(TypedDict):
     """The new limit. To stop all lending, freeze or close the line."""
 
 
+class SetCreditTerms(TypedDict):
+    """Changes one term of a line. Set either `daily_interest_ppm` or `bill_day`."""
+
+    bill_day: NotRequired[int]
+    """The billing day. It applies once no plan has periods to bill, and never brings a bill forward."""
+    daily_interest_ppm: NotRequired[int]
+    """The daily interest, in parts per million. Existing debt keeps its rate. A rate above the cost cap is refused."""
+    reason: str
+    """Why, for the line's cases and the audit log: 1 to 200 bytes."""
+
+
 class SetDormancy(TypedDict):
     """Sets the dormancy timer."""
 
@@ -2849,6 +3388,15 @@ class SetLimit(TypedDict):
     """
 
 
+class SetMerchantFee(TypedDict):
+    """Sets or removes a merchant's own fee rate."""
+
+    fee_ppm: NotRequired[int]
+    """The rate in parts per million, 0 to 1,000,000. Send this or `remove`."""
+    remove: NotRequired[bool]
+    """Return to the rate of the `charges` table."""
+
+
 class SetNodeCondition(TypedDict):
     """Changes a node's condition."""
 
@@ -2856,6 +3404,24 @@ class SetNodeCondition(TypedDict):
     """Its new condition."""
     node_id: int
     """The node."""
+
+
+class SetOverdraftCap(TypedDict):
+    """Sets a tenant's overdraft cap."""
+
+    cap_minor: int
+    """The cap: 0 to 10^15 minor units, and at least what is in use."""
+    currency_code: str
+    """ISO 4217 currency code in upper case. An asset needs no cap."""
+    tenant: int
+    """The tenant. 0 is the operator."""
+
+
+class SetOverdraftLimit(TypedDict):
+    """Sets an account's overdraft limit."""
+
+    limit_minor: int
+    """The limit: 0 to 10^15 minor units of the account's currency."""
 
 
 class SetPassword(TypedDict):
@@ -2970,6 +3536,15 @@ How an envelope is divided.
 - `lucky`: Random shares. Each is at least 1 minor unit and less than twice the average of the remaining shares.
 - `directed`: A fixed amount for each named receiver.
 """
+
+
+class SplitShare(TypedDict):
+    """A payee's part of a split."""
+
+    credit_account: str
+    """The payee: `accounts/acc_…`."""
+    percent: str
+    """A decimal above 0 with up to 6 places, such as `"2.5"`."""
 
 
 StandingScope: TypeAlias = Literal[
@@ -3140,6 +3715,80 @@ class TopUp(TypedDict):
     """The amount, at most 50,000.00."""
 
 
+class TransactionExchange(TypedDict):
+    """Two legs: the payer pays one liquidity account, and another pays the payee in a second currency."""
+
+    amount: Money
+    """What the payer pays."""
+    credit_account: str
+    """The payee: `accounts/acc_…`."""
+    debit_account: str
+    """The payer: `accounts/acc_…`."""
+    rate: str
+    """
+    Whole units of the target currency for one whole unit of the payer's: a decimal above 0 with up to 12 places, such as
+    `"0.1385"`. The payee's amount is rounded down.
+    """
+    source_liquidity_account: str
+    """The account that receives the payer's currency."""
+    target_currency: str
+    """The payee's currency, such as `USD`."""
+    target_liquidity_account: str
+    """The account that pays the target currency."""
+
+
+class TransactionLeg(TypedDict):
+    """One debit and one credit."""
+
+    amount: Money
+    """The amount. Both accounts must have its currency."""
+    credit_account: str
+    """The payee: `accounts/acc_…`."""
+    debit_account: str
+    """The payer, an account of the tenant: `accounts/acc_…`."""
+
+
+class TransactionLegDetails(TypedDict):
+    """One leg of a transaction."""
+
+    amount: NotRequired[Balance]
+    """The amount."""
+    credit_account: str
+    """The payee."""
+    debit_account: str
+    """The payer."""
+    reversed: NotRequired[Balance]
+    """How much of it has been reversed, if any."""
+
+
+class TransactionSplit(TypedDict):
+    """
+    One leg for each share. Shares are rounded down, and the units that are left go to the largest remainders, the first among
+    equal ones. A share that comes to nothing has no leg.
+    """
+
+    amount: Money
+    """The amount to divide."""
+    debit_account: str
+    """The payer: `accounts/acc_…`."""
+    shares: list[SplitShare]
+    """The shares. Their percentages must add up to 100."""
+
+
+TransactionState: TypeAlias = Literal[
+    "unspecified", "held", "posted", "voided", "expired"
+]
+"""
+The state of a transaction. A reversal does not change it.
+
+- `unspecified`: Not set.
+- `held`: Its debits are held.
+- `posted`: Its legs are posted.
+- `voided`: It was held, and then released.
+- `expired`: It was held until its time ran out.
+"""
+
+
 class Transfer(TypedDict):
     """Moves money from one account to another."""
 
@@ -3158,6 +3807,8 @@ class Transfer(TypedDict):
     """A text for payer and payee, at most 256 bytes."""
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
+    value_date: NotRequired[str]
+    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3."""
 
 
 class TransferLeg(TypedDict):
@@ -3266,6 +3917,10 @@ class VoidHold(TypedDict):
     """Releases the remaining amount of a hold. Has no fields."""
 
 
+class VoidTransaction(TypedDict):
+    """Names a held transaction to release."""
+
+
 class WaiveServiceGates(TypedDict):
     """Waives a service's gates."""
 
@@ -3330,8 +3985,10 @@ class WebhookEvent(TypedDict):
       carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
       subject.
     - `account`, when protection is switched: `protected`, `unprotected`.
+    - `account`, with the new overdraft limit as the amount: `limit_set`.
     - `authorization`: `created`, `used`, `revoked`.
     - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
+    - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
     - `charge`, to the merchant: `created`, `paid`, `closed`, `refunded`, `shared`, `share_returned`, `settled`.
     - `repayment`, `withdrawal`, `top_up`, `card_refund`, `payment`: `funding`, `not_funded`, `under_way`, `done`,
       `refunded`. A `payment` can also be `paying`. A repayment that is created unpaid begins with `created`.
@@ -3343,6 +4000,7 @@ class WebhookEvent(TypedDict):
     - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
       `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
     - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
+    - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
     - `credit_purchase`, `credit_draw`, `credit_cancellation`, `credit_refund`, `credit_repayment`,
       `credit_conversion`: `done`, `failed`. A repayment can also be `bounced`.
     - `customer`, with the account as the subject: `changed`, `password_changed`, `password_locked`.
@@ -3412,6 +4070,15 @@ class AbnormalOrder(TypedDict):
     """The service order."""
 
 
+class AmendCreditMark(TypedDict):
+    """Amends a mark."""
+
+    amount: NotRequired[Money]
+    """The right amount. Without it, the mark is withdrawn."""
+    reason: str
+    """Why, for the credit record and the audit log: 1 to 256 bytes."""
+
+
 class ApiKey(TypedDict):
     """An API key's metadata, without the secret."""
 
@@ -3455,23 +4122,40 @@ class Appeal(TypedDict):
     """What the customer says."""
 
 
+class ApplyForCredit(TypedDict):
+    """Applies for a line."""
+
+    bill_day: NotRequired[int]
+    """The billing day. Defaults to 1."""
+    birth_date: str
+    """The applicant's date of birth, as `YYYY-MM-DD`. The application keeps only the age."""
+    product: str
+    """`pay-later`, `cash-loan`, or any NAME whose table `credit.NAME` has an application policy."""
+    requested_limit: NotRequired[Money]
+    """The highest limit that the applicant wants, in the wallet's currency."""
+
+
 class AuditSum(TypedDict):
     """Totals for one currency across all shards, in minor units."""
 
     banks_minor: int
     """Bank payouts less bank collections, whether settled or not."""
     credit: NotRequired[CreditSum]
-    """The books of consumer credit. Absent if nothing was ever lent in this currency."""
+    """The books of consumer credit. Absent if nothing was ever lent or funded in this currency."""
     currency_code: str
-    """ISO 4217 currency code."""
+    """ISO 4217 currency code, or that of an asset. Tenants' assets with the same code are added up."""
     customers_minor: int
-    """Customer balances."""
+    """Customer balances, less `overdrawn_minor`."""
     fees_minor: int
-    """Fee income."""
+    """Fee income, less all payouts of income."""
+    income: NotRequired[IncomeSum]
+    """The operator's income. Absent if none was ever collected in this currency."""
     opening_minor: int
     """The sum of opening balances."""
     orders_minor: int
     """Money in envelopes, offers, repayments and charges, plus unclaimed funds."""
+    overdrawn_minor: int
+    """What overdraft and external accounts are below zero. Tenants have created this money, and the reserve does not cover it."""
     reserve_minor: int
     """Bank settlements into the reserve, less settlements out of it. This plus `banks_minor` is still owed to banks."""
     suspense_minor: int
@@ -3518,6 +4202,7 @@ class AuthorizedPayment(TypedDict):
     payee: NotRequired[str]
     """
     An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
+    For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
     If the payment creates an order, responses name that order.
     """
 
@@ -3544,6 +4229,7 @@ class AuthorizedPaymentObject(TypedDict):
     payee: str
     """
     An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
+    For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
     If the payment creates an order, responses name that order.
     """
 
@@ -3643,6 +4329,26 @@ class ChargeShare(TypedDict):
     """The amount, in minor units of the charge's currency."""
 
 
+class CheckTransaction(TypedDict):
+    """Describes a transaction to try, as `CreateTransactionRequest` does."""
+
+    exchange: NotRequired[TransactionExchange]
+    """A currency exchange."""
+    legs: NotRequired[list[TransactionLeg]]
+    """Legs in the order in which they would be posted."""
+    split: NotRequired[TransactionSplit]
+    """An amount to divide by percentages."""
+    value_date: NotRequired[str]
+    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier."""
+
+
+class CheckTransactionResponse(TypedDict):
+    """The result of a dry run that succeeded."""
+
+    legs: list[TransactionLegDetails]
+    """The legs that would be posted."""
+
+
 class ClaimBalance(TypedDict):
     """Claims money."""
 
@@ -3715,6 +4421,17 @@ class ConvertCredit(TypedDict):
     """The plan."""
     password: NotRequired[str]
     """The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3."""
+
+
+class CorrectCredit(TypedDict):
+    """Lowers a line's debt."""
+
+    amount: NotRequired[Money]
+    """The amount, if the kind takes one."""
+    kind: CreditCorrection
+    """What is given up."""
+    reason: str
+    """Why, for the line's cases and the audit log: 1 to 200 bytes."""
 
 
 class CreateApiKey(TypedDict):
@@ -3870,6 +4587,25 @@ class CreateStandingAuthorization(TypedDict):
     """How long it is valid. The default and the maximum are 366 days."""
 
 
+class CreateTransaction(TypedDict):
+    """Describes a transaction. It has 1 to 64 legs: those of `legs`, then those of `split`, then those of `exchange`."""
+
+    exchange: NotRequired[TransactionExchange]
+    """A currency exchange."""
+    legs: NotRequired[list[TransactionLeg]]
+    """Legs in the order in which they are posted. A leg may spend what an earlier one brought."""
+    memo: NotRequired[str]
+    """A text for every payer and payee, at most 256 bytes."""
+    metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
+    split: NotRequired[TransactionSplit]
+    """An amount to divide by percentages."""
+    ttl_ms: NotRequired[int]
+    """If set, the transaction is held for this long, at most 400 days, and expires unless it is posted or voided."""
+    value_date: NotRequired[str]
+    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier."""
+
+
 class CreditActivity(TypedDict):
     """One line of a credit statement."""
 
@@ -3889,10 +4625,45 @@ class CreditActivity(TypedDict):
     """The number of the plan that it starts or changes."""
     receipt: NotRequired[CreditReceipt]
     """Where a repayment went."""
+    refund_account: NotRequired[str]
+    """For a purchase without a charge: what statements, authorizations and its refunds' `payee` call those refunds."""
     repayment: NotRequired[str]
     """The order that asks that card's bank: `repayments/rep_…`."""
     state: CreditActivityState
     """How far it is."""
+
+
+class CreditApplication(TypedDict):
+    """An application for a credit line."""
+
+    account: str
+    """The applicant's wallet."""
+    create_time: NotRequired[str]
+    """When it was made."""
+    decision_id: NotRequired[str]
+    """The id of the lender's decision."""
+    due_time: NotRequired[str]
+    """When the lender's answer is due, if it was referred."""
+    income: NotRequired[Balance]
+    """What it got from others in that time."""
+    limit: NotRequired[Balance]
+    """The limit that was granted, or that the policy proposes to the lender. Zero if there is none."""
+    line: NotRequired[str]
+    """The line that a grant opened."""
+    name: str
+    """`accounts/acc_…/credit-applications/app_…`."""
+    payments: NotRequired[Balance]
+    """The wallet's payments to others in the last six months, with credit purchases."""
+    product: str
+    """The product."""
+    reasons: list[CreditApplicationReason]
+    """Why. A refusal has every reason that applies."""
+    requested_limit: NotRequired[Balance]
+    """The highest limit that the applicant wanted."""
+    state: CreditApplicationState
+    """How far it is."""
+    table_version: int
+    """The version of the product's table that assessed it. Zero is the built-in one."""
 
 
 class CreditBill(TypedDict):
@@ -3921,9 +4692,41 @@ class CreditBill(TypedDict):
     total: NotRequired[Balance]
     """Those four together."""
     unpaid: Balance
-    """What is left to pay on it."""
+    """The repayment that pays it today. From feature level 3 it includes the older overdue bills and their penalty."""
     unpaid_minimum: Balance
-    """What is left of its own minimum payment."""
+    """The same for its minimum payment."""
+
+
+class CreditBillPart(TypedDict):
+    """One sum of a bill."""
+
+    amount: Balance
+    """The amount."""
+    kind: CreditBillPartKind
+    """What it is."""
+    plan: NotRequired[int]
+    """The number of the plan that it belongs to."""
+
+
+class CreditCase(TypedDict):
+    """One entry of a line's servicing history. It never changes."""
+
+    amount: NotRequired[Balance]
+    """The debt concerned."""
+    bill_day: NotRequired[int]
+    """The new billing day."""
+    daily_interest_ppm: NotRequired[int]
+    """The new daily interest, in parts per million."""
+    date: str
+    """Its date."""
+    kind: CreditCaseKind
+    """What it records."""
+    periods: NotRequired[int]
+    """The periods that the borrower proposed."""
+    purchase: NotRequired[str]
+    """The activity of a disputed purchase."""
+    reason: NotRequired[str]
+    """The words of the borrower or the lender."""
 
 
 class CreditDebt(TypedDict):
@@ -3961,6 +4764,8 @@ class CreditLine(TypedDict):
     """The limit, less principal and holds."""
     bill_day: int
     """The billing day. A shorter month uses its last day."""
+    coming_bill_day: NotRequired[int]
+    """A billing day that the lender has set, while it is not in force yet."""
     create_time: str
     """When it was opened, in log time."""
     date: str
@@ -3969,6 +4774,10 @@ class CreditLine(TypedDict):
     """Days since the due date of the oldest overdue bill."""
     decision_id: str
     """The lender's latest decision."""
+    disputed: NotRequired[Balance]
+    """What open disputes withhold. It is part of the debt, but is not due."""
+    disputes: NotRequired[list[CreditDispute]]
+    """The open disputes, oldest first."""
     fees: Balance
     """Posted, unpaid fees and penalties."""
     held: Balance
@@ -3990,11 +4799,15 @@ class CreditLine(TypedDict):
     owed: Balance
     """What pays off everything on this date, with accrued charges and the cost of settling each plan."""
     past_due: Balance
-    """What is unpaid of overdue bills."""
+    """The repayment that ends the arrears on this date: the overdue bills and, from feature level 3, their penalties."""
     pending: list[CreditActivity]
     """What waits for a bank or another shard."""
     principal: Balance
     """Unpaid principal, billed or not."""
+    rates: NotRequired[CreditRates]
+    """What new borrowing costs."""
+    restructuring_request: NotRequired[CreditRestructuring]
+    """The open request for restructuring."""
     state: CreditLineState
     """What it allows."""
     written_off: Balance
@@ -4002,20 +4815,30 @@ class CreditLine(TypedDict):
 
 
 class CreditMark(TypedDict):
-    """An entry in a credit record. It never changes."""
+    """An entry in a credit record. An amendment leaves what it recorded, and adds to it."""
 
+    amends: NotRequired[str]
+    """The mark that the lender's amendment names."""
     amount: NotRequired[Balance]
     """The limit or the debt concerned."""
     bill: NotRequired[int]
     """The number of an overdue bill."""
+    corrected_amount: NotRequired[Balance]
+    """The right amount, if the lender has corrected it."""
     date: str
     """Its date."""
     days_past_due: NotRequired[int]
     """How late that bill was."""
     decision_id: NotRequired[str]
     """The decision behind a limit."""
+    is_withdrawn: bool
+    """Whether the lender or an upheld appeal has withdrawn it."""
     kind: CreditMarkKind
     """What it records."""
+    name: str
+    """`accounts/acc_…/credit-lines/PRODUCT/marks/mk_…`."""
+    reason: NotRequired[str]
+    """The reason of an amendment, on it and on the marks that it amends."""
 
 
 class CreditPlan(TypedDict):
@@ -4024,7 +4847,7 @@ class CreditPlan(TypedDict):
     name: str
     """The plan: `accounts/acc_…/credit-lines/PRODUCT/plans/NUMBER`."""
     schedule: InstalmentSchedule
-    """The schedule that was agreed."""
+    """The quote that was accepted, with its annual rates. It never changes."""
     start_date: str
     """When it began."""
     state: CreditPlanState
@@ -4050,6 +4873,8 @@ class CreditQuote(TypedDict):
     """The new or changed schedule."""
     waived: NotRequired[Balance]
     """The penalties that would be waived."""
+    withdrawal_fee: NotRequired[Balance]
+    """What paying from the wallet costs on top of the price, because it repays cash that was just drawn to a card."""
 
 
 class CreditReport(TypedDict):
@@ -4061,6 +4886,32 @@ class CreditReport(TypedDict):
     """The line today."""
     marks: list[CreditMark]
     """Its newest 200 marks, newest first."""
+
+
+class DayBalances(TypedDict):
+    """An account's balances at the end of a day. For today or a later day, both are the present balance."""
+
+    account: str
+    """The account: `accounts/acc_…`."""
+    booked_balance: Balance
+    """The sum of the postings that were booked on that day or earlier. It never changes once the day is over."""
+    date: str
+    """The day."""
+    position: Position
+    """The log position that this response reflects."""
+    value_balance: Balance
+    """The sum of the postings that count on that day or earlier. It can be negative, and back-dating changes it."""
+
+
+class DecideCreditApplication(TypedDict):
+    """Decides a referred application."""
+
+    decision_id: str
+    """The id of the lender's decision, for the credit record."""
+    is_granted: bool
+    """Whether it is granted."""
+    limit: NotRequired[Money]
+    """The limit of a grant."""
 
 
 class Delivery(TypedDict):
@@ -4089,6 +4940,15 @@ class DirectedShare(TypedDict):
     """The amount with its currency, which must match. An alternative to `units_minor`: do not send both."""
     units_minor: NotRequired[int]
     """The amount: 1 to 20,000 minor units of the envelope's currency."""
+
+
+class DisputeCreditPurchase(TypedDict):
+    """Disputes a purchase, once and within 180 days."""
+
+    amount: NotRequired[Money]
+    """How much of it. Defaults to all that was not refunded."""
+    reason: str
+    """Why, for the lender: 1 to 200 bytes."""
 
 
 class DrawCredit(TypedDict):
@@ -4305,6 +5165,17 @@ class GetInstalmentQuoteQuery(TypedDict):
     """An annuity's payment, or else the principal part, is a multiple of this. 0 means 1."""
 
 
+class GetPortfolioResponse(TypedDict):
+    """The sums of one page of lines."""
+
+    data: list[PortfolioRow]
+    """One row for each product and currency on this page."""
+    has_more: bool
+    """Whether another page follows."""
+    next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
+
+
 class Hold(TypedDict):
     """A reservation of funds."""
 
@@ -4332,6 +5203,47 @@ class Hold(TypedDict):
     """The current state."""
 
 
+class ImportLoan(TypedDict):
+    """A loan that was paid out elsewhere, and is still being repaid."""
+
+    amount: Money
+    """The amount that was lent."""
+    arrears_minor: NotRequired[int]
+    """
+    What is unpaid of the periods that were due before today. Less than their sum means that the oldest is partly paid.
+    If absent, it is their sum.
+    """
+    bill_day: NotRequired[int]
+    """The day of the month on which its periods end. 0 means that of `start_date`. An existing line must have the same."""
+    instalments: InstalmentTerms
+    """All its periods and its price: listed, flat fee, annuity or equal principal."""
+    loan_id: str
+    """The loan's id in the lender's books, 1 to 64 bytes. ASCII case and the leading zeros of a number do not count."""
+    paid_periods: NotRequired[int]
+    """How many periods have been paid in full."""
+    penalties_minor: NotRequired[int]
+    """Penalties that were charged and are unpaid. None is added for the days before the import."""
+    product: str
+    """The credit product. If the wallet has no such line, one is opened with a limit of zero."""
+    start_date: str
+    """The day of the payout, as YYYY-MM-DD."""
+    validate_only: NotRequired[bool]
+    """Check the loan and return the result, but change nothing."""
+
+
+class ItemizedCreditBill(TypedDict):
+    """A bill with its items."""
+
+    activities: list[CreditActivity]
+    """The purchases, draws, refunds, repayments and corrections since the previous bill, oldest first. At most the last 1,000."""
+    bill: CreditBill
+    """The bill."""
+    has_earlier_activities: bool
+    """Whether `ListCreditActivities` has earlier ones."""
+    parts: list[CreditBillPart]
+    """What it is made of. The parts add up to its `total`."""
+
+
 class LegDetails(TypedDict):
     """One leg of a transfer."""
 
@@ -4341,8 +5253,44 @@ class LegDetails(TypedDict):
     """The payee: an account or an order."""
     debit_account: str
     """The payer: an account, or an order such as `envelopes/env_…`."""
+    reversed: NotRequired[Balance]
+    """How much of it has been reversed, if any."""
     state: TransferState
     """Whether the money has arrived."""
+
+
+class LegReversal(TypedDict):
+    """What to reverse of one leg."""
+
+    amount: Money
+    """The amount, in the leg's currency."""
+    leg: int
+    """The leg's index in the original, from 0."""
+
+
+class LendingWorkItem(TypedDict):
+    """Something that waits for the lender."""
+
+    account: str
+    """The customer's wallet."""
+    amount: NotRequired[Balance]
+    """The amount at stake, if there is one. For an overdue line it is what is past due, without the penalty that is not posted yet."""
+    days_past_due: int
+    """For an overdue line, the days since its oldest due date."""
+    deadline_time: NotRequired[str]
+    """When the answer is due. For an overdue line it is the write-off review, 90 days after the oldest due date."""
+    detail: str
+    """The customer's statement, or why an application was referred."""
+    is_late: bool
+    """Whether the deadline has passed."""
+    kind: LendingWorkKind
+    """Its list."""
+    name: str
+    """The resource that the lender's decision names."""
+    product: str
+    """The credit product. Empty for an appeal."""
+    since_date: str
+    """The business date on which it began to wait. For an overdue line it is the oldest due date."""
 
 
 class ListAbnormalOrdersResponse(TypedDict):
@@ -4378,11 +5326,33 @@ class ListCreditActivitiesResponse(TypedDict):
     """The token of the next page. Empty on the last. An empty value is `null`."""
 
 
+class ListCreditApplicationsResponse(TypedDict):
+    """A page of applications."""
+
+    data: list[CreditApplication]
+    """The applications."""
+    has_more: bool
+    """Whether another page follows."""
+    next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
+
+
 class ListCreditBillsResponse(TypedDict):
     """A page of bills."""
 
     data: list[CreditBill]
     """The bills."""
+    has_more: bool
+    """Whether another page follows."""
+    next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
+
+
+class ListCreditCasesResponse(TypedDict):
+    """A page of cases."""
+
+    data: list[CreditCase]
+    """The cases."""
     has_more: bool
     """Whether another page follows."""
     next_cursor: str | None
@@ -4431,6 +5401,24 @@ class ListHoldsResponse(TypedDict):
     """Whether another page follows."""
     next_cursor: str | None
     """Token for the next page; empty on the last page. An empty value is `null`."""
+
+
+class ListLendingWorkResponse(TypedDict):
+    """A page of a work list."""
+
+    data: list[LendingWorkItem]
+    """The items that are still open."""
+    has_more: bool
+    """Whether another page follows."""
+    next_cursor: str | None
+    """The token of the next page. Empty on the last. An empty value is `null`."""
+
+
+class ListOverdraftCapsResponse(TypedDict):
+    """A tenant's overdraft caps."""
+
+    caps: list[OverdraftCap]
+    """The caps."""
 
 
 class ListPostingsQuery(TypedDict):
@@ -4512,6 +5500,26 @@ class ListServicesQuery(TypedDict):
     """Only services in this stage."""
 
 
+class ListTransactionsQuery(TypedDict):
+    limit: NotRequired[int]
+    """
+    Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+    although more follow.
+    """
+    cursor: NotRequired[str]
+    """The previous page's token. Empty for the first page. The filters and the order must stay the same."""
+    since: NotRequired[str]
+    """Only results created at or after this log time."""
+    until: NotRequired[str]
+    """Only results created before this log time."""
+    oldest_first: NotRequired[bool]
+    """Start with the oldest result instead of the newest."""
+    state: NotRequired[TransactionState]
+    """Only transactions in this state."""
+    metadata: NotRequired[dict[str, str]]
+    """Only transactions with this metadata pair. At most one."""
+
+
 class ListTransfersQuery(TypedDict):
     limit: NotRequired[int]
     """
@@ -4575,6 +5583,8 @@ class MultiTransfer(TypedDict):
     """A text for every payer and payee, at most 256 bytes."""
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
+    value_date: NotRequired[str]
+    """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3."""
 
 
 class Offer(TypedDict):
@@ -4612,7 +5622,7 @@ class OpenAccount(TypedDict):
     Cannot be combined with `account`.
     """
     currency_code: str
-    """ISO 4217 currency code in upper case. Cannot be changed later."""
+    """ISO 4217 currency code in upper case, or a tenant's own asset, such as `PTS/0`. Cannot be changed later."""
     is_protected: NotRequired[bool | None]
     kind: NotRequired[OpenKind | None]
     """Defaults to `wallet`."""
@@ -4734,6 +5744,10 @@ class Posting(TypedDict):
     """Whether a posting is a debit or a credit."""
     transfer: str
     """The transfer: `transfers/tr_…`. Payer and payee see the same name, even across shards."""
+    value_balance: NotRequired[Balance]
+    """The account's balance by value date after this posting. Set only by `ListValuePostings`."""
+    value_date: NotRequired[str]
+    """The day on which it counts, as `YYYY-MM-DD`. `ListValuePostings` always sets it, and `ListPostings` if the request gave one."""
 
 
 class Problem(TypedDict):
@@ -4822,6 +5836,21 @@ class Request(TypedDict):
     """The body of `POST /v1/accounts/{id}:unfreeze`."""
     void_hold: NotRequired[VoidHold | None]
     """The body of `POST /v1/holds/{id}:void`."""
+
+
+class ReverseTransaction(TypedDict):
+    """Says what to reverse of a transaction. With neither `amount` nor `legs`, it is all that is left."""
+
+    amount: NotRequired[Money]
+    """An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer."""
+    legs: NotRequired[list[LegReversal]]
+    """Amounts to take from single legs."""
+    memo: NotRequired[str]
+    """A text for every payer and payee, at most 256 bytes."""
+    metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
+    value_date: NotRequired[str]
+    """The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today."""
 
 
 class ReviewService(TypedDict):
@@ -5053,6 +6082,8 @@ class Summary(TypedDict):
     """The account: `accounts/acc_…`."""
     closing: Balance
     """The balance at the end of the period."""
+    credit: NotRequired[list[CreditTotal]]
+    """What the account's credit lines did. A purchase on credit does not pass through the account."""
     lines: list[SummaryLine]
     """One line for each kind and side that occurred."""
     opening: Balance
@@ -5086,6 +6117,33 @@ class TenantEndpoint(TypedDict):
     """The receiver's URL. A read-only key sees no path or query."""
 
 
+class Transaction(TypedDict):
+    """A transaction and what became of it."""
+
+    create_time: NotRequired[str]
+    """The log time of its request."""
+    end_time: NotRequired[str]
+    """The log time at which it was posted, was voided or expired."""
+    expire_time: NotRequired[str]
+    """When it expires unless it is posted or voided, if it was created as held."""
+    legs: list[TransactionLegDetails]
+    """Its legs, in order."""
+    memo: NotRequired[str]
+    """The memo of the request."""
+    metadata: NotRequired[dict[str, str]]
+    """The metadata of the request."""
+    name: str
+    """The transaction: `transactions/tr_…`. Statements and events name its postings `transfers/tr_…`, with the same id."""
+    reversals: NotRequired[list[str]]
+    """The latest 100 transactions that reverse it, newest first."""
+    reverses: NotRequired[str]
+    """The transaction or transfer that it reverses, as `transfers/tr_…`."""
+    state: TransactionState
+    """Its state."""
+    value_date: NotRequired[str]
+    """The value date of the request, as `YYYY-MM-DD`, if it gave one."""
+
+
 class TransferDetails(TypedDict):
     """A transfer and what became of it."""
 
@@ -5105,12 +6163,16 @@ class TransferDetails(TypedDict):
     """The transfer: `transfers/tr_…`."""
     order_resource: NotRequired[str]
     """The name by which to read the tenant's credit line or closure that a leg shows only by an id. Set only by `GetTransfer`."""
+    reversals: NotRequired[list[str]]
+    """The latest 100 transactions that reverse it, whole or in part, newest first: `transactions/tr_…`."""
     reversed_by: NotRequired[str]
-    """The transfer that reversed this one, if any."""
+    """The transfer that reversed this one in full, or reversed the last of it."""
     reverses: NotRequired[str]
     """The transfer that this one reverses, if any."""
     state: TransferState
     """Pending if any leg is; otherwise returned if any leg is; otherwise posted."""
+    value_date: NotRequired[str]
+    """The value date of the request, as `YYYY-MM-DD`, if it gave one."""
 
 
 class Account(TypedDict):
@@ -5119,11 +6181,11 @@ class Account(TypedDict):
     active_holds: int
     """The number of active holds, 0 to 1,024."""
     available: Balance
-    """The available balance: posted less held."""
+    """The available balance: posted less held, plus any overdraft limit."""
     create_time: str
     """When it was opened, in log time."""
     exact_kind: NotRequired[str]
-    """The name of a system account's kind where `kind` is only the nearest one, such as `principal_receivable`."""
+    """The name of the kind where `kind` is only the nearest one, such as `overdraft`, `external` or `principal_receivable`."""
     freezes: list[Freeze]
     """The active freezes."""
     held: Balance
@@ -5138,6 +6200,8 @@ class Account(TypedDict):
     """The current metadata. Never set by `ReadAll`."""
     name: str
     """The account: `accounts/acc_…`."""
+    overdraft_limit: NotRequired[Balance]
+    """How far it may go below zero. Only overdraft and external accounts have one."""
     position: Position
     """The log position that this response reflects."""
     posted: Balance
@@ -5265,6 +6329,21 @@ class CreateEnvelope(TypedDict):
     How long the envelope stays open once funded, in log time: 1 ms to 24 hours, in whole milliseconds. Defaults to 24
     hours.
     """
+
+
+class CreateTransferReversal(TypedDict):
+    """Says what to reverse of a transfer. With neither `amount` nor `legs`, it is all that is left."""
+
+    amount: NotRequired[Money]
+    """An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer."""
+    legs: NotRequired[list[LegReversal]]
+    """Amounts to take from single legs."""
+    memo: NotRequired[str]
+    """A text for every payer and payee, at most 256 bytes."""
+    metadata: NotRequired[dict[str, str]]
+    """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
+    value_date: NotRequired[str]
+    """The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today."""
 
 
 Customer = TypedDict(
@@ -5396,6 +6475,17 @@ class ListServicesResponse(TypedDict):
     """Whether another page follows."""
     next_cursor: str | None
     """Token for the next page; empty on the last page. An empty value is `null`."""
+
+
+class ListTransactionsResponse(TypedDict):
+    """A page of transactions."""
+
+    data: list[Transaction]
+    """The transactions."""
+    has_more: bool
+    """Whether another page follows."""
+    next_cursor: str | None
+    """The token for the next page. Empty on the last page. An empty value is `null`."""
 
 
 class ListTransfersResponse(TypedDict):
@@ -5586,8 +6676,10 @@ class CloudEvent(TypedDict):
       carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
       subject.
     - `account`, when protection is switched: `protected`, `unprotected`.
+    - `account`, with the new overdraft limit as the amount: `limit_set`.
     - `authorization`: `created`, `used`, `revoked`.
     - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
+    - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
     - `charge`, to the merchant: `created`, `paid`, `closed`, `refunded`, `shared`, `share_returned`, `settled`.
     - `repayment`, `withdrawal`, `top_up`, `card_refund`, `payment`: `funding`, `not_funded`, `under_way`, `done`,
       `refunded`. A `payment` can also be `paying`. A repayment that is created unpaid begins with `created`.
@@ -5599,6 +6691,7 @@ class CloudEvent(TypedDict):
     - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
       `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
     - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
+    - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
     - `credit_purchase`, `credit_draw`, `credit_cancellation`, `credit_refund`, `credit_repayment`,
       `credit_conversion`: `done`, `failed`. A repayment can also be `bounced`.
     - `customer`, with the account as the subject: `changed`, `password_changed`, `password_locked`.
@@ -5651,13 +6744,19 @@ class Posted(TypedDict):
     """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     credit_activity: NotRequired[CreditActivity]
     """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
+    credit_application: NotRequired[CreditApplication]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     credit_line: NotRequired[CreditLine]
     """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     credit_plan: NotRequired[CreditPlan]
     """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
+    day_balances: NotRequired[DayBalances]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     envelope: NotRequired[Envelope]
     """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     hold: NotRequired[Hold]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
+    itemized_credit_bill: NotRequired[ItemizedCreditBill]
     """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     offer: NotRequired[Offer]
     """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
@@ -5685,6 +6784,8 @@ class Posted(TypedDict):
     The claimed envelope share, in minor units of the envelope's currency. 0 for other operations and in
     `LookupOutcome`; use `GetEnvelope` to read shares later.
     """
+    transaction: NotRequired[Transaction]
+    """The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time."""
     transfer: str
     """The request's position in the log, which is also the transfer's name if it moved money: `transfers/tr_…`."""
 

@@ -3,30 +3,37 @@
 /** The codes that are final for an idempotency key. */
 export const REJECTIONS: ReadonlySet<string> = new Set([
   "ACCOUNT_CLOSED", "ACCOUNT_EXISTS", "ACCOUNT_FROZEN", "ACCOUNT_IN_USE", "ACCOUNT_NOT_FOUND", "ALREADY_BLACKLISTED",
-  "ALREADY_BOUNCED", "ALREADY_OBJECTED", "ALREADY_REVERSED", "APPEAL_FINAL", "APPEAL_NOT_OPEN", "APPEAL_OPEN",
-  "AUTHORIZATION_NEEDED", "AUTHORIZATION_NOT_FOUND", "BALANCE_LIMIT", "BANK_MAY_STILL_PAY", "BREAKER_NOT_CONFIGURED",
-  "CARD_NOT_FOUND", "CARD_REPAYMENT_NOT_FOUND", "CARD_VERIFICATION_NEEDED", "CHARGE_CLOSED", "CHARGE_PAID",
-  "CHARGE_UNPAID", "CLOSE_BLOCKED", "CLOSURE_UNDER_WAY", "CODE_EXPIRED", "COLLECTION_IN_PROGRESS", "COLLECTION_NOT_DUE",
-  "CONFIRMATION_IN_PROGRESS", "COST_CAP_EXCEEDED", "CREDIT_CLOSED", "CREDIT_FROZEN", "CREDIT_LIMIT_EXCEEDED",
-  "CREDIT_NOT_OFFERED", "CREDIT_OUT_OF_RANGE", "CREDIT_PRODUCT_NOT_FOUND", "CREDIT_SUSPENDED", "CURRENCY_MISMATCH",
-  "CUSTOMER_NOT_IN_RELEASE", "DIRECTORY_FULL", "ENVELOPE_EMPTY", "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS",
-  "ENVELOPE_INDIVISIBLE", "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED",
-  "HOLDER_NAME_MISMATCH", "HOLD_ENDED", "HOLD_EXCEEDED", "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND",
-  "INSUFFICIENT", "INVALID_AMOUNT", "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEVEL_NOT_READY",
-  "LICENCE_MISSING", "LIMIT_EXCEEDED", "NAME_TAKEN", "NOT_CANCELLABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE",
-  "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "OFFER_ENDED", "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES",
-  "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE", "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED",
-  "PASSWORD_NOT_SET", "PASSWORD_WRONG", "PAYMENT_DECLINED", "PLAN_NOT_FOUND", "PLAN_TIME_OUT_OF_RANGE", "QUOTE_EXPIRED",
-  "RECORD_NOT_FOUND", "REFUND_EXCEEDED", "REFUND_EXISTS", "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE",
-  "REFUND_UNFUNDED", "RETURNED", "RETURN_EXCEEDED", "RETURN_PERIOD_OVER", "RISK_CAP_EXCEEDED", "RISK_DENIED",
+  "ALREADY_BOUNCED", "ALREADY_DISPUTED", "ALREADY_OBJECTED", "ALREADY_REVERSED", "APPEAL_FINAL", "APPEAL_NOT_OPEN",
+  "APPEAL_OPEN", "APPLICATIONS_NOT_OFFERED", "APPLICATION_NOT_REFERRED", "ASSET_NOT_FOUND", "ASSET_NOT_SUPPORTED",
+  "AUTHORIZATION_NEEDED", "AUTHORIZATION_NOT_FOUND", "BALANCE_LIMIT", "BANK_MAY_STILL_PAY", "BILL_NOT_FOUND",
+  "BORROWER_IN_ARREARS", "BORROWER_SANCTIONED", "BREAKER_NOT_CONFIGURED", "CARD_NOT_FOUND", "CARD_REPAYMENT_NOT_FOUND",
+  "CARD_VERIFICATION_NEEDED", "CHARGE_CLOSED", "CHARGE_PAID", "CHARGE_UNPAID", "CLOSE_BLOCKED", "CLOSURE_UNDER_WAY",
+  "CODE_EXPIRED", "COLLECTION_IN_PROGRESS", "COLLECTION_NOT_DUE", "CONFIRMATION_IN_PROGRESS", "COST_CAP_EXCEEDED",
+  "CREDIT_CLOSED", "CREDIT_FROZEN", "CREDIT_LIMIT_EXCEEDED", "CREDIT_NOT_OFFERED", "CREDIT_OUT_OF_RANGE",
+  "CREDIT_PRODUCT_NOT_FOUND", "CREDIT_SUSPENDED", "CURRENCY_MISMATCH", "CUSTOMER_NOT_IN_RELEASE", "DIRECTORY_FULL",
+  "DISPUTE_NOT_FOUND", "ENVELOPE_EMPTY", "ENVELOPE_EXPIRED", "ENVELOPE_FOR_OTHERS", "ENVELOPE_INDIVISIBLE",
+  "EXPOSURE_CAP_EXCEEDED", "GRAY_GATE_NOT_MET", "GUARDIAN_CONSENT_NEEDED", "HOLDER_NAME_MISMATCH", "HOLD_ENDED",
+  "HOLD_EXCEEDED", "HOLD_EXISTS", "HOLD_NOT_FOUND", "INCIDENT_NOT_FOUND", "INCOME_EXCEEDED", "INSUFFICIENT",
+  "INVALID_AMOUNT", "INVALID_COMMAND", "KEY_REUSED", "KEY_TOO_OLD", "LEGS_TOO_FAR", "LEG_REJECTED", "LEVEL_NOT_READY",
+  "LICENCE_MISSING", "LIMIT_EXCEEDED", "LIMIT_IN_USE", "LIMIT_NOT_ALLOWED", "MARK_NOT_FOUND", "NAME_TAKEN",
+  "NOT_A_WALLET", "NOT_CANCELLABLE", "NOT_DISPUTABLE", "NOT_FROZEN", "NOT_OVERDUE", "NOT_REVERSIBLE",
+  "NO_CLOSURE_NOTICE", "NO_ELIGIBLE_DEBT", "NO_OBJECTION", "NO_RESTRUCTURING_REQUEST", "OFFER_ENDED",
+  "OFFER_FOR_ANOTHER", "OPERATOR_DECIDES", "ORDER_EXISTS", "ORDER_NOT_FOUND", "ORDER_NOT_PAYABLE",
+  "OVERDRAFT_CAP_EXCEEDED", "OWNER_CONFLICT", "PASSWORD_LOCKED", "PASSWORD_NEEDED", "PASSWORD_NOT_SET",
+  "PASSWORD_WRONG", "PAYMENT_DECLINED", "PERIOD_CLOSED", "PERIOD_NOT_OVER", "PLAN_NOT_FOUND", "PLAN_TIME_OUT_OF_RANGE",
+  "PURCHASE_FROM_SELF", "QUOTE_EXPIRED", "RATE_ABOVE_CAP", "RECORD_NOT_FOUND", "REFUND_EXCEEDED", "REFUND_EXISTS",
+  "REFUND_NOT_FOUND", "REFUND_NO_CONFLICT", "REFUND_TOO_LATE", "REFUND_UNFUNDED", "RESTRUCTURING_REQUESTED", "RETURNED",
+  "RETURN_EXCEEDED", "RETURN_PERIOD_OVER", "REVERSAL_EXCEEDED", "RISK_CAP_EXCEEDED", "RISK_DENIED",
   "RISK_FUND_EXCEEDED", "SAME_ACCOUNT", "SANDBOX_GATE_NOT_MET", "SCORE_CARD_NEEDED", "SCORE_EXISTS",
   "SCORE_FACE_NEEDED", "SCORE_NAME_NEEDED", "SCORE_NOT_OPENED", "SCORE_REFUSED", "SERVICE_BREAKER_OPEN",
   "SERVICE_EXISTS", "SERVICE_NOT_AUTHORIZED", "SERVICE_NOT_FOUND", "SERVICE_ORDER_STATE", "SERVICE_STAGE_CONFLICT",
   "SERVICE_UNAVAILABLE", "SHARE_CAP_EXCEEDED", "SHARING_FINISHED", "TABLE_TOO_SOON", "TOO_MANY_APPEALS",
-  "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_CARDS", "TOO_MANY_HOLDS", "TOO_MANY_PENDING", "TOO_MANY_PLANS",
-  "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES", "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED",
-  "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD", "UNCLAIMED_STILL_OWED",
-  "UNKNOWN_CURRENCY", "VERIFICATION_CODE_WRONG", "VERIFICATION_EXPIRED",
+  "TOO_MANY_ASSETS", "TOO_MANY_AUTHORIZATIONS", "TOO_MANY_CARDS", "TOO_MANY_DISPUTES", "TOO_MANY_HOLDS",
+  "TOO_MANY_PENDING", "TOO_MANY_PLANS", "TOO_MANY_REFUNDS", "TOO_MANY_SERVICE_ORDERS", "TOO_MANY_SHARES",
+  "TOO_MANY_VERIFICATIONS", "TOTAL_INCREASED", "TOTAL_MISMATCH", "TRADE_NO_CONFLICT", "TRANSACTION_BUSY",
+  "TRANSACTION_ENDED", "TRANSACTION_NOT_FOUND", "TRANSACTION_TIMED_OUT", "TRANSFER_NOT_FOUND", "TRANSFER_TOO_OLD",
+  "UNCLAIMED_STILL_OWED", "UNKNOWN_CURRENCY", "VALUE_DATE_IN_FUTURE", "VALUE_DATE_TOO_EARLY", "VERIFICATION_CODE_WRONG",
+  "VERIFICATION_EXPIRED",
 ]);
 
 /** The values of `CallError.code`. A later release may add others. */
@@ -47,9 +54,11 @@ export const ErrorCode = {
   ALREADY_BLACKLISTED: "ALREADY_BLACKLISTED",
   /** Treat it as done. */
   ALREADY_BOUNCED: "ALREADY_BOUNCED",
+  /** Read the line's cases. A purchase can be disputed once. */
+  ALREADY_DISPUTED: "ALREADY_DISPUTED",
   /** Read the wallet's closure for the decision. A notice takes one objection. */
   ALREADY_OBJECTED: "ALREADY_OBJECTED",
-  /** Do not retry. A transfer can be reversed only once. */
+  /** Read the transfer or transaction. If only a part was reversed, reverse the rest with `ReverseTransaction`. */
   ALREADY_REVERSED: "ALREADY_REVERSED",
   /** Accept the decision. It is final. */
   APPEAL_FINAL: "APPEAL_FINAL",
@@ -57,6 +66,14 @@ export const ErrorCode = {
   APPEAL_NOT_OPEN: "APPEAL_NOT_OPEN",
   /** Wait for the decision. */
   APPEAL_OPEN: "APPEAL_OPEN",
+  /** Ask the lender to open the line, or to publish the product's table with an `application` policy. */
+  APPLICATIONS_NOT_OFFERED: "APPLICATIONS_NOT_OFFERED",
+  /** Read the application. One that was granted or refused is final. */
+  APPLICATION_NOT_REFERRED: "APPLICATION_NOT_REFERRED",
+  /** Create the asset first, then use a new idempotency key. */
+  ASSET_NOT_FOUND: "ASSET_NOT_FOUND",
+  /** Use transfers, holds or transactions. Issue the asset from an external account. */
+  ASSET_NOT_SUPPORTED: "ASSET_NOT_SUPPORTED",
   /** Authorize this payee and amount (CreateAuthorization, or paycore wallet authorize), then send the payment with a new idempotency key. For a payment with credit, also name the line and the instalments. */
   AUTHORIZATION_NEEDED: "AUTHORIZATION_NEEDED",
   /** Check the name. The authorization may have been used, revoked or expired. */
@@ -77,8 +94,14 @@ export const ErrorCode = {
   BANK_SILENT: "BANK_SILENT",
   /** Send 1 to 8,192 requests per batch. */
   BATCH_TOO_LARGE: "BATCH_TOO_LARGE",
+  /** Check the number in the line's list of bills. */
+  BILL_NOT_FOUND: "BILL_NOT_FOUND",
   /** Send at most 64 KiB, or 4 MiB for a batch. Split larger batches. */
   BODY_TOO_LARGE: "BODY_TOO_LARGE",
+  /** Repay that debt, on every wallet of the same owner, then use a new idempotency key. */
+  BORROWER_IN_ARREARS: "BORROWER_IN_ARREARS",
+  /** Wait until the freeze ends, or appeal against the incident. Check every wallet of the same owner. */
+  BORROWER_SANCTIONED: "BORROWER_SANCTIONED",
   /** Configure a circuit breaker, then promote the service with a new idempotency key. */
   BREAKER_NOT_CONFIGURED: "BREAKER_NOT_CONFIGURED",
   /** Check the card id with `paycore card list ACCOUNT`. The card may have been unbound. */
@@ -143,6 +166,8 @@ export const ErrorCode = {
   DISK_FULL: "DISK_FULL",
   /** Give this data directory a node id that has never been used. The id is registered to a different data directory. */
   DISK_MISMATCH: "DISK_MISMATCH",
+  /** Check the activity's id. The dispute may have ended. */
+  DISPUTE_NOT_FOUND: "DISPUTE_NOT_FOUND",
   /** Operators: the shard's replicas have diverged and it has stopped accepting writes. Compare their digests before you do anything else. */
   DIVERGED: "DIVERGED",
   /** Retry with the same idempotency key on another connection. This server is shutting down. */
@@ -173,6 +198,8 @@ export const ErrorCode = {
   HOLD_NOT_FOUND: "HOLD_NOT_FOUND",
   /** Take the number from the score's report. An incident is kept for six months. */
   INCIDENT_NOT_FOUND: "INCIDENT_NOT_FOUND",
+  /** Pay out less, with a new idempotency key. */
+  INCOME_EXCEEDED: "INCOME_EXCEEDED",
   /** Top up the account or lower the amount, then retry with a new idempotency key. */
   INSUFFICIENT: "INSUFFICIENT",
   /** Send a whole number of minor units from 1 to 10^15. */
@@ -191,8 +218,10 @@ export const ErrorCode = {
   KEY_REUSED: "KEY_REUSED",
   /** Check the account's statement to see whether the request was applied before you resend it with a new idempotency key. */
   KEY_TOO_OLD: "KEY_TOO_OLD",
-  /** Split the request. All debited accounts must be co-located (opened with the same `owner`), and a reversal needs every leg on one shard. */
+  /** Use a transaction, or `CreateTransferReversal` for a reversal. In a multi-leg transfer, all debited accounts must be co-located (opened with the same `owner`), and `ReverseTransfer` needs every leg on one shard. */
   LEGS_TOO_FAR: "LEGS_TOO_FAR",
+  /** Look up the code in `cause`, correct the leg or its account, and retry with a new idempotency key. Legs count from 0. */
+  LEG_REJECTED: "LEG_REJECTED",
   /** Upgrade the node named in the error or remove it from the cluster, then retry with a new idempotency key. */
   LEVEL_NOT_READY: "LEVEL_NOT_READY",
   /** Operators: once every node supports the feature level, run `paycore cluster raise-level LEVEL`, or `paycore cluster upgrade LEVEL`, which restarts the nodes first. Then retry with the same idempotency key. */
@@ -201,8 +230,14 @@ export const ErrorCode = {
   LICENCE_MISSING: "LICENCE_MISSING",
   /** Lower the amount to fit the limit named in the error, and use a new idempotency key. */
   LIMIT_EXCEEDED: "LIMIT_EXCEEDED",
+  /** Ask for at least that much. Or first repay the overdraft, or lower the limits under the cap. */
+  LIMIT_IN_USE: "LIMIT_IN_USE",
+  /** Open an account of the kind overdraft or external, and set its limit. */
+  LIMIT_NOT_ALLOWED: "LIMIT_NOT_ALLOWED",
   /** Retry later. The feature level was raised recently, and a shard is still indexing its older data. */
   LISTS_NOT_READY: "LISTS_NOT_READY",
+  /** Take the id from the line's marks. Only a mark against the borrower can be amended. */
+  MARK_NOT_FOUND: "MARK_NOT_FOUND",
   /** Send uncompressed JSON with Content-Type: application/json. */
   MEDIA_TYPE_UNSUPPORTED: "MEDIA_TYPE_UNSUPPORTED",
   /** Use a method listed in the response's Allow header. */
@@ -225,15 +260,19 @@ export const ErrorCode = {
   NODE_UNREACHABLE: "NODE_UNREACHABLE",
   /** Pass --hook with a command that restarts the node. It has no supervisor to start it again. */
   NODE_UNSUPERVISED: "NODE_UNSUPERVISED",
+  /** Use a wallet instead of an overdraft account, an external account or an account in an asset. */
+  NOT_A_WALLET: "NOT_A_WALLET",
   /** Repay the draw or settle the loan instead. */
   NOT_CANCELLABLE: "NOT_CANCELLABLE",
   /** Operators: add the missing section to the cluster's topology, then restart the nodes and gateways. */
   NOT_CONFIGURED: "NOT_CONFIGURED",
+  /** Check the activity's id. Only a completed purchase of the last 180 days that was not refunded in full can be disputed. */
+  NOT_DISPUTABLE: "NOT_DISPUTABLE",
   /** Read the account to see its freezes, and specify one of those. */
   NOT_FROZEN: "NOT_FROZEN",
   /** Restructure, accelerate or write off only a line that is in arrears. */
   NOT_OVERDUE: "NOT_OVERDUE",
-  /** Make a new transfer instead. Only a transfer or posted hold that reached an account of your tenant can be reversed. */
+  /** Reverse a posted transaction with `ReverseTransaction`, and void a held one. Otherwise make a new transfer: only a transfer or posted hold that reached an account of your tenant can be reversed. */
   NOT_REVERSIBLE: "NOT_REVERSIBLE",
   /** Read the wallet's closure. Its notice may have been cancelled. */
   NO_CLOSURE_NOTICE: "NO_CLOSURE_NOTICE",
@@ -245,6 +284,8 @@ export const ErrorCode = {
   NO_LEADER: "NO_LEADER",
   /** Read the wallet's closure. The objection may have been decided. */
   NO_OBJECTION: "NO_OBJECTION",
+  /** Read the line's cases. The request may have been answered, or the debt repaid. */
+  NO_RESTRUCTURING_REQUEST: "NO_RESTRUCTURING_REQUEST",
   /** Do not retry. The offer was accepted, was returned, or expired after 24 hours. Read the offer to see its state. */
   OFFER_ENDED: "OFFER_ENDED",
   /** Accept the offer with the receiver account that the sender specified. */
@@ -261,6 +302,8 @@ export const ErrorCode = {
   OUTCOME_NOT_FOUND: "OUTCOME_NOT_FOUND",
   /** Retry with the same idempotency key to learn the outcome. The request may have been applied. */
   OUTCOME_UNKNOWN: "OUTCOME_UNKNOWN",
+  /** Lower another account's limit, or ask the operator for a higher cap. Then use a new idempotency key. */
+  OVERDRAFT_CAP_EXCEEDED: "OVERDRAFT_CAP_EXCEEDED",
   /** Back off, then retry with the same idempotency key. */
   OVERLOADED: "OVERLOADED",
   /** Send the owner that the account was opened with. If the owner already has the maximum of 16 accounts in this currency, use one of those. */
@@ -279,16 +322,24 @@ export const ErrorCode = {
   PAYMENT_DECLINED: "PAYMENT_DECLINED",
   /** Retry later with the same idempotency key. The shard of the payee, or of a new charge's merchant, has a backlog of cross-shard messages. */
   PEER_BEHIND: "PEER_BEHIND",
+  /** Use a later value date, or reopen the period. Then use a new idempotency key. */
+  PERIOD_CLOSED: "PERIOD_CLOSED",
+  /** Close the books through yesterday or an earlier date, with a new idempotency key. */
+  PERIOD_NOT_OVER: "PERIOD_NOT_OVER",
   /** Use an API key whose scope allows this call. An operator can create one with `paycore keys new`. */
   PERMISSION_DENIED: "PERMISSION_DENIED",
   /** Check the plan's number. The plan may have ended. */
   PLAN_NOT_FOUND: "PLAN_NOT_FOUND",
   /** Give every entry a time within the next 400 days, and use a new idempotency key. */
   PLAN_TIME_OUT_OF_RANGE: "PLAN_TIME_OUT_OF_RANGE",
+  /** Draw the amount instead, or pay from the wallet. */
+  PURCHASE_FROM_SELF: "PURCHASE_FROM_SELF",
   /** Start the voters that are down, or add voters first. The change would leave the shard without a quorum. */
   QUORUM_AT_RISK: "QUORUM_AT_RISK",
   /** Get a new quote, and settle with a new idempotency key. */
   QUOTE_EXPIRED: "QUOTE_EXPIRED",
+  /** Send a lower rate, with a new idempotency key. */
+  RATE_ABOVE_CAP: "RATE_ABOVE_CAP",
   /** Slow down to the tenant's rate limit, then retry with the same idempotency key. */
   RATE_LIMITED: "RATE_LIMITED",
   /** Check the name. The cluster directory has no such entry. */
@@ -313,12 +364,16 @@ export const ErrorCode = {
   REPLICA_LEADS: "REPLICA_LEADS",
   /** First make the replica a learner or a voter, as the change requires. `paycore cluster status` shows its role. */
   REPLICA_ROLE: "REPLICA_ROLE",
+  /** Wait for the lender's answer. */
+  RESTRUCTURING_REQUESTED: "RESTRUCTURING_REQUESTED",
   /** The payee could not be credited, so the money was returned to the payer. Fix the cause, then resend only what was returned, with a new idempotency key. In a multi-leg transfer that is the legs in `returned_legs`. The others stay paid, and sending them again would pay them twice. */
   RETURNED: "RETURNED",
   /** Return no more than the order's total. */
   RETURN_EXCEEDED: "RETURN_EXCEEDED",
   /** Lower the total if the order is unpaid, or refund its charge. */
   RETURN_PERIOD_OVER: "RETURN_PERIOD_OVER",
+  /** Read what has been reversed of each leg, and ask for no more than the rest, with a new idempotency key. */
+  REVERSAL_EXCEEDED: "REVERSAL_EXCEEDED",
   /** Lower the risk fund, or ask the operator to raise the service's risk cap. */
   RISK_CAP_EXCEEDED: "RISK_CAP_EXCEEDED",
   /** Verify the payer's identity, then retry with the same idempotency key and the proof in `paycore-proof`. Do not use a new key: an earlier attempt may still be applied. */
@@ -375,10 +430,14 @@ export const ErrorCode = {
   TEST_CLOCK_ABSENT: "TEST_CLOCK_ABSENT",
   /** Wait until one is decided, then use a new idempotency key. */
   TOO_MANY_APPEALS: "TOO_MANY_APPEALS",
+  /** Use one of the existing assets. */
+  TOO_MANY_ASSETS: "TOO_MANY_ASSETS",
   /** Revoke an authorization of this wallet, or wait until one is used or expires. */
   TOO_MANY_AUTHORIZATIONS: "TOO_MANY_AUTHORIZATIONS",
   /** Unbind a card first. An account can have at most 16 cards. */
   TOO_MANY_CARDS: "TOO_MANY_CARDS",
+  /** Wait until the lender decides one, then use a new idempotency key. */
+  TOO_MANY_DISPUTES: "TOO_MANY_DISPUTES",
   /** Post or void some of the account's holds, then retry with a new idempotency key. */
   TOO_MANY_HOLDS: "TOO_MANY_HOLDS",
   /** Wait until one of them ends, then use a new idempotency key. */
@@ -399,6 +458,14 @@ export const ErrorCode = {
   TOTAL_MISMATCH: "TOTAL_MISMATCH",
   /** Repeat the original request unchanged, or use a different out_trade_no or out_order_no. */
   TRADE_NO_CONFLICT: "TRADE_NO_CONFLICT",
+  /** Read the transaction in a moment. If it is still held, retry with a new idempotency key. */
+  TRANSACTION_BUSY: "TRANSACTION_BUSY",
+  /** Do not retry. To undo a posted transaction, reverse it. */
+  TRANSACTION_ENDED: "TRANSACTION_ENDED",
+  /** Check the name. Rejected transactions and those of other tenants are also reported as not found. */
+  TRANSACTION_NOT_FOUND: "TRANSACTION_NOT_FOUND",
+  /** Retry with a new idempotency key once all shards have a leader. */
+  TRANSACTION_TIMED_OUT: "TRANSACTION_TIMED_OUT",
   /** Check the transfer id and the tenant. If the request names an account, the transfer must have credited it. */
   TRANSFER_NOT_FOUND: "TRANSFER_NOT_FOUND",
   /** Make a new transfer instead. A transfer can be reversed for 400 days. */
@@ -409,6 +476,10 @@ export const ErrorCode = {
   UNCLAIMED_STILL_OWED: "UNCLAIMED_STILL_OWED",
   /** Use an ISO 4217 currency code that has a defined minor unit, such as CNY. */
   UNKNOWN_CURRENCY: "UNKNOWN_CURRENCY",
+  /** Use today or an earlier date, with a new idempotency key. */
+  VALUE_DATE_IN_FUTURE: "VALUE_DATE_IN_FUTURE",
+  /** Use the original's value date or a later one, with a new idempotency key. */
+  VALUE_DATE_TOO_EARLY: "VALUE_DATE_TOO_EARLY",
   /** Ask for the code again, and send it with a new idempotency key. If no attempt is left, start a new verification. */
   VERIFICATION_CODE_WRONG: "VERIFICATION_CODE_WRONG",
   /** Start a new verification. One ends after five minutes or three codes, or when the account starts another. */
@@ -422,6 +493,7 @@ export const EventType = {
   ACCOUNT_CREDITED: "paycore.account.credited.v1",
   ACCOUNT_DEBITED: "paycore.account.debited.v1",
   ACCOUNT_FROZEN: "paycore.account.frozen.v1",
+  ACCOUNT_LIMIT_SET: "paycore.account.limit_set.v1",
   ACCOUNT_OPENED: "paycore.account.opened.v1",
   ACCOUNT_PROTECTED: "paycore.account.protected.v1",
   ACCOUNT_UNFROZEN: "paycore.account.unfrozen.v1",
@@ -464,8 +536,13 @@ export const EventType = {
   CLOSURE_OBJECTED: "paycore.closure.objected.v1",
   CLOSURE_OBJECTION_DISMISSED: "paycore.closure.objection_dismissed.v1",
   CLOSURE_UNCLAIMED: "paycore.closure.unclaimed.v1",
+  CREDIT_APPLICATION_ASSESSING: "paycore.credit_application.assessing.v1",
+  CREDIT_APPLICATION_GRANTED: "paycore.credit_application.granted.v1",
+  CREDIT_APPLICATION_REFERRED: "paycore.credit_application.referred.v1",
+  CREDIT_APPLICATION_REFUSED: "paycore.credit_application.refused.v1",
   CREDIT_BILL_AUTOPAY_MISSED: "paycore.credit_bill.autopay_missed.v1",
   CREDIT_BILL_CONVERTED: "paycore.credit_bill.converted.v1",
+  CREDIT_BILL_DISPUTED: "paycore.credit_bill.disputed.v1",
   CREDIT_BILL_DUE_SOON: "paycore.credit_bill.due_soon.v1",
   CREDIT_BILL_ISSUED: "paycore.credit_bill.issued.v1",
   CREDIT_BILL_MERGED: "paycore.credit_bill.merged.v1",
@@ -478,10 +555,25 @@ export const EventType = {
   CREDIT_CANCELLATION_DONE: "paycore.credit_cancellation.done.v1",
   CREDIT_CANCELLATION_FAILED: "paycore.credit_cancellation.failed.v1",
   CREDIT_CANCELLATION_PENDING: "paycore.credit_cancellation.pending.v1",
+  CREDIT_CASE_BILL_DAY_SET: "paycore.credit_case.bill_day_set.v1",
+  CREDIT_CASE_CREDITED: "paycore.credit_case.credited.v1",
+  CREDIT_CASE_DISPUTE_REFUNDED: "paycore.credit_case.dispute_refunded.v1",
+  CREDIT_CASE_DISPUTE_REJECTED: "paycore.credit_case.dispute_rejected.v1",
+  CREDIT_CASE_DISPUTE_UPHELD: "paycore.credit_case.dispute_upheld.v1",
+  CREDIT_CASE_DISPUTED: "paycore.credit_case.disputed.v1",
+  CREDIT_CASE_FRAUD: "paycore.credit_case.fraud.v1",
+  CREDIT_CASE_RATE_SET: "paycore.credit_case.rate_set.v1",
+  CREDIT_CASE_RECLAIMED: "paycore.credit_case.reclaimed.v1",
+  CREDIT_CASE_RESTRUCTURING_GRANTED: "paycore.credit_case.restructuring_granted.v1",
+  CREDIT_CASE_RESTRUCTURING_REFUSED: "paycore.credit_case.restructuring_refused.v1",
+  CREDIT_CASE_RESTRUCTURING_REQUESTED: "paycore.credit_case.restructuring_requested.v1",
+  CREDIT_CASE_SETTLED_FOR_LESS: "paycore.credit_case.settled_for_less.v1",
+  CREDIT_CASE_WAIVED: "paycore.credit_case.waived.v1",
   CREDIT_CONVERSION_BOUNCED: "paycore.credit_conversion.bounced.v1",
   CREDIT_CONVERSION_DONE: "paycore.credit_conversion.done.v1",
   CREDIT_CONVERSION_FAILED: "paycore.credit_conversion.failed.v1",
   CREDIT_CONVERSION_PENDING: "paycore.credit_conversion.pending.v1",
+  CREDIT_CORRECTION_DONE: "paycore.credit_correction.done.v1",
   CREDIT_DRAW_BOUNCED: "paycore.credit_draw.bounced.v1",
   CREDIT_DRAW_DONE: "paycore.credit_draw.done.v1",
   CREDIT_DRAW_FAILED: "paycore.credit_draw.failed.v1",
@@ -492,6 +584,7 @@ export const EventType = {
   CREDIT_LINE_CLOSED_WITH_DEBT: "paycore.credit_line.closed_with_debt.v1",
   CREDIT_LINE_FROZEN: "paycore.credit_line.frozen.v1",
   CREDIT_LINE_LIMIT_SET: "paycore.credit_line.limit_set.v1",
+  CREDIT_LINE_MARK_AMENDED: "paycore.credit_line.mark_amended.v1",
   CREDIT_LINE_OPENED: "paycore.credit_line.opened.v1",
   CREDIT_LINE_REACTIVATED: "paycore.credit_line.reactivated.v1",
   CREDIT_LINE_SUSPENDED: "paycore.credit_line.suspended.v1",
@@ -612,6 +705,10 @@ export const EventType = {
   TOP_UP_PAYING: "paycore.top_up.paying.v1",
   TOP_UP_REFUNDED: "paycore.top_up.refunded.v1",
   TOP_UP_UNDER_WAY: "paycore.top_up.under_way.v1",
+  TRANSACTION_EXPIRED: "paycore.transaction.expired.v1",
+  TRANSACTION_HELD: "paycore.transaction.held.v1",
+  TRANSACTION_POSTED: "paycore.transaction.posted.v1",
+  TRANSACTION_VOIDED: "paycore.transaction.voided.v1",
   UNASKED_CREATED: "paycore.unasked.created.v1",
   UNASKED_DONE: "paycore.unasked.done.v1",
   UNASKED_FUNDING: "paycore.unasked.funding.v1",

@@ -27,6 +27,16 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/clock:advance", safety: "unkeyed", body }, options);
   }
 
+  /** Withdraws a mark against the borrower, or corrects its amount. */
+  amendCreditMark(id: string, creditLine: string, mark: string, body: Input<Schemas["AmendCreditMark"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/marks/{mark}:amend", safety: "keyed", ids: [id, creditLine, mark], body }, options);
+  }
+
+  /** Applies for a credit line. */
+  applyForCredit(id: string, body: Input<Schemas["ApplyForCredit"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-applications", safety: "keyed", ids: [id], body }, options);
+  }
+
   /** Lets a service create orders for a customer without confirmation. */
   authorizeService(id: string, service: string, body: Input<Schemas["AuthorizeService"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/services/{service}:authorize", safety: "keyed", ids: [id, service], body }, options);
@@ -77,6 +87,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/password:check", safety: "keyed", ids: [id], body }, options);
   }
 
+  /** Try a transaction as a dry run Returns the legs that it would post now, or the rejection that it would get. */
+  checkTransaction(body: Input<Schemas["CheckTransaction"]> = {}, options?: Options): Promise<Schemas["CheckTransactionResponse"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/transactions:check", safety: "unkeyed", body }, options);
+  }
+
   /** Pays a closed wallet's unclaimed money to a card. */
   claimBalance(id: string, body: Input<Schemas["ClaimBalance"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/closure:claim", safety: "keyed", ids: [id], body }, options);
@@ -102,9 +117,14 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/charges/{id}:close", safety: "keyed", ids: [id], body }, options);
   }
 
-  /** Closes a line for good. */
+  /** Closes a line. */
   closeCreditLine(id: string, creditLine = "", body: Input<Schemas["CloseCreditLine"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:close", safety: "keyed", ids: [id, creditLine], body }, options);
+  }
+
+  /** Closes the tenant's books to back-dating through a day. */
+  closePeriod(body: Input<Schemas["ClosePeriod"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/closed-period", safety: "keyed", body }, options);
   }
 
   /** Creates a charge and pays it with a customer's payment code (`Customers/CreatePaymentCode`). */
@@ -142,6 +162,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:convert", safety: "keyed", ids: [id, creditLine], body }, options);
   }
 
+  /** Waives charges, gives a credit, settles for less, or writes off for fraud. */
+  correctCredit(id: string, creditLine: string, body: Input<Schemas["CorrectCredit"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:correct", safety: "keyed", ids: [id, creditLine], body }, options);
+  }
+
   /** Books to suspense the difference between a completed payment and the bank's settlement files. */
   correctRepayment(id: string, body: Input<Schemas["CorrectRepayment"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/repayments/{id}:correct", safety: "keyed", ids: [id], body }, options);
@@ -155,6 +180,11 @@ export class Operations {
   /** Creates an API key. */
   createApiKey(body: Input<Schemas["CreateApiKey"]> = {}, options?: Options): Promise<Schemas["CreateApiKeyResponse"]> {
     return this.#transport.json({ method: "POST", route: "/v1/api-keys", safety: "unkeyed", body }, options);
+  }
+
+  /** Creates an asset of the tenant's own, such as points. */
+  createAsset(body: Input<Schemas["CreateAsset"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/assets", safety: "keyed", body }, options);
   }
 
   /** Verifies the payer, and authorizes each of the given payments once. */
@@ -202,9 +232,29 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/standing-authorizations", safety: "keyed", ids: [id], body }, options);
   }
 
+  /** Create a transaction Posts all its legs or none, or holds them. */
+  createTransaction(body: Input<Schemas["CreateTransaction"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/transactions", safety: "keyed", body }, options);
+  }
+
+  /** Reverse a transfer, whole or in part Like `ReverseTransaction`, for a transfer, a multi-leg transfer or a posted hold. */
+  createTransferReversal(id: string, body: Input<Schemas["CreateTransferReversal"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/transfers/{id}/reversals", safety: "keyed", ids: [id], body }, options);
+  }
+
   /** Upholds or rejects an appeal. */
   decideAppeal(id: string, scoreIncident: string, body: Input<Schemas["DecideAppeal"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/score/incidents/{score_incident}:decide", safety: "keyed", ids: [id, scoreIncident], body }, options);
+  }
+
+  /** Grants or refuses a referred application. */
+  decideCreditApplication(id: string, creditApplication: string, body: Input<Schemas["DecideCreditApplication"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-applications/{credit_application}:decide", safety: "keyed", ids: [id, creditApplication], body }, options);
+  }
+
+  /** Upholds or rejects a dispute. */
+  decideCreditDispute(id: string, creditLine: string, activitie: string, body: Input<Schemas["DecideCreditDispute"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:decide-dispute", safety: "keyed", ids: [id, creditLine, activitie], body }, options);
   }
 
   /** Deletes an alias. */
@@ -220,6 +270,11 @@ export class Operations {
   /** Dismisses an objection, so that the close goes ahead. */
   dismissObjection(id: string, body: Input<Schemas["DismissObjection"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/closure:dismiss", safety: "keyed", ids: [id], body }, options);
+  }
+
+  /** Disputes a purchase. */
+  disputeCreditPurchase(id: string, creditLine: string, activitie: string, body: Input<Schemas["DisputeCreditPurchase"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}:dispute", safety: "keyed", ids: [id, creditLine, activitie], body }, options);
   }
 
   /** Download a daily bill. */
@@ -322,6 +377,11 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/clock", safety: "read" }, options);
   }
 
+  /** Reads through which day the tenant's books are closed. */
+  getClosedPeriod(options?: Options): Promise<Schemas["ClosedPeriod"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/closed-period", safety: "read" }, options);
+  }
+
   /** Reads how far the closing of a wallet has come. */
   getClosure(id: string, options?: Options): Promise<Schemas["Closure"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/closure", safety: "read", ids: [id] }, options);
@@ -330,6 +390,16 @@ export class Operations {
   /** Reads a purchase, draw, refund or repayment. */
   getCreditActivity(id: string, creditLine = "", activitie = "", options?: Options): Promise<Schemas["CreditActivity"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}", safety: "read", ids: [id, creditLine, activitie] }, options);
+  }
+
+  /** Reads an application. */
+  getCreditApplication(id: string, creditApplication: string, options?: Options): Promise<Schemas["CreditApplication"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-applications/{credit_application}", safety: "read", ids: [id, creditApplication] }, options);
+  }
+
+  /** Reads a bill with its items. */
+  getCreditBill(id: string, creditLine = "", bill: string, options?: Options): Promise<Schemas["ItemizedCreditBill"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/bills/{bill}", safety: "read", ids: [id, creditLine, bill] }, options);
   }
 
   /** Quotes everything that a wallet owes, dearest first. */
@@ -355,6 +425,11 @@ export class Operations {
   /** Reads a customer. */
   getCustomer(id: string, query: Input<Schemas["GetCustomerQuery"]> = {}, options?: Options): Promise<Schemas["Customer"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/customer", safety: "read", ids: [id], query }, options);
+  }
+
+  /** Reads an account's balances at the end of a day, by value date and as booked. */
+  getDayBalances(id: string, date: string, options?: Options): Promise<Schemas["DayBalances"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/balances/{date}", safety: "read", ids: [id, date] }, options);
   }
 
   /** Returns an account's webhook endpoint and its latest deliveries. */
@@ -387,6 +462,11 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/instalment-quote", safety: "read", query }, options);
   }
 
+  /** Reads a merchant's own fee rate. */
+  getMerchantFee(id: string, options?: Options): Promise<Schemas["MerchantFee"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/fee-rate", safety: "read", ids: [id] }, options);
+  }
+
   /** Reads an offer. */
   getOffer(id: string, query: Input<Schemas["GetOfferQuery"]> = {}, options?: Options): Promise<Schemas["Offer"]> {
     return this.#transport.json({ method: "GET", route: "/v1/offers/{id}", safety: "read", ids: [id], query }, options);
@@ -395,6 +475,16 @@ export class Operations {
   /** Reads the total of a merchant's paid but unsettled charges. */
   getPendingBalance(id: string, query: Input<Schemas["GetPendingBalanceQuery"]> = {}, options?: Options): Promise<Schemas["PendingBalance"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/pending", safety: "read", ids: [id], query }, options);
+  }
+
+  /** Sums a page of the tenant's credit lines by product. */
+  getPortfolio(query: Input<Schemas["GetPortfolioQuery"]> = {}, options?: Options): Promise<Schemas["GetPortfolioResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/credit-portfolio", safety: "read", query }, options);
+  }
+
+  /** Every row of `get_portfolio`, page after page. */
+  iterGetPortfolio(query: Input<Schemas["GetPortfolioQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["PortfolioRow"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/credit-portfolio", safety: "read", query }, options);
   }
 
   /** Lists an account's authorizations and limits. */
@@ -457,6 +547,11 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/endpoint/secret", safety: "read" }, options);
   }
 
+  /** Get a transaction. */
+  getTransaction(id: string, options?: Options): Promise<Schemas["Transaction"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/transactions/{id}", safety: "read", ids: [id] }, options);
+  }
+
   /** Get a transfer Takes any transfer name from a statement, or from the answer to a request that moved money. */
   getTransfer(id: string, options?: Options): Promise<Schemas["TransferDetails"]> {
     return this.#transport.json({ method: "GET", route: "/v1/transfers/{id}", safety: "read", ids: [id] }, options);
@@ -465,6 +560,11 @@ export class Operations {
   /** Reads the tenant's defaults. */
   getWalletDefaults(options?: Options): Promise<Schemas["WalletDefaults"]> {
     return this.#transport.json({ method: "GET", route: "/v1/wallet-defaults", safety: "read" }, options);
+  }
+
+  /** Takes over a running loan without paying it out. */
+  importLoan(id: string, body: Input<Schemas["ImportLoan"]>, options?: Options): Promise<Schemas["ImportedLoan"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}:import-loan", safety: "unkeyed", ids: [id], body }, options);
   }
 
   /** Changes a card's label. */
@@ -502,6 +602,11 @@ export class Operations {
     return this.#transport.rows({ method: "GET", route: "/v1/aliases", safety: "read", query }, options);
   }
 
+  /** Lists the tenant's assets, of which there are at most 16. */
+  listAssets(options?: Options): Promise<Schemas["ListAssetsResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/assets", safety: "read" }, options);
+  }
+
   /** Lists privileged actions from all shards and the meta group. */
   listAuditRecords(query: Input<Schemas["ListAuditRecordsQuery"]> = {}, options?: Options): Promise<Schemas["ListAuditRecordsResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/audit/records", safety: "read", query }, options);
@@ -532,6 +637,16 @@ export class Operations {
     return this.#transport.rows({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/activities", safety: "read", ids: [id, creditLine], query }, options);
   }
 
+  /** Lists the tenant's applications. */
+  listCreditApplications(query: Input<Schemas["ListCreditApplicationsQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditApplicationsResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/credit-applications", safety: "read", query }, options);
+  }
+
+  /** Every row of `listCreditApplications`, page after page. */
+  iterCreditApplications(query: Input<Schemas["ListCreditApplicationsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditApplication"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/credit-applications", safety: "read", query }, options);
+  }
+
   /** Lists a line's bills. */
   listCreditBills(id: string, creditLine = "", query: Input<Schemas["ListCreditBillsQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditBillsResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/bills", safety: "read", ids: [id, creditLine], query }, options);
@@ -540,6 +655,16 @@ export class Operations {
   /** Every row of `listCreditBills`, page after page. */
   iterCreditBills(id: string, creditLine = "", query: Input<Schemas["ListCreditBillsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditBill"], void> {
     return this.#transport.rows({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/bills", safety: "read", ids: [id, creditLine], query }, options);
+  }
+
+  /** Lists a line's disputes, requests and corrections, with their reasons. */
+  listCreditCases(id: string, creditLine = "", query: Input<Schemas["ListCreditCasesQuery"]> = {}, options?: Options): Promise<Schemas["ListCreditCasesResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/cases", safety: "read", ids: [id, creditLine], query }, options);
+  }
+
+  /** Every row of `listCreditCases`, page after page. */
+  iterCreditCases(id: string, creditLine = "", query: Input<Schemas["ListCreditCasesQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["CreditCase"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/cases", safety: "read", ids: [id, creditLine], query }, options);
   }
 
   /** Lists the tenant's lines. */
@@ -595,6 +720,21 @@ export class Operations {
   /** Every row of `listHolds`, page after page. */
   iterHolds(query: Input<Schemas["ListHoldsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["Hold"], void> {
     return this.#transport.rows({ method: "GET", route: "/v1/holds", safety: "read", query }, options);
+  }
+
+  /** Lists one kind of work that waits for the lender. */
+  listLendingWork(query: Input<Schemas["ListLendingWorkQuery"]>, options?: Options): Promise<Schemas["ListLendingWorkResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/credit-work", safety: "read", query }, options);
+  }
+
+  /** Every row of `listLendingWork`, page after page. */
+  iterLendingWork(query: Input<Schemas["ListLendingWorkQuery"]>, options?: Options): AsyncGenerator<Schemas["LendingWorkItem"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/credit-work", safety: "read", query }, options);
+  }
+
+  /** Lists the tenant's overdraft caps, one for each currency. */
+  listOverdraftCaps(options?: Options): Promise<Schemas["ListOverdraftCapsResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/overdraft-caps", safety: "read" }, options);
   }
 
   /** Lists an account's postings, newest first. */
@@ -697,6 +837,16 @@ export class Operations {
     return this.#transport.rows({ method: "GET", route: "/v1/events", safety: "read", query }, options);
   }
 
+  /** List transactions Lists the tenant's transactions across all shards, including reversals. */
+  listTransactions(query: Input<Schemas["ListTransactionsQuery"]> = {}, options?: Options): Promise<Schemas["ListTransactionsResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/transactions", safety: "read", query }, options);
+  }
+
+  /** Every row of `listTransactions`, page after page. */
+  iterTransactions(query: Input<Schemas["ListTransactionsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["Transaction"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/transactions", safety: "read", query }, options);
+  }
+
   /** List transfers Lists the transfers that the tenant's accounts paid, across all shards, each once. */
   listTransfers(query: Input<Schemas["ListTransfersQuery"]> = {}, options?: Options): Promise<Schemas["ListTransfersResponse"]> {
     return this.#transport.json({ method: "GET", route: "/v1/transfers", safety: "read", query }, options);
@@ -715,6 +865,16 @@ export class Operations {
   /** Every row of `listUnclaimed`, page after page. */
   iterUnclaimed(query: Input<Schemas["ListUnclaimedQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["Unclaimed"], void> {
     return this.#transport.rows({ method: "GET", route: "/v1/unclaimed", safety: "read", query }, options);
+  }
+
+  /** Lists an account's postings by value date, newest first. */
+  listValuePostings(id: string, query: Input<Schemas["ListValuePostingsQuery"]> = {}, options?: Options): Promise<Schemas["Statement"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/value-postings", safety: "read", ids: [id], query }, options);
+  }
+
+  /** Every row of `listValuePostings`, page after page. */
+  iterValuePostings(id: string, query: Input<Schemas["ListValuePostingsQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["Posting"], void> {
+    return this.#transport.rows({ method: "GET", route: "/v1/accounts/{id}/value-postings", safety: "read", ids: [id], query }, options);
   }
 
   /** Looks up a request's outcome by idempotency key, without resending the request. */
@@ -772,6 +932,16 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}:pay", safety: "keyed", ids: [id], body }, options);
   }
 
+  /** Repays everything that a line owes, plans included. */
+  payOffCredit(id: string, creditLine = "", body: Input<Schemas["PayOffCredit"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:pay-off", safety: "keyed", ids: [id, creditLine], body }, options);
+  }
+
+  /** Pays income from fees and interest into an account. */
+  payOutIncome(body: Input<Schemas["PayOutIncome"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/income-payouts", safety: "keyed", body }, options);
+  }
+
   /** Pays a completed order at the customer's request. */
   payServiceOrder(id: string, body: Input<Schemas["PayServiceOrder"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/service-orders/{id}:pay", safety: "keyed", ids: [id], body }, options);
@@ -790,6 +960,11 @@ export class Operations {
   /** Posts (captures) held funds. */
   postHold(id: string, body: Input<Schemas["PostHold"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/holds/{id}:post", safety: "keyed", ids: [id], body }, options);
+  }
+
+  /** Post a held transaction Only a judicial freeze of a payer stops it, or a closed period that has its value date. */
+  postTransaction(id: string, body: Input<Schemas["PostTransaction"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/transactions/{id}:post", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Repays part of a plan early. */
@@ -822,6 +997,16 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/charges/{id}:refund", safety: "keyed", ids: [id], body }, options);
   }
 
+  /** Refunds a purchase that a line paid straight to one of the tenant's accounts. */
+  refundCreditPurchase(body: Input<Schemas["RefundCreditPurchase"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/credit-refunds", safety: "keyed", body }, options);
+  }
+
+  /** Refuses the open request for restructuring. */
+  refuseCreditRestructuring(id: string, creditLine: string, body: Input<Schemas["RefuseCreditRestructuring"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:refuse-restructuring", safety: "keyed", ids: [id, creditLine], body }, options);
+  }
+
   /** Pays unclaimed funds to a different account. */
   releaseUnclaimed(id: string, body: Input<Schemas["ReleaseUnclaimed"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/unclaimed/{id}:release", safety: "keyed", ids: [id], body }, options);
@@ -845,6 +1030,11 @@ export class Operations {
   /** Redelivers the tenant's events from a time on. */
   replayTenantEvents(body: Input<Schemas["ReplayTenantEvents"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/endpoint:replay", safety: "keyed", body }, options);
+  }
+
+  /** Asks the lender to restructure all of a line's debt. */
+  requestCreditRestructuring(id: string, creditLine: string, body: Input<Schemas["RequestCreditRestructuring"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:request-restructuring", safety: "keyed", ids: [id, creditLine], body }, options);
   }
 
   /** Records a result that the bank gave to an operator, directly or in a settlement file. */
@@ -875,6 +1065,11 @@ export class Operations {
   /** Returns all or part of a profit share. */
   returnShare(id: string, body: Input<Schemas["ReturnShare"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/charges/{id}:return-share", safety: "keyed", ids: [id], body }, options);
+  }
+
+  /** Reverse a transaction, whole or in part Creates a transaction in which the payees pay back. */
+  reverseTransaction(id: string, body: Input<Schemas["ReverseTransaction"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/transactions/{id}:reverse", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Reverses a transfer in full. */
@@ -942,6 +1137,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:set-limit", safety: "keyed", ids: [id, creditLine], body }, options);
   }
 
+  /** Sets the daily interest of new borrowing, or the billing day. */
+  setCreditTerms(id: string, creditLine: string, body: Input<Schemas["SetCreditTerms"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credit-lines/{credit_line}:set-terms", safety: "keyed", ids: [id, creditLine], body }, options);
+  }
+
   /** Starts or stops a wallet's dormancy timer. */
   setDormancy(id: string, body: Input<Schemas["SetDormancy"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/closure:set-dormancy", safety: "keyed", ids: [id], body }, options);
@@ -972,9 +1172,24 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/customer:set-limit", safety: "keyed", ids: [id], body }, options);
   }
 
+  /** Sets or removes a merchant's own fee rate, for the charges that it creates from now on. */
+  setMerchantFee(id: string, body: Input<Schemas["SetMerchantFee"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/fee-rate", safety: "keyed", ids: [id], body }, options);
+  }
+
   /** Stops a node, cuts it off from the network, or lets it run again. */
   setNodeCondition(body: Input<Schemas["SetNodeCondition"]>, options?: Options): Promise<Schemas["FaultStatus"]> {
     return this.#transport.json({ method: "POST", route: "/v1/faults:set-node", safety: "unkeyed", body }, options);
+  }
+
+  /** Sets the most that a tenant's overdraft limits in one currency may add up to. */
+  setOverdraftCap(body: Input<Schemas["SetOverdraftCap"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/overdraft-caps", safety: "keyed", body }, options);
+  }
+
+  /** Sets how far an overdraft or external account may go below zero. */
+  setOverdraftLimit(id: string, body: Input<Schemas["SetOverdraftLimit"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/overdraft-limit", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Sets, changes or removes the payment password. */
@@ -1150,6 +1365,11 @@ export class Operations {
   /** Releases the remaining amount of a hold. */
   voidHold(id: string, body: Input<Schemas["VoidHold"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/holds/{id}:void", safety: "keyed", ids: [id], body }, options);
+  }
+
+  /** Void a held transaction. */
+  voidTransaction(id: string, body: Input<Schemas["VoidTransaction"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/transactions/{id}:void", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Moves a service to a later stage without its gates. */

@@ -24,11 +24,11 @@ export interface Schemas {
   Account: {
     /** The number of active holds, 0 to 1,024. */
     active_holds: bigint;
-    /** The available balance: posted less held. */
+    /** The available balance: posted less held, plus any overdraft limit. */
     available: Schemas["Balance"];
     /** When it was opened, in log time. */
     create_time: string;
-    /** The name of a system account's kind where `kind` is only the nearest one, such as `principal_receivable`. */
+    /** The name of the kind where `kind` is only the nearest one, such as `overdraft`, `external` or `principal_receivable`. */
     exact_kind?: string;
     /** The active freezes. */
     freezes: Schemas["Freeze"][];
@@ -46,6 +46,8 @@ export interface Schemas {
     };
     /** The account: `accounts/acc_…`. */
     name: string;
+    /** How far it may go below zero. Only overdraft and external accounts have one. */
+    overdraft_limit?: Schemas["Balance"];
     /** The log position that this response reflects. */
     position: Schemas["Position"];
     /** The posted balance, on the account's normal side. */
@@ -56,7 +58,7 @@ export interface Schemas {
     version: bigint;
   };
   /**
-   * The kind of account. Callers can open only wallets; all other kinds are system accounts.
+   * The kind of account. Callers can open wallets, overdraft accounts and external accounts; all other kinds are system accounts.
    *
    *   - `unspecified`: In a request, defaults to a wallet.
    *   - `wallet`: Customer funds. Credits increase the balance, which is never negative.
@@ -76,8 +78,10 @@ export interface Schemas {
    *   - `bank_in`: Receivable from a bank for its collections.
    *   - `endpoint`: The control account for webhook endpoints. Always zero.
    *   - `reserve`: A bank's net settlements: inflows less outflows.
+   *   - `overdraft`: An account that may go below zero, as far as its limit. Only in requests: it is read as a wallet with an `exact_kind`.
+   *   - `external`: The same, for the mirror of money outside, such as a bank account or an asset's issuer. Only in requests.
    */
-  AccountKind: "unspecified" | "wallet" | "opening" | "due_to" | "due_from" | "suspense" | "envelope" | "unclaimed" | "offer" | "repayment" | "bank_out" | "late" | "charge" | "fees" | "customer" | "bank_in" | "endpoint" | "reserve";
+  AccountKind: "unspecified" | "wallet" | "opening" | "due_to" | "due_from" | "suspense" | "envelope" | "unclaimed" | "offer" | "repayment" | "bank_out" | "late" | "charge" | "fees" | "customer" | "bank_in" | "endpoint" | "reserve" | "overdraft" | "external";
   /** The newest page of one account's statement. */
   AccountPostings: {
     /** The same page as from `ListPostings`. Absent if the tenant has no account with this id or alias. An empty value is `null`. */
@@ -107,6 +111,13 @@ export interface Schemas {
     account: string;
     /** `acc_` followed by 1 to 64 letters, digits, `_`, `-` or `.`, but not by exactly 32 hexadecimal digits. */
     alias: string;
+  };
+  /** Amends a mark. */
+  AmendCreditMark: {
+    /** The right amount. Without it, the mark is withdrawn. */
+    amount?: Schemas["Money"];
+    /** Why, for the credit record and the audit log: 1 to 256 bytes. */
+    reason: string;
   };
   /**
    * Why an order is abnormal.
@@ -147,8 +158,9 @@ export interface Schemas {
    *   - `read`: Read its tenant's accounts, holds and outcomes.
    *   - `tenant`: Read access, plus moving the tenant's money.
    *   - `admin`: Operator access: all tenants, and cluster-wide operations.
+   *   - `lender`: Read access, plus the tenant's lending decisions and score appeals. It cannot spend from accounts. Needs feature level 3.
    */
-  ApiKeyScope: "unspecified" | "read" | "tenant" | "admin";
+  ApiKeyScope: "unspecified" | "read" | "tenant" | "admin" | "lender";
   /** An appeal against an incident. */
   Appeal: {
     /** The reviewer's decision. */
@@ -175,6 +187,26 @@ export interface Schemas {
    *   - `finally_rejected`: The third review rejected it. Final.
    */
   AppealState: "unspecified" | "submitted" | "reviewing" | "upheld" | "rejected" | "finally_rejected";
+  /** Applies for a line. */
+  ApplyForCredit: {
+    /** The billing day. Defaults to 1. */
+    bill_day?: bigint;
+    /** The applicant's date of birth, as `YYYY-MM-DD`. The application keeps only the age. */
+    birth_date: string;
+    /** `pay-later`, `cash-loan`, or any NAME whose table `credit.NAME` has an application policy. */
+    product: string;
+    /** The highest limit that the applicant wants, in the wallet's currency. */
+    requested_limit?: Schemas["Money"];
+  };
+  /** A tenant's own asset. */
+  Asset: {
+    /** The code without its scale. */
+    code: string;
+    /** What to send wherever a currency is asked for: the code, a slash and the scale, such as `PTS/0`. */
+    currency_code: string;
+    /** Digits after the decimal point. */
+    scale: bigint;
+  };
   /** Starts an audit. */
   Audit: Record<string, never>;
   /**
@@ -195,8 +227,9 @@ export interface Schemas {
    *   - `service`: A merchant's service was reviewed, configured, promoted or suspended, or its gates were waived.
    *   - `credit`: A lender decided on a credit line: its limit, a price, a freeze, a bounce or its arrears.
    *   - `operator_write`: The operator made any other write for a tenant. Needs feature level 3.
+   *   - `treasury`: An asset was created, an overdraft limit, a cap or a merchant's fee was changed, or income was paid out.
    */
-  AuditAction: "unspecified" | "opening_balance" | "freeze" | "password_reset" | "api_key" | "table" | "tenant" | "suspense" | "bank" | "membership" | "level" | "clock" | "service" | "credit" | "operator_write";
+  AuditAction: "unspecified" | "opening_balance" | "freeze" | "password_reset" | "api_key" | "table" | "tenant" | "suspense" | "bank" | "membership" | "level" | "clock" | "service" | "credit" | "operator_write" | "treasury";
   /** An imbalance found by an audit. */
   AuditDiscrepancy: {
     /** ISO 4217 currency code. */
@@ -251,18 +284,22 @@ export interface Schemas {
   AuditSum: {
     /** Bank payouts less bank collections, whether settled or not. */
     banks_minor: bigint;
-    /** The books of consumer credit. Absent if nothing was ever lent in this currency. */
+    /** The books of consumer credit. Absent if nothing was ever lent or funded in this currency. */
     credit?: Schemas["CreditSum"];
-    /** ISO 4217 currency code. */
+    /** ISO 4217 currency code, or that of an asset. Tenants' assets with the same code are added up. */
     currency_code: string;
-    /** Customer balances. */
+    /** Customer balances, less `overdrawn_minor`. */
     customers_minor: bigint;
-    /** Fee income. */
+    /** Fee income, less all payouts of income. */
     fees_minor: bigint;
+    /** The operator's income. Absent if none was ever collected in this currency. */
+    income?: Schemas["IncomeSum"];
     /** The sum of opening balances. */
     opening_minor: bigint;
     /** Money in envelopes, offers, repayments and charges, plus unclaimed funds. */
     orders_minor: bigint;
+    /** What overdraft and external accounts are below zero. Tenants have created this money, and the reserve does not cover it. */
+    overdrawn_minor: bigint;
     /** Bank settlements into the reserve, less settlements out of it. This plus `banks_minor` is still owed to banks. */
     reserve_minor: bigint;
     /** The suspense balance, less what banks paid out after the payer was refunded. */
@@ -336,6 +373,7 @@ export interface Schemas {
     order_key?: string;
     /**
      * An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
+     *   For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
      *   If the payment creates an order, responses name that order.
      */
     payee?: string;
@@ -360,6 +398,7 @@ export interface Schemas {
     order_key?: string;
     /**
      * An account, a charge, a card, a credit line, a scanned `paycore:` code, or a bank payment in suspense (`repayments/rep_…`).
+     *   For `RefundCreditPurchase` it is the purchase: `transfers/tr_…`.
      *   If the payment creates an order, responses name that order.
      */
     payee: string;
@@ -409,10 +448,10 @@ export interface Schemas {
   Balance: {
     /**
      * The amount in minor units, such as fen, cents or yen. In a request, 1 to 10^15. Balances can be 0, and those of
-     *   system accounts can be negative.
+     *   system, overdraft and external accounts can be negative.
      */
     amount: bigint;
-    /** ISO 4217 currency code in upper case, such as `CNY`. */
+    /** ISO 4217 currency code in upper case, such as `CNY`, or a tenant's own asset, such as `PTS/0`. */
     currency: string;
   };
   /** An account's balance at a given time. */
@@ -677,6 +716,22 @@ export interface Schemas {
     /** The password that the customer entered. */
     password: string;
   };
+  /** Describes a transaction to try, as `CreateTransactionRequest` does. */
+  CheckTransaction: {
+    /** A currency exchange. */
+    exchange?: Schemas["TransactionExchange"];
+    /** Legs in the order in which they would be posted. */
+    legs?: Schemas["TransactionLeg"][];
+    /** An amount to divide by percentages. */
+    split?: Schemas["TransactionSplit"];
+    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. */
+    value_date?: string;
+  };
+  /** The result of a dry run that succeeded. */
+  CheckTransactionResponse: {
+    /** The legs that would be posted. */
+    legs: Schemas["TransactionLegDetails"][];
+  };
   /** A service's circuit breaker. */
   CircuitBreaker: {
     /** When an open breaker becomes half open. */
@@ -724,6 +779,16 @@ export interface Schemas {
   CloseCreditLine: {
     /** The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3. */
     password?: string;
+  };
+  /** Closes a period. */
+  ClosePeriod: {
+    /** The last closed day: yesterday or earlier. */
+    closed_through: string;
+  };
+  /** The days that take no more back-dated postings. */
+  ClosedPeriod: {
+    /** The last closed day. Empty if the tenant has closed none. */
+    closed_through?: string;
   };
   /** The closing of a wallet. */
   Closure: {
@@ -797,8 +862,10 @@ export interface Schemas {
      *     carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
      *     subject.
      *   - `account`, when protection is switched: `protected`, `unprotected`.
+     *   - `account`, with the new overdraft limit as the amount: `limit_set`.
      *   - `authorization`: `created`, `used`, `revoked`.
      *   - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
+     *   - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
      *   - `charge`, to the merchant: `created`, `paid`, `closed`, `refunded`, `shared`, `share_returned`, `settled`.
      *   - `repayment`, `withdrawal`, `top_up`, `card_refund`, `payment`: `funding`, `not_funded`, `under_way`, `done`,
      *     `refunded`. A `payment` can also be `paying`. A repayment that is created unpaid begins with `created`.
@@ -810,6 +877,7 @@ export interface Schemas {
      *   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
      *     `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
      *   - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
+     *   - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
      *   - `credit_purchase`, `credit_draw`, `credit_cancellation`, `credit_refund`, `credit_repayment`,
      *     `credit_conversion`: `done`, `failed`. A repayment can also be `bounced`.
      *   - `customer`, with the account as the subject: `changed`, `password_changed`, `password_locked`.
@@ -951,6 +1019,15 @@ export interface Schemas {
     /** The payment password, as consent to exactly this request. A protected wallet needs it from feature level 3. */
     password?: string;
   };
+  /** Lowers a line's debt. */
+  CorrectCredit: {
+    /** The amount, if the kind takes one. */
+    amount?: Schemas["Money"];
+    /** What is given up. */
+    kind: Schemas["CreditCorrection"];
+    /** Why, for the line's cases and the audit log: 1 to 200 bytes. */
+    reason: string;
+  };
   /** Reports the amount that a bank's settlement files list for a payment. */
   CorrectRepayment: {
     /** The bank's name in the cluster configuration. */
@@ -976,6 +1053,13 @@ export interface Schemas {
   CreateApiKeyResponse: {
     /** The secret, `pk_…`. It cannot be retrieved again. */
     secret: string;
+  };
+  /** Creates an asset. */
+  CreateAsset: {
+    /** Three capital letters, such as `PTS`, that are not an ISO 4217 currency. */
+    code: string;
+    /** Digits after the decimal point: 0 to 2, or up to 9 if the code begins with X. Defaults to 0. */
+    scale?: bigint;
   };
   /** Authorizes payments. */
   CreateAuthorization: {
@@ -1150,6 +1234,40 @@ export interface Schemas {
     /** How long it is valid. The default and the maximum are 366 days. */
     ttl_ms?: bigint;
   };
+  /** Describes a transaction. It has 1 to 64 legs: those of `legs`, then those of `split`, then those of `exchange`. */
+  CreateTransaction: {
+    /** A currency exchange. */
+    exchange?: Schemas["TransactionExchange"];
+    /** Legs in the order in which they are posted. A leg may spend what an earlier one brought. */
+    legs?: Schemas["TransactionLeg"][];
+    /** A text for every payer and payee, at most 256 bytes. */
+    memo?: string;
+    /** Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them. */
+    metadata?: {
+      [key: string]: string;
+    };
+    /** An amount to divide by percentages. */
+    split?: Schemas["TransactionSplit"];
+    /** If set, the transaction is held for this long, at most 400 days, and expires unless it is posted or voided. */
+    ttl_ms?: bigint;
+    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. */
+    value_date?: string;
+  };
+  /** Says what to reverse of a transfer. With neither `amount` nor `legs`, it is all that is left. */
+  CreateTransferReversal: {
+    /** An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer. */
+    amount?: Schemas["Money"];
+    /** Amounts to take from single legs. */
+    legs?: Schemas["LegReversal"][];
+    /** A text for every payer and payee, at most 256 bytes. */
+    memo?: string;
+    /** Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them. */
+    metadata?: {
+      [key: string]: string;
+    };
+    /** The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today. */
+    value_date?: string;
+  };
   /** One line of a credit statement. */
   CreditActivity: {
     /** The amount. */
@@ -1168,6 +1286,8 @@ export interface Schemas {
     plan?: bigint;
     /** Where a repayment went. */
     receipt?: Schemas["CreditReceipt"];
+    /** For a purchase without a charge: what statements, authorizations and its refunds' `payee` call those refunds. */
+    refund_account?: string;
     /** The order that asks that card's bank: `repayments/rep_…`. */
     repayment?: string;
     /** How far it is. */
@@ -1183,8 +1303,9 @@ export interface Schemas {
    *   - `refund`: Takes a merchant's refund.
    *   - `repayment`: Repays debt, or settles or prepays a plan.
    *   - `conversion`: Turns debt into a plan.
+   *   - `correction`: The lender gives up debt. The line's cases say why.
    */
-  CreditActivityKind: "unspecified" | "purchase" | "draw" | "cancellation" | "refund" | "repayment" | "conversion";
+  CreditActivityKind: "unspecified" | "purchase" | "draw" | "cancellation" | "refund" | "repayment" | "conversion" | "correction";
   /**
    * How far an activity is.
    *
@@ -1195,6 +1316,71 @@ export interface Schemas {
    *   - `bounced`: The bank took the repayment back.
    */
   CreditActivityState: "unspecified" | "pending" | "done" | "failed" | "bounced";
+  /** An application for a credit line. */
+  CreditApplication: {
+    /** The applicant's wallet. */
+    account: string;
+    /** When it was made. */
+    create_time?: string;
+    /** The id of the lender's decision. */
+    decision_id?: string;
+    /** When the lender's answer is due, if it was referred. */
+    due_time?: string;
+    /** What it got from others in that time. */
+    income?: Schemas["Balance"];
+    /** The limit that was granted, or that the policy proposes to the lender. Zero if there is none. */
+    limit?: Schemas["Balance"];
+    /** The line that a grant opened. */
+    line?: string;
+    /** `accounts/acc_…/credit-applications/app_…`. */
+    name: string;
+    /** The wallet's payments to others in the last six months, with credit purchases. */
+    payments?: Schemas["Balance"];
+    /** The product. */
+    product: string;
+    /** Why. A refusal has every reason that applies. */
+    reasons: Schemas["CreditApplicationReason"][];
+    /** The highest limit that the applicant wanted. */
+    requested_limit?: Schemas["Balance"];
+    /** How far it is. */
+    state: Schemas["CreditApplicationState"];
+    /** The version of the product's table that assessed it. Zero is the built-in one. */
+    table_version: bigint;
+  };
+  /**
+   * Why an application got its answer.
+   *
+   *   - `unspecified`: Not set.
+   *   - `identity_not_verified`: Refused: the name or the face is not checked.
+   *   - `under_age`: Refused: the applicant is too young.
+   *   - `no_card`: Refused: no card of the applicant's own is bound.
+   *   - `wallet_blocked`: Refused: the wallet is frozen or closed.
+   *   - `line_exists`: Refused: the wallet has an open line of the product, or a closed one with debt.
+   *   - `already_referred`: Refused: another application of the person for the product waits for the lender.
+   *   - `arrears`: Refused: the person has overdue, restructured or written-off debt.
+   *   - `sanctioned`: Refused: a Pay Score of the person is frozen, blacklisted or in the red zone.
+   *   - `score_too_low`: Refused: the score is below every band of the policy.
+   *   - `exposure_cap`: The cap on a person's credit lowered the limit, or left no room for one.
+   *   - `no_score`: Referred: the wallet has no Pay Score.
+   *   - `short_history`: Referred: the history supports less than the least limit.
+   *   - `large_limit`: Referred: the limit is above what is granted automatically.
+   *   - `earlier_decision`: Referred: the lender has frozen, cut, restructured or written off one of the person's lines.
+   *   - `score_and_history`: The limit follows from the score's band and the history.
+   *   - `as_requested`: The limit is the one that the applicant asked for.
+   *   - `lender_decided`: The lender decided.
+   *   - `not_offered`: Refused: the product has stopped taking applications.
+   */
+  CreditApplicationReason: "unspecified" | "identity_not_verified" | "under_age" | "no_card" | "wallet_blocked" | "line_exists" | "already_referred" | "arrears" | "sanctioned" | "score_too_low" | "exposure_cap" | "no_score" | "short_history" | "large_limit" | "earlier_decision" | "score_and_history" | "as_requested" | "lender_decided" | "not_offered";
+  /**
+   * How far an application is.
+   *
+   *   - `unspecified`: Not set.
+   *   - `assessing`: Its call was interrupted. A retry with the same key completes it.
+   *   - `referred`: It waits for the lender.
+   *   - `granted`: The line was opened.
+   *   - `refused`: It was refused.
+   */
+  CreditApplicationState: "unspecified" | "assessing" | "referred" | "granted" | "refused";
   /**
    * What is collected on a due date, together with anything past due.
    *
@@ -1237,13 +1423,37 @@ export interface Schemas {
     state: Schemas["CreditBillState"];
     /** Those four together. */
     total?: Schemas["Balance"];
-    /** What is left to pay on it. */
+    /** The repayment that pays it today. From feature level 3 it includes the older overdue bills and their penalty. */
     unpaid: Schemas["Balance"];
-    /** What is left of its own minimum payment. */
+    /** The same for its minimum payment. */
     unpaid_minimum: Schemas["Balance"];
   };
+  /** One sum of a bill. */
+  CreditBillPart: {
+    /** The amount. */
+    amount: Schemas["Balance"];
+    /** What it is. */
+    kind: Schemas["CreditBillPartKind"];
+    /** The number of the plan that it belongs to. */
+    plan?: bigint;
+  };
   /**
-   * Where a bill stands. All but the first two are final.
+   * A kind of debt on a bill.
+   *
+   *   - `unspecified`: Not set.
+   *   - `purchases`: Purchases, less refunds and repayments.
+   *   - `cash`: Cash draws, less repayments.
+   *   - `revolving`: Principal that earlier bills left to revolve.
+   *   - `instalment`: A plan's principal.
+   *   - `interest`: Interest.
+   *   - `fee`: Fees. On a bill from before feature level 3, penalties too.
+   *   - `penalty`: Penalties and late fees.
+   *   - `past_due`: What was overdue from earlier bills.
+   *   - `principal`: All principal of a bill from before feature level 3.
+   */
+  CreditBillPartKind: "unspecified" | "purchases" | "cash" | "revolving" | "instalment" | "interest" | "fee" | "penalty" | "past_due" | "principal";
+  /**
+   * Where a bill stands. All but the first two are final, unless a repayment bounces.
    *
    *   - `unspecified`: Not set.
    *   - `billed`: It can still be paid on time.
@@ -1252,10 +1462,60 @@ export interface Schemas {
    *   - `minimum_paid`: The minimum was paid, and the rest revolves.
    *   - `settled`: Paid late.
    *   - `converted`: Turned into a plan.
-   *   - `merged`: Added to the oldest overdue bill.
+   *   - `merged`: Not paid in full. What is left is on the oldest overdue bill, or joins the next one.
    *   - `written_off`: Written off.
+   *   - `disputed`: All that was left of it is withheld by a dispute.
    */
-  CreditBillState: "unspecified" | "billed" | "overdue" | "paid" | "minimum_paid" | "settled" | "converted" | "merged" | "written_off";
+  CreditBillState: "unspecified" | "billed" | "overdue" | "paid" | "minimum_paid" | "settled" | "converted" | "merged" | "written_off" | "disputed";
+  /** One entry of a line's servicing history. It never changes. */
+  CreditCase: {
+    /** The debt concerned. */
+    amount?: Schemas["Balance"];
+    /** The new billing day. */
+    bill_day?: bigint;
+    /** The new daily interest, in parts per million. */
+    daily_interest_ppm?: bigint;
+    /** Its date. */
+    date: string;
+    /** What it records. */
+    kind: Schemas["CreditCaseKind"];
+    /** The periods that the borrower proposed. */
+    periods?: bigint;
+    /** The activity of a disputed purchase. */
+    purchase?: string;
+    /** The words of the borrower or the lender. */
+    reason?: string;
+  };
+  /**
+   * What a case records.
+   *
+   *   - `unspecified`: Not set.
+   *   - `disputed`: The borrower disputed a purchase.
+   *   - `dispute_upheld`: The lender upheld the dispute.
+   *   - `dispute_rejected`: The lender rejected it.
+   *   - `dispute_refunded`: The merchant refunded the disputed amount.
+   *   - `restructuring_requested`: The borrower asked for restructuring.
+   *   - `restructuring_granted`: The lender restructured the debt.
+   *   - `restructuring_refused`: The lender refused to.
+   *   - `waived`: Charges were waived.
+   *   - `credited`: A credit was given.
+   *   - `settled_for_less`: The debt was settled for less. The amount is what was forgiven.
+   *   - `fraud`: The debt was written off as fraud.
+   *   - `reclaimed`: Part of a refund went to the lender, who had forgiven that debt.
+   *   - `rate_set`: The daily interest was set.
+   *   - `bill_day_set`: The billing day was set.
+   */
+  CreditCaseKind: "unspecified" | "disputed" | "dispute_upheld" | "dispute_rejected" | "dispute_refunded" | "restructuring_requested" | "restructuring_granted" | "restructuring_refused" | "waived" | "credited" | "settled_for_less" | "fraud" | "reclaimed" | "rate_set" | "bill_day_set";
+  /**
+   * What the lender gives up, and what `amount` means for it.
+   *
+   *   - `unspecified`: Not set.
+   *   - `waiver`: Unpaid penalties, fees and interest, in that order. Without an amount, all of them.
+   *   - `credit`: This much of any debt. It cannot exceed the debt.
+   *   - `settlement`: All but this much, which bears no more interest. It closes the line.
+   *   - `fraud`: All debt, with no claim on the borrower. It takes no amount, and closes the line.
+   */
+  CreditCorrection: "unspecified" | "waiver" | "credit" | "settlement" | "fraud";
   /** The part of a debt that bears one rate. */
   CreditDebt: {
     /** What pays it off today. */
@@ -1277,8 +1537,9 @@ export interface Schemas {
    *   - `unbilled`: In the open cycle.
    *   - `plan`: In a plan's unbilled periods.
    *   - `written_off`: Written off.
+   *   - `disputed`: Withheld by an open dispute.
    */
-  CreditDebtKind: "unspecified" | "bill" | "unbilled" | "plan" | "written_off";
+  CreditDebtKind: "unspecified" | "bill" | "unbilled" | "plan" | "written_off" | "disputed";
   /** Everything that a wallet owes. */
   CreditDebts: {
     /** The debts of all its lines, dearest first. */
@@ -1286,16 +1547,38 @@ export interface Schemas {
     /** Their sum. */
     total: Schemas["Balance"];
   };
+  /** A dispute that waits for the lender. */
+  CreditDispute: {
+    /** The disputed amount, less refunds since. */
+    amount: Schemas["Balance"];
+    /** When the lender should have decided. */
+    decide_date: string;
+    /** When it was opened. */
+    open_date: string;
+    /** The purchase's activity. */
+    purchase: string;
+    /** The borrower's words. */
+    reason: string;
+  };
   /** The details of a credit event. */
   CreditEventData: {
     /** The name of the activity concerned. */
     activity?: string;
+    /** The name of the application concerned. */
+    application?: string;
     /** The number of the bill concerned. */
     bill?: bigint;
     /** The step of the arrears ladder: 1, 3, 7, 30 or 90. */
     days_past_due?: bigint;
     /** The number of the plan concerned. */
     plan?: bigint;
+  };
+  /** The listed price of a plan. */
+  CreditInstalmentFee: {
+    /** Its whole fee, as a share of the principal. */
+    fee_ppm: bigint;
+    /** Its monthly periods. */
+    periods: bigint;
   };
   /** One wallet's credit under one product. */
   CreditLine: {
@@ -1307,6 +1590,8 @@ export interface Schemas {
     available: Schemas["Balance"];
     /** The billing day. A shorter month uses its last day. */
     bill_day: bigint;
+    /** A billing day that the lender has set, while it is not in force yet. */
+    coming_bill_day?: bigint;
     /** When it was opened, in log time. */
     create_time: string;
     /** The date of these figures. */
@@ -1315,6 +1600,10 @@ export interface Schemas {
     days_past_due: bigint;
     /** The lender's latest decision. */
     decision_id: string;
+    /** What open disputes withhold. It is part of the debt, but is not due. */
+    disputed?: Schemas["Balance"];
+    /** The open disputes, oldest first. */
+    disputes?: Schemas["CreditDispute"][];
     /** Posted, unpaid fees and penalties. */
     fees: Schemas["Balance"];
     /** Reserved for pending purchases and draws. */
@@ -1335,12 +1624,16 @@ export interface Schemas {
     open_plans: bigint[];
     /** What pays off everything on this date, with accrued charges and the cost of settling each plan. */
     owed: Schemas["Balance"];
-    /** What is unpaid of overdue bills. */
+    /** The repayment that ends the arrears on this date: the overdue bills and, from feature level 3, their penalties. */
     past_due: Schemas["Balance"];
     /** What waits for a bank or another shard. */
     pending: Schemas["CreditActivity"][];
     /** Unpaid principal, billed or not. */
     principal: Schemas["Balance"];
+    /** What new borrowing costs. */
+    rates?: Schemas["CreditRates"];
+    /** The open request for restructuring. */
+    restructuring_request?: Schemas["CreditRestructuring"];
     /** What it allows. */
     state: Schemas["CreditLineState"];
     /** Written off and not recovered. */
@@ -1357,20 +1650,30 @@ export interface Schemas {
    *   - `closed`: Closed, with no debt on the books.
    */
   CreditLineState: "unspecified" | "active" | "suspended" | "frozen" | "closed_with_debt" | "closed";
-  /** An entry in a credit record. It never changes. */
+  /** An entry in a credit record. An amendment leaves what it recorded, and adds to it. */
   CreditMark: {
+    /** The mark that the lender's amendment names. */
+    amends?: string;
     /** The limit or the debt concerned. */
     amount?: Schemas["Balance"];
     /** The number of an overdue bill. */
     bill?: bigint;
+    /** The right amount, if the lender has corrected it. */
+    corrected_amount?: Schemas["Balance"];
     /** Its date. */
     date: string;
     /** How late that bill was. */
     days_past_due?: bigint;
     /** The decision behind a limit. */
     decision_id?: string;
+    /** Whether the lender or an upheld appeal has withdrawn it. */
+    is_withdrawn: boolean;
     /** What it records. */
     kind: Schemas["CreditMarkKind"];
+    /** `accounts/acc_…/credit-lines/PRODUCT/marks/mk_…`. */
+    name: string;
+    /** The reason of an amendment, on it and on the marks that it amends. */
+    reason?: string;
   };
   /**
    * What a mark records.
@@ -1385,13 +1688,16 @@ export interface Schemas {
    *   - `written_off`: The debt was written off.
    *   - `recovered`: Written-off debt was paid.
    *   - `closed`: The line was closed.
+   *   - `amended`: An earlier mark was withdrawn or corrected.
+   *   - `settled_for_less`: The debt was settled, and this much of it forgiven.
+   *   - `fraud`: The debt was written off as fraud, with no claim on the borrower.
    */
-  CreditMarkKind: "unspecified" | "granted" | "overdue" | "cured" | "bounced" | "restructured" | "accelerated" | "written_off" | "recovered" | "closed";
+  CreditMarkKind: "unspecified" | "granted" | "overdue" | "cured" | "bounced" | "restructured" | "accelerated" | "written_off" | "recovered" | "closed" | "amended" | "settled_for_less" | "fraud";
   /** An instalment plan. */
   CreditPlan: {
     /** The plan: `accounts/acc_…/credit-lines/PRODUCT/plans/NUMBER`. */
     name: string;
-    /** The schedule that was agreed. */
+    /** The quote that was accepted, with its annual rates. It never changes. */
     schedule: Schemas["InstalmentSchedule"];
     /** When it began. */
     start_date: string;
@@ -1427,6 +1733,25 @@ export interface Schemas {
     schedule?: Schemas["InstalmentSchedule"];
     /** The penalties that would be waived. */
     waived?: Schemas["Balance"];
+    /** What paying from the wallet costs on top of the price, because it repays cash that was just drawn to a card. */
+    withdrawal_fee?: Schemas["Balance"];
+  };
+  /** The prices of a line. Rates are in parts per million, and the daily ones are within the cost cap. */
+  CreditRates: {
+    /** The same as a simple annual rate. */
+    annual_interest_ppm: bigint;
+    /** The cap on interest, fees and penalties together, as a simple annual rate. 0 is none. */
+    cost_cap_ppm: bigint;
+    /** Interest for one day on cash and on revolving principal. */
+    daily_interest_ppm: bigint;
+    /** The penalty for one day on overdue principal. 0 if there is a late fee instead. */
+    daily_penalty_ppm: bigint;
+    /** The plans that the line offers. */
+    instalment_fees: Schemas["CreditInstalmentFee"][];
+    /** The lowest late fee. Absent if there is none. */
+    late_fee_min?: Schemas["Balance"];
+    /** The late fee, as a share of the unpaid minimum payment. */
+    late_fee_ppm: bigint;
   };
   /** The parts of a repayment. */
   CreditReceipt: {
@@ -1449,6 +1774,17 @@ export interface Schemas {
     line: Schemas["CreditLine"];
     /** Its newest 200 marks, newest first. */
     marks: Schemas["CreditMark"][];
+  };
+  /** A request for restructuring that waits for the lender. */
+  CreditRestructuring: {
+    /** When the lender should have answered. */
+    decide_date: string;
+    /** When it was made. */
+    open_date: string;
+    /** The periods that the borrower proposes. */
+    periods: bigint;
+    /** The borrower's words. */
+    reason: string;
   };
   /**
    * Consumer credit in one currency across all shards, in minor units.
@@ -1477,6 +1813,17 @@ export interface Schemas {
     principal_minor: bigint;
     /** Debt that was written off, less what was recovered. */
     written_off_minor: bigint;
+  };
+  /** The sum of one kind of a line's activities over a period. */
+  CreditTotal: {
+    /** Their sum. */
+    amount: Schemas["Balance"];
+    /** How many there were. */
+    count: bigint;
+    /** What they do. */
+    kind: Schemas["CreditActivityKind"];
+    /** The line. */
+    line: string;
   };
   /** The customer profile of an account. */
   Customer: {
@@ -1510,6 +1857,19 @@ export interface Schemas {
      */
     repaid_today: Schemas["Balance"];
   };
+  /** An account's balances at the end of a day. For today or a later day, both are the present balance. */
+  DayBalances: {
+    /** The account: `accounts/acc_…`. */
+    account: string;
+    /** The sum of the postings that were booked on that day or earlier. It never changes once the day is over. */
+    booked_balance: Schemas["Balance"];
+    /** The day. */
+    date: string;
+    /** The log position that this response reflects. */
+    position: Schemas["Position"];
+    /** The sum of the postings that count on that day or earlier. It can be negative, and back-dating changes it. */
+    value_balance: Schemas["Balance"];
+  };
   /**
    * A period's share of an annual rate.
    *
@@ -1534,6 +1894,22 @@ export interface Schemas {
     decision_id: string;
     /** Whether the customer is right. */
     is_upheld: boolean;
+  };
+  /** Decides a referred application. */
+  DecideCreditApplication: {
+    /** The id of the lender's decision, for the credit record. */
+    decision_id: string;
+    /** Whether it is granted. */
+    is_granted: boolean;
+    /** The limit of a grant. */
+    limit?: Schemas["Money"];
+  };
+  /** Ends a dispute. */
+  DecideCreditDispute: {
+    /** Whether the borrower is right. */
+    is_upheld: boolean;
+    /** Why, for the line's cases and the audit log: 1 to 200 bytes. */
+    reason: string;
   };
   /** Deletes an alias. */
   DeleteAlias: Record<string, never>;
@@ -1610,6 +1986,13 @@ export interface Schemas {
   };
   /** Dismisses an objection. */
   DismissObjection: Record<string, never>;
+  /** Disputes a purchase, once and within 180 days. */
+  DisputeCreditPurchase: {
+    /** How much of it. Defaults to all that was not refunded. */
+    amount?: Schemas["Money"];
+    /** Why, for the lender: 1 to 200 bytes. */
+    reason: string;
+  };
   DownloadBillQuery: {
     /** The kind of bill */
     kind: Schemas["BillKind"];
@@ -2049,6 +2432,30 @@ export interface Schemas {
     /** Allow a stale read. By default the response reflects every write acknowledged before the request. */
     stale_ok?: boolean;
   };
+  GetPortfolioQuery: {
+    /**
+     * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+     *   although more follow.
+     */
+    limit?: bigint;
+    /** The previous page's token. Empty for the first page. The filters and the order must stay the same. */
+    cursor?: string;
+    /** Only results created at or after this log time. */
+    since?: string;
+    /** Only results created before this log time. */
+    until?: string;
+    /** Start with the oldest result instead of the newest. */
+    oldest_first?: boolean;
+  };
+  /** The sums of one page of lines. */
+  GetPortfolioResponse: {
+    /** One row for each product and currency on this page. */
+    data: Schemas["PortfolioRow"][];
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** The token of the next page. Empty on the last. An empty value is `null`. */
+    next_cursor: string | null;
+  };
   GetRepaymentQuery: {
     /** Allow a stale read. By default the response reflects every write acknowledged before the request. */
     stale_ok?: boolean;
@@ -2113,6 +2520,45 @@ export interface Schemas {
    *   - `expired`: Released on expiry.
    */
   HoldState: "unspecified" | "active" | "posted" | "voided" | "expired";
+  /** A loan that was paid out elsewhere, and is still being repaid. */
+  ImportLoan: {
+    /** The amount that was lent. */
+    amount: Schemas["Money"];
+    /**
+     * What is unpaid of the periods that were due before today. Less than their sum means that the oldest is partly paid.
+     *   If absent, it is their sum.
+     */
+    arrears_minor?: bigint;
+    /** The day of the month on which its periods end. 0 means that of `start_date`. An existing line must have the same. */
+    bill_day?: bigint;
+    /** All its periods and its price: listed, flat fee, annuity or equal principal. */
+    instalments: Schemas["InstalmentTerms"];
+    /** The loan's id in the lender's books, 1 to 64 bytes. ASCII case and the leading zeros of a number do not count. */
+    loan_id: string;
+    /** How many periods have been paid in full. */
+    paid_periods?: bigint;
+    /** Penalties that were charged and are unpaid. None is added for the days before the import. */
+    penalties_minor?: bigint;
+    /** The credit product. If the wallet has no such line, one is opened with a limit of zero. */
+    product: string;
+    /** The day of the payout, as YYYY-MM-DD. */
+    start_date: string;
+    /** Check the loan and return the result, but change nothing. */
+    validate_only?: boolean;
+  };
+  /** A loan as it was taken over. */
+  ImportedLoan: {
+    /** Whether a loan with this id was imported before. Nothing has changed then, and the figures are those of that import. */
+    already_imported: boolean;
+    /** What was unpaid of the periods due before the import, with the penalties. */
+    arrears?: Schemas["Balance"];
+    /** The due date of its last period. */
+    last_due_date: string;
+    /** Its plan: `accounts/acc_…/credit-lines/PRODUCT/plans/NUMBER`. */
+    plan: string;
+    /** The principal that was still owed. */
+    principal?: Schemas["Balance"];
+  };
   /**
    * What counts against a customer.
    *
@@ -2122,6 +2568,15 @@ export interface Schemas {
    *   - `blacklist`: A blacklisting.
    */
   IncidentKind: "unspecified" | "default" | "complaint" | "blacklist";
+  /** The operator's income in one currency across all shards, in minor units. */
+  IncomeSum: {
+    /** Fees, interest and penalties, less what is still receivable, was refunded or was written off. */
+    collected_minor: bigint;
+    /** All payouts so far. */
+    paid_out_minor: bigint;
+    /** What can be paid out now. Negative if refunds or write-offs came after a payout. */
+    payable_minor: bigint;
+  };
   /** One payment of a schedule. */
   InstalmentPeriod: {
     /** Such as `2027-02-09`. */
@@ -2188,6 +2643,17 @@ export interface Schemas {
      */
     rate_ppm?: bigint;
   };
+  /** A bill with its items. */
+  ItemizedCreditBill: {
+    /** The purchases, draws, refunds, repayments and corrections since the previous bill, oldest first. At most the last 1,000. */
+    activities: Schemas["CreditActivity"][];
+    /** The bill. */
+    bill: Schemas["CreditBill"];
+    /** Whether `ListCreditActivities` has earlier ones. */
+    has_earlier_activities: boolean;
+    /** What it is made of. The parts add up to its `total`. */
+    parts: Schemas["CreditBillPart"][];
+  };
   /**
    * The kind of posting. This enum never gains values, because released clients cannot read a statement with an unknown
    *   one. New kinds appear in `Posting.exact_kind`.
@@ -2227,9 +2693,52 @@ export interface Schemas {
     credit_account: string;
     /** The payer: an account, or an order such as `envelopes/env_…`. */
     debit_account: string;
+    /** How much of it has been reversed, if any. */
+    reversed?: Schemas["Balance"];
     /** Whether the money has arrived. */
     state: Schemas["TransferState"];
   };
+  /** What to reverse of one leg. */
+  LegReversal: {
+    /** The amount, in the leg's currency. */
+    amount: Schemas["Money"];
+    /** The leg's index in the original, from 0. */
+    leg: bigint;
+  };
+  /** Something that waits for the lender. */
+  LendingWorkItem: {
+    /** The customer's wallet. */
+    account: string;
+    /** The amount at stake, if there is one. For an overdue line it is what is past due, without the penalty that is not posted yet. */
+    amount?: Schemas["Balance"];
+    /** For an overdue line, the days since its oldest due date. */
+    days_past_due: bigint;
+    /** When the answer is due. For an overdue line it is the write-off review, 90 days after the oldest due date. */
+    deadline_time?: string;
+    /** The customer's statement, or why an application was referred. */
+    detail: string;
+    /** Whether the deadline has passed. */
+    is_late: boolean;
+    /** Its list. */
+    kind: Schemas["LendingWorkKind"];
+    /** The resource that the lender's decision names. */
+    name: string;
+    /** The credit product. Empty for an appeal. */
+    product: string;
+    /** The business date on which it began to wait. For an overdue line it is the oldest due date. */
+    since_date: string;
+  };
+  /**
+   * A work list.
+   *
+   *   - `unspecified`: Not set.
+   *   - `application`: Applications that were referred to the lender.
+   *   - `overdue`: Lines with an overdue bill.
+   *   - `dispute`: Open disputes of purchases.
+   *   - `restructuring`: Open requests for restructuring.
+   *   - `appeal`: Open appeals against incidents of a Pay Score.
+   */
+  LendingWorkKind: "unspecified" | "application" | "overdue" | "dispute" | "restructuring" | "appeal";
   ListAbnormalOrdersQuery: {
     /**
      * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
@@ -2301,6 +2810,11 @@ export interface Schemas {
     has_more: boolean;
     /** The next page's token. Empty on the last page. An empty value is `null`. */
     next_cursor: string | null;
+  };
+  /** A tenant's assets. */
+  ListAssetsResponse: {
+    /** The assets. */
+    assets: Schemas["Asset"][];
   };
   ListAuditRecordsQuery: {
     /**
@@ -2390,6 +2904,34 @@ export interface Schemas {
     /** The token of the next page. Empty on the last. An empty value is `null`. */
     next_cursor: string | null;
   };
+  ListCreditApplicationsQuery: {
+    /**
+     * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+     *   although more follow.
+     */
+    limit?: bigint;
+    /** The previous page's token. Empty for the first page. The filters and the order must stay the same. */
+    cursor?: string;
+    /** Only results created at or after this log time. */
+    since?: string;
+    /** Only results created before this log time. */
+    until?: string;
+    /** Start with the oldest result instead of the newest. */
+    oldest_first?: boolean;
+    /** Only this wallet's applications. */
+    account?: string;
+    /** Only applications in this state. */
+    state?: Schemas["CreditApplicationState"];
+  };
+  /** A page of applications. */
+  ListCreditApplicationsResponse: {
+    /** The applications. */
+    data: Schemas["CreditApplication"][];
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** The token of the next page. Empty on the last. An empty value is `null`. */
+    next_cursor: string | null;
+  };
   ListCreditBillsQuery: {
     /**
      * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
@@ -2409,6 +2951,30 @@ export interface Schemas {
   ListCreditBillsResponse: {
     /** The bills. */
     data: Schemas["CreditBill"][];
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** The token of the next page. Empty on the last. An empty value is `null`. */
+    next_cursor: string | null;
+  };
+  ListCreditCasesQuery: {
+    /**
+     * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+     *   although more follow.
+     */
+    limit?: bigint;
+    /** The previous page's token. Empty for the first page. The filters and the order must stay the same. */
+    cursor?: string;
+    /** Only results created at or after this log time. */
+    since?: string;
+    /** Only results created before this log time. */
+    until?: string;
+    /** Start with the oldest result instead of the newest. */
+    oldest_first?: boolean;
+  };
+  /** A page of cases. */
+  ListCreditCasesResponse: {
+    /** The cases. */
+    data: Schemas["CreditCase"][];
     /** Whether another page follows. */
     has_more: boolean;
     /** The token of the next page. Empty on the last. An empty value is `null`. */
@@ -2539,6 +3105,39 @@ export interface Schemas {
     has_more: boolean;
     /** Token for the next page; empty on the last page. An empty value is `null`. */
     next_cursor: string | null;
+  };
+  ListLendingWorkQuery: {
+    /**
+     * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+     *   although more follow.
+     */
+    limit?: bigint;
+    /** The previous page's token. Empty for the first page. The filters and the order must stay the same. */
+    cursor?: string;
+    /** Only results created at or after this log time. */
+    since?: string;
+    /** Only results created before this log time. */
+    until?: string;
+    /** Start with the oldest result instead of the newest. */
+    oldest_first?: boolean;
+    /** The list. */
+    kind: Schemas["LendingWorkKind"];
+    /** For overdue lines: only those that are at least this many days overdue. */
+    min_days_past_due?: bigint;
+  };
+  /** A page of a work list. */
+  ListLendingWorkResponse: {
+    /** The items that are still open. */
+    data: Schemas["LendingWorkItem"][];
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** The token of the next page. Empty on the last. An empty value is `null`. */
+    next_cursor: string | null;
+  };
+  /** A tenant's overdraft caps. */
+  ListOverdraftCapsResponse: {
+    /** The caps. */
+    caps: Schemas["OverdraftCap"][];
   };
   ListPostingsQuery: {
     /** Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. */
@@ -2755,6 +3354,36 @@ export interface Schemas {
     /** With `oldest_first`, a `cursor` that even the last page has. It leads to the events that happen later. */
     resume_token?: string;
   };
+  ListTransactionsQuery: {
+    /**
+     * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
+     *   although more follow.
+     */
+    limit?: bigint;
+    /** The previous page's token. Empty for the first page. The filters and the order must stay the same. */
+    cursor?: string;
+    /** Only results created at or after this log time. */
+    since?: string;
+    /** Only results created before this log time. */
+    until?: string;
+    /** Start with the oldest result instead of the newest. */
+    oldest_first?: boolean;
+    /** Only transactions in this state. */
+    state?: Schemas["TransactionState"];
+    /** Only transactions with this metadata pair. At most one. */
+    metadata?: {
+      [key: string]: string;
+    };
+  };
+  /** A page of transactions. */
+  ListTransactionsResponse: {
+    /** The transactions. */
+    data: Schemas["Transaction"][];
+    /** Whether another page follows. */
+    has_more: boolean;
+    /** The token for the next page. Empty on the last page. An empty value is `null`. */
+    next_cursor: string | null;
+  };
   ListTransfersQuery: {
     /**
      * Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. A page can be short, or empty,
@@ -2793,6 +3422,16 @@ export interface Schemas {
     /** The previous page's `next_cursor`; empty for the first page. */
     cursor?: string;
   };
+  ListValuePostingsQuery: {
+    /** Maximum number of results. 0 means 100; values above 1,000 are treated as 1,000. */
+    limit?: bigint;
+    /** The previous page's `next_cursor`, for the same account. Empty for the newest page. */
+    cursor?: string;
+    /** Only postings that count on this day or later. */
+    from?: string;
+    /** Only postings that count on this day or earlier. */
+    to?: string;
+  };
   LookupOutcomeQuery: {
     /**
      * The resource that the request acted on (see `Operation`): `accounts/acc_…`, `holds/hold_…`, `envelopes/env_…`,
@@ -2803,6 +3442,11 @@ export interface Schemas {
     operation: Schemas["Operation"];
     /** The request's idempotency key. */
     idempotency_key: string;
+  };
+  /** A merchant's own fee rate. */
+  MerchantFee: {
+    /** The rate in parts per million. Absent if the rate of the `charges` table applies. */
+    fee_ppm?: bigint;
   };
   /** Lowers the total of a service order. */
   ModifyServiceOrder: {
@@ -2849,6 +3493,8 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
+    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3. */
+    value_date?: string;
   };
   /** One repayment of a new plan. */
   NewPlanEntry: {
@@ -2921,7 +3567,7 @@ export interface Schemas {
      *   Cannot be combined with `account`.
      */
     buckets?: bigint | null;
-    /** ISO 4217 currency code in upper case. Cannot be changed later. */
+    /** ISO 4217 currency code in upper case, or a tenant's own asset, such as `PTS/0`. Cannot be changed later. */
     currency_code: string;
     is_protected?: boolean | null;
     /** Defaults to `wallet`. */
@@ -2954,7 +3600,7 @@ export interface Schemas {
   /**
    * The kinds of account that a caller can open.
    */
-  OpenKind: "wallet";
+  OpenKind: "wallet" | "overdraft" | "external";
   /** Opens a score. */
   OpenScore: {
     /** `YYYY-MM-DD`, from 1900 to today. */
@@ -3001,6 +3647,13 @@ export interface Schemas {
   Outcomes: {
     /** One outcome per request, in request order. */
     outcomes: Schemas["Outcome"][];
+  };
+  /** A tenant's overdraft cap in one currency. */
+  OverdraftCap: {
+    /** The most that the limits may add up to. */
+    cap: Schemas["Balance"];
+    /** The sum of the limits. A limit that was just lowered may still count at its old value. */
+    used: Schemas["Balance"];
   };
   /**
    * How much of the bill autopay repays.
@@ -3051,6 +3704,20 @@ export interface Schemas {
      *   applies. Use `Customers/Pay` for payments that a customer initiates.
      */
     payer_account: string;
+  };
+  /** Repays everything. */
+  PayOffCredit: {
+    /** A bound card to pay from. Defaults to the wallet. */
+    card?: string;
+    /** The quoted price. A higher one is refused. */
+    quoted?: Schemas["Money"];
+  };
+  /** Pays out income. */
+  PayOutIncome: {
+    /** The amount. */
+    amount: Schemas["Money"];
+    /** The account that is paid, of any tenant: `accounts/acc_…`. */
+    credit_account: string;
   };
   /** Pays a service order. */
   PayServiceOrder: {
@@ -3156,6 +3823,53 @@ export interface Schemas {
    *   - `declined`: A bank declined its repayment.
    */
   PlanEntryState: "unspecified" | "scheduled" | "under_way" | "repaid" | "missed" | "declined";
+  /** Sums over the lines of one product, in minor units. Interest that has accrued but is not posted yet is left out. */
+  PortfolioRow: {
+    /** ISO 4217 currency code. */
+    currency_code: string;
+    /** The outstanding amount of lines without an overdue bill. */
+    current_minor: bigint;
+    /** The same within 30 days, including the first 7. */
+    due_in_30_days_minor: bigint;
+    /** What is not overdue and falls due within 7 days: bills, the open cycle, and instalments with their charges. */
+    due_in_7_days_minor: bigint;
+    /** The same within 90 days, including the first 30. */
+    due_in_90_days_minor: bigint;
+    /** The same for the borrowers' fees. */
+    fee_income_minor: bigint;
+    /** The receivable of fees and penalties. */
+    fees_minor: bigint;
+    /** Interest charged since feature level 3, less what was waived. */
+    interest_income_minor: bigint;
+    /** The interest receivable. */
+    interest_minor: bigint;
+    /** The number of lines, closed ones included. */
+    lines: bigint;
+    /** The number of lines with an overdue bill. */
+    lines_overdue: bigint;
+    /** The number of lines with receivables. */
+    lines_with_debt: bigint;
+    /** The three receivables together. The five ageing buckets add up to it. */
+    outstanding_minor: bigint;
+    /** The outstanding amount of lines whose oldest bill is 1 to 30 days overdue. */
+    overdue_1_to_30_minor: bigint;
+    /** The same for 31 to 60 days. */
+    overdue_31_to_60_minor: bigint;
+    /** The same for 61 to 90 days. */
+    overdue_61_to_90_minor: bigint;
+    /** The same for more than 90 days. */
+    overdue_over_90_minor: bigint;
+    /** The unpaid rest of overdue bills. */
+    past_due_minor: bigint;
+    /** The same for penalties and late fees. */
+    penalty_income_minor: bigint;
+    /** The principal receivable. */
+    principal_minor: bigint;
+    /** The product's name. */
+    product: string;
+    /** What was written off or given up, less what was recovered. */
+    written_off_minor: bigint;
+  };
   /**
    * How the payer chose the repayment amount. It is not verified, because the bill may have changed since the payer saw
    *   it.
@@ -3182,6 +3896,8 @@ export interface Schemas {
     /** The amount, 1 to 10^15 minor units of the hold's currency. Defaults to the remaining amount. */
     units_minor?: bigint | null;
   };
+  /** Names a held transaction to post. */
+  PostTransaction: Record<string, never>;
   /** The outcome of a request that the ledger applied. */
   Posted: {
     /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
@@ -3195,13 +3911,19 @@ export interface Schemas {
     /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
     credit_activity?: Schemas["CreditActivity"];
     /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
+    credit_application?: Schemas["CreditApplication"];
+    /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
     credit_line?: Schemas["CreditLine"];
     /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
     credit_plan?: Schemas["CreditPlan"];
     /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
+    day_balances?: Schemas["DayBalances"];
+    /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
     envelope?: Schemas["Envelope"];
     /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
     hold?: Schemas["Hold"];
+    /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
+    itemized_credit_bill?: Schemas["ItemizedCreditBill"];
     /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
     offer?: Schemas["Offer"];
     /** When it was posted, in log time. */
@@ -3228,6 +3950,8 @@ export interface Schemas {
      *   `LookupOutcome`; use `GetEnvelope` to read shares later.
      */
     share_minor?: bigint;
+    /** The created resource, if it has this type. Absent in batches and outcome lookups, and if it could not be read in time. */
+    transaction?: Schemas["Transaction"];
     /** The request's position in the log, which is also the transfer's name if it moved money: `transfers/tr_…`. */
     transfer: string;
   };
@@ -3272,6 +3996,10 @@ export interface Schemas {
     side: Schemas["Side"];
     /** The transfer: `transfers/tr_…`. Payer and payee see the same name, even across shards. */
     transfer: string;
+    /** The account's balance by value date after this posting. Set only by `ListValuePostings`. */
+    value_balance?: Schemas["Balance"];
+    /** The day on which it counts, as `YYYY-MM-DD`. `ListValuePostings` always sets it, and `ListPostings` if the request gave one. */
+    value_date?: string;
   };
   /**
    * The authority behind a freeze. Each can lift only its own freeze.
@@ -3341,8 +4069,9 @@ export interface Schemas {
    *   - `settle`: `plan`.
    *   - `prepay`: `plan`, `amount_minor` and `lower_payment`.
    *   - `restructure`: Instalments, and `amount_minor` for a waiver.
+   *   - `pay_off`: Nothing else.
    */
-  QuotedOperation: "unspecified" | "pay" | "draw" | "repay" | "convert" | "settle" | "prepay" | "restructure";
+  QuotedOperation: "unspecified" | "pay" | "draw" | "repay" | "convert" | "settle" | "prepay" | "restructure" | "pay_off";
   /** Records a complaint. */
   RecordComplaint: {
     /** The complaint's id in the tenant's systems. */
@@ -3411,6 +4140,18 @@ export interface Schemas {
     reason?: string;
     /** The amount, in minor units of the charge's currency. */
     units_minor?: bigint;
+  };
+  /** Refunds a purchase out of the account that it paid, within 365 days. */
+  RefundCreditPurchase: {
+    /** The amount. Defaults to all that was not refunded. */
+    amount?: Schemas["Money"];
+    /** The transfer that paid it, `transfers/tr_…`, or its activity. A purchase from before feature level 3 may need the activity. */
+    transfer: string;
+  };
+  /** Refuses to restructure. */
+  RefuseCreditRestructuring: {
+    /** Why, for the line's cases and the audit log: 1 to 200 bytes. */
+    reason: string;
   };
   /** A final rejection by the ledger. */
   Rejected: {
@@ -3593,6 +4334,15 @@ export interface Schemas {
     /** The body of `POST /v1/holds/{id}:void`. */
     void_hold?: Schemas["VoidHold"] | null;
   };
+  /** Asks for restructuring. */
+  RequestCreditRestructuring: {
+    /** The payment password, as consent to exactly this request. A protected wallet needs it. */
+    password?: string;
+    /** The monthly periods that the borrower proposes. */
+    periods: bigint;
+    /** Why, for the lender: 1 to 200 bytes. */
+    reason: string;
+  };
   /** A rate limit. */
   RequestRate: {
     /** The maximum burst size, at least 1. */
@@ -3639,10 +4389,27 @@ export interface Schemas {
     /** The amount to return. */
     amount: Schemas["Money"];
   };
+  /** Says what to reverse of a transaction. With neither `amount` nor `legs`, it is all that is left. */
+  ReverseTransaction: {
+    /** An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer. */
+    amount?: Schemas["Money"];
+    /** Amounts to take from single legs. */
+    legs?: Schemas["LegReversal"][];
+    /** A text for every payer and payee, at most 256 bytes. */
+    memo?: string;
+    /** Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them. */
+    metadata?: {
+      [key: string]: string;
+    };
+    /** The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today. */
+    value_date?: string;
+  };
   /** Reverses a transfer in full. A transfer can be reversed only once, regardless of idempotency key. */
   ReverseTransfer: {
     /** An account that the transfer credited. Optional from feature level 2 on. */
     credit_account?: string;
+    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3. */
+    value_date?: string;
   };
   /** Takes up an appeal. */
   ReviewAppeal: Record<string, never>;
@@ -4211,6 +4978,15 @@ export interface Schemas {
     /** The new limit. To stop all lending, freeze or close the line. */
     limit: Schemas["Money"];
   };
+  /** Changes one term of a line. Set either `daily_interest_ppm` or `bill_day`. */
+  SetCreditTerms: {
+    /** The billing day. It applies once no plan has periods to bill, and never brings a bill forward. */
+    bill_day?: bigint;
+    /** The daily interest, in parts per million. Existing debt keeps its rate. A rate above the cost cap is refused. */
+    daily_interest_ppm?: bigint;
+    /** Why, for the line's cases and the audit log: 1 to 200 bytes. */
+    reason: string;
+  };
   /** Sets the dormancy timer. */
   SetDormancy: {
     /** Days without a change to the wallet that lead to a notice. The default is 365. */
@@ -4274,12 +5050,33 @@ export interface Schemas {
      */
     day_max_minor?: bigint;
   };
+  /** Sets or removes a merchant's own fee rate. */
+  SetMerchantFee: {
+    /** The rate in parts per million, 0 to 1,000,000. Send this or `remove`. */
+    fee_ppm?: bigint;
+    /** Return to the rate of the `charges` table. */
+    remove?: boolean;
+  };
   /** Changes a node's condition. */
   SetNodeCondition: {
     /** Its new condition. */
     condition: Schemas["NodeCondition"];
     /** The node. */
     node_id: bigint;
+  };
+  /** Sets a tenant's overdraft cap. */
+  SetOverdraftCap: {
+    /** The cap: 0 to 10^15 minor units, and at least what is in use. */
+    cap_minor: bigint;
+    /** ISO 4217 currency code in upper case. An asset needs no cap. */
+    currency_code: string;
+    /** The tenant. 0 is the operator. */
+    tenant: bigint;
+  };
+  /** Sets an account's overdraft limit. */
+  SetOverdraftLimit: {
+    /** The limit: 0 to 10^15 minor units of the account's currency. */
+    limit_minor: bigint;
   };
   /** Sets a payment password. */
   SetPassword: {
@@ -4374,6 +5171,13 @@ export interface Schemas {
    *   - `directed`: A fixed amount for each named receiver.
    */
   Split: "even" | "lucky" | "directed";
+  /** A payee's part of a split. */
+  SplitShare: {
+    /** The payee: `accounts/acc_…`. */
+    credit_account: string;
+    /** A decimal above 0 with up to 6 places, such as `"2.5"`. */
+    percent: string;
+  };
   /** An authorization for repeated payments. */
   StandingAuthorization: {
     /** The `ledger_account` of the line, if credit pays. */
@@ -4456,6 +5260,8 @@ export interface Schemas {
     account: string;
     /** The balance at the end of the period. */
     closing: Schemas["Balance"];
+    /** What the account's credit lines did. A purchase on credit does not pass through the account. */
+    credit?: Schemas["CreditTotal"][];
     /** One line for each kind and side that occurred. */
     lines: Schemas["SummaryLine"][];
     /** The balance at the start of the period. */
@@ -4581,6 +5387,95 @@ export interface Schemas {
     /** The amount, at most 50,000.00. */
     amount: Schemas["Money"];
   };
+  /** A transaction and what became of it. */
+  Transaction: {
+    /** The log time of its request. */
+    create_time?: string;
+    /** The log time at which it was posted, was voided or expired. */
+    end_time?: string;
+    /** When it expires unless it is posted or voided, if it was created as held. */
+    expire_time?: string;
+    /** Its legs, in order. */
+    legs: Schemas["TransactionLegDetails"][];
+    /** The memo of the request. */
+    memo?: string;
+    /** The metadata of the request. */
+    metadata?: {
+      [key: string]: string;
+    };
+    /** The transaction: `transactions/tr_…`. Statements and events name its postings `transfers/tr_…`, with the same id. */
+    name: string;
+    /** The latest 100 transactions that reverse it, newest first. */
+    reversals?: string[];
+    /** The transaction or transfer that it reverses, as `transfers/tr_…`. */
+    reverses?: string;
+    /** Its state. */
+    state: Schemas["TransactionState"];
+    /** The value date of the request, as `YYYY-MM-DD`, if it gave one. */
+    value_date?: string;
+  };
+  /** Two legs: the payer pays one liquidity account, and another pays the payee in a second currency. */
+  TransactionExchange: {
+    /** What the payer pays. */
+    amount: Schemas["Money"];
+    /** The payee: `accounts/acc_…`. */
+    credit_account: string;
+    /** The payer: `accounts/acc_…`. */
+    debit_account: string;
+    /**
+     * Whole units of the target currency for one whole unit of the payer's: a decimal above 0 with up to 12 places, such as
+     *   `"0.1385"`. The payee's amount is rounded down.
+     */
+    rate: string;
+    /** The account that receives the payer's currency. */
+    source_liquidity_account: string;
+    /** The payee's currency, such as `USD`. */
+    target_currency: string;
+    /** The account that pays the target currency. */
+    target_liquidity_account: string;
+  };
+  /** One debit and one credit. */
+  TransactionLeg: {
+    /** The amount. Both accounts must have its currency. */
+    amount: Schemas["Money"];
+    /** The payee: `accounts/acc_…`. */
+    credit_account: string;
+    /** The payer, an account of the tenant: `accounts/acc_…`. */
+    debit_account: string;
+  };
+  /** One leg of a transaction. */
+  TransactionLegDetails: {
+    /** The amount. */
+    amount?: Schemas["Balance"];
+    /** The payee. */
+    credit_account: string;
+    /** The payer. */
+    debit_account: string;
+    /** How much of it has been reversed, if any. */
+    reversed?: Schemas["Balance"];
+  };
+  /**
+   * One leg for each share. Shares are rounded down, and the units that are left go to the largest remainders, the first among
+   *   equal ones. A share that comes to nothing has no leg.
+   */
+  TransactionSplit: {
+    /** The amount to divide. */
+    amount: Schemas["Money"];
+    /** The payer: `accounts/acc_…`. */
+    debit_account: string;
+    /** The shares. Their percentages must add up to 100. */
+    shares: Schemas["SplitShare"][];
+  };
+  /**
+   * The state of a transaction. A reversal does not change it.
+   *
+   *   - `unspecified`: Not set.
+   *   - `held`: Its debits are held.
+   *   - `posted`: Its legs are posted.
+   *   - `voided`: It was held, and then released.
+   *   - `expired`: It was held until its time ran out.
+   */
+  TransactionState: "unspecified" | "held" | "posted" | "voided" | "expired";
   /** Moves money from one account to another. */
   Transfer: {
     /** The amount. Both accounts must have this currency. */
@@ -4600,6 +5495,8 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
+    /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. Needs feature level 3. */
+    value_date?: string;
   };
   /** A transfer and what became of it. */
   TransferDetails: {
@@ -4621,12 +5518,16 @@ export interface Schemas {
     name: string;
     /** The name by which to read the tenant's credit line or closure that a leg shows only by an id. Set only by `GetTransfer`. */
     order_resource?: string;
-    /** The transfer that reversed this one, if any. */
+    /** The latest 100 transactions that reverse it, whole or in part, newest first: `transactions/tr_…`. */
+    reversals?: string[];
+    /** The transfer that reversed this one in full, or reversed the last of it. */
     reversed_by?: string;
     /** The transfer that this one reverses, if any. */
     reverses?: string;
     /** Pending if any leg is; otherwise returned if any leg is; otherwise posted. */
     state: Schemas["TransferState"];
+    /** The value date of the request, as `YYYY-MM-DD`, if it gave one. */
+    value_date?: string;
   };
   /** One debit and one credit. */
   TransferLeg: {
@@ -4710,6 +5611,8 @@ export interface Schemas {
   };
   /** Releases the remaining amount of a hold. Has no fields. */
   VoidHold: Record<string, never>;
+  /** Names a held transaction to release. */
+  VoidTransaction: Record<string, never>;
   /** Waives a service's gates. */
   WaiveServiceGates: {
     /** The new stage: sandbox, gray or live. A service that goes live without a circuit breaker gets the default one. */
@@ -4765,8 +5668,10 @@ export interface Schemas {
      *     carries any opening balance. Every other posting is `debited` or `credited`, with its transfer as the
      *     subject.
      *   - `account`, when protection is switched: `protected`, `unprotected`.
+     *   - `account`, with the new overdraft limit as the amount: `limit_set`.
      *   - `authorization`: `created`, `used`, `revoked`.
      *   - `hold`, to the payer: `placed`, `posted`, `released`, `expired`, `extended`.
+     *   - `transaction`, to the first payer of one that is held: `held`, `posted`, `voided`, `expired`.
      *   - `charge`, to the merchant: `created`, `paid`, `closed`, `refunded`, `shared`, `share_returned`, `settled`.
      *   - `repayment`, `withdrawal`, `top_up`, `card_refund`, `payment`: `funding`, `not_funded`, `under_way`, `done`,
      *     `refunded`. A `payment` can also be `paying`. A repayment that is created unpaid begins with `created`.
@@ -4778,6 +5683,7 @@ export interface Schemas {
      *   - `credit_line`: `opened`, `limit_set`, `autopay_set`, `suspended`, `frozen`, `reactivated`, `accelerated`,
      *     `written_off`, `closed_with_debt`, `closed`. The line is the subject of every `credit_` event.
      *   - `credit_bill`: `issued`, `due_soon`, `autopay_missed`, `overdue`, and its final state. `credit_plan`: its final state.
+     *   - `credit_case`: the kind of a `CreditCase`, such as `dispute_upheld`. `credit_correction`: `done`.
      *   - `credit_purchase`, `credit_draw`, `credit_cancellation`, `credit_refund`, `credit_repayment`,
      *     `credit_conversion`: `done`, `failed`. A repayment can also be `bounced`.
      *   - `customer`, with the account as the subject: `changed`, `password_changed`, `password_locked`.
