@@ -140,7 +140,13 @@ impl NewReversal {
     }
 
     fn request(&self, name: String, key: &str) -> v1::ReverseTransactionRequest {
-        v1::ReverseTransactionRequest { idempotency_key: key.to_owned(), name, ..self.0.clone() }
+        let rest = self.0.amount.is_none() && self.0.legs.is_empty();
+        v1::ReverseTransactionRequest {
+            idempotency_key: key.to_owned(),
+            name,
+            rest,
+            ..self.0.clone()
+        }
     }
 }
 
@@ -263,6 +269,7 @@ impl Client {
                 name,
                 amount,
                 legs,
+                rest,
                 memo,
                 metadata,
                 value_date,
@@ -272,6 +279,7 @@ impl Client {
                 name,
                 amount,
                 legs,
+                rest,
                 memo,
                 metadata,
                 value_date,

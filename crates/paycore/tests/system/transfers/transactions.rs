@@ -83,7 +83,10 @@ fn split_and_reverse(http: &Http<'_>, buyer: &str, seller: &str, fees: &str) {
         reverse("more", json!({"legs": [{"leg": 1, "amount": cny(16)}]}))["code"],
         "REVERSAL_EXCEEDED"
     );
-    let rest = reverse("rest", json!({}));
+    for unclear in [json!({"legs": []}), json!({"rest": true, "amount": cny(1)})] {
+        assert_eq!(reverse("unclear", unclear)["code"], "INVALID_FIELD");
+    }
+    let rest = reverse("rest", json!({"rest": true}));
     assert_eq!(http.get(made["transfer"].as_str().unwrap())["reversed_by"], rest["transfer"]);
     assert_eq!(http.names("transactions?metadata[order]=7"), [json!(name)]);
     let all = [&rest, &refund, &made];
@@ -101,7 +104,7 @@ fn hold_and_end(http: &Http<'_>, buyer: &str, seller: &str) {
         let name = hold(3_600_000, verb);
         assert_eq!(http.names("transactions?state=held"), [json!(name)]);
         assert_eq!(
-            http.post(&format!("{name}:reverse"), "early", &json!({})).1["code"],
+            http.post(&format!("{name}:reverse"), "early", &json!({"rest": true})).1["code"],
             "NOT_REVERSIBLE"
         );
         assert_eq!(

@@ -30,11 +30,12 @@ impl From<v1::CreateTransferReversalRequest> for v1::ReverseTransactionRequest {
             name,
             amount,
             legs,
+            rest,
             memo,
             metadata,
             value_date,
         } = request;
-        Self { idempotency_key, name, amount, legs, memo, metadata, value_date }
+        Self { idempotency_key, name, amount, legs, rest, memo, metadata, value_date }
     }
 }
 
@@ -79,7 +80,12 @@ impl ReversalRequest {
 
     fn portion(&self, fields: &mut Fields<'_>, legs: &[TransactionLeg]) -> Option<Portion> {
         let (field, why) = match (&self.request.amount, self.request.legs.as_slice()) {
-            (None, []) => return Some(Portion::Rest),
+            (None, []) if self.request.rest => return Some(Portion::Rest),
+            // An empty selection of legs must not refund everything.
+            (None, []) => ("legs", "is empty; name a leg, an `amount`, or set `rest`".to_owned()),
+            _ if self.request.rest => {
+                ("rest", "cannot be combined with `amount` or `legs`; omit one of them".to_owned())
+            }
             (None, chosen) if chosen.len() > LEGS_MAX => {
                 ("legs", invalid::list(chosen.len(), LEGS_MAX))
             }
