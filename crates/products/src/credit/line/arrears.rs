@@ -160,6 +160,9 @@ impl Outcome {
         self.post_accrued();
         let lost: Receivables = self.line.debts.take_all(|_| true).into_iter().collect();
         self.post_paid(Account::Expense, lost);
+        if self.line.is_level_3() {
+            self.line.servicing_mut().charged_off = lost;
+        }
         self.line.written_off = self.line.written_off.saturating_add(lost.total());
         for bill in self.line.bills.drain(..) {
             self.records.push(Record::BillEnded(bill.number, BillEnd::WrittenOff));

@@ -7,12 +7,26 @@ use ledger::Rejection;
 
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::within;
-use super::{Account, Line, Mark, Outcome, Receivables, sum};
+use super::{Account, CaseKind, Event, Line, Mark, Outcome, Receivables, Record, share, sum};
 
 impl Line {
     /// Posted and written-off debt.
     fn claim(&self) -> u64 {
         self.receivables().total().saturating_add(self.written_off)
+    }
+
+    /// Gives up the written-off charges on written-off principal that a dispute has cancelled.
+    pub(super) fn drop_written_off_charges(&mut self, cancelled: u64) {
+        let parts = &mut self.servicing_mut().charged_off;
+        let principal = cancelled.min(parts.principal);
+        let [interest, fees] =
+            [parts.interest, parts.fees].map(|it| share(it, principal, parts.principal));
+        *parts = Receivables {
+            principal: parts.principal.saturating_sub(principal),
+            interest: parts.interest.saturating_sub(interest),
+            fees: parts.fees.saturating_sub(fees),
+        };
+        self.written_off = self.written_off.saturating_sub(sum([interest, fees]));
     }
 
     fn note_waived(&mut self, taken: &[(Item, u64)]) {
@@ -92,13 +106,28 @@ impl Outcome {
     pub(super) fn write_off_fraud(&mut self) -> Result<u64, Rejection> {
         self.post_accrued();
         check_amount(1, self.line.claim())?;
+        self.line.servicing_mut().is_fraud = true;
         Ok(self.give_up_all_but(0, Mark::Fraud))
+    }
+
+    /// A bounce or a late capture is no claim on the victim, and no arrears.
+    pub(super) fn repeat_fraud_write_off(&mut self) {
+        if self.line.servicing().is_fraud
+            && self.line.claim() > 0
+            && let Ok(amount) = self.write_off_fraud()
+        {
+            self.events.retain(|event| !matches!(event, Event::Overdue(..)));
+            self.records
+                .retain(|it| !matches!(it, Record::Credit(Mark::Overdue(..) | Mark::Bounced(_))));
+            self.note_case(CaseKind::Fraud, amount, "");
+        }
     }
 
     fn give_up_all_but(&mut self, kept: u64, mark: fn(u64) -> Mark) -> u64 {
         let forgiven = self.line.claim().saturating_sub(kept);
         self.charge_off();
         self.line.written_off = kept;
+        self.line.servicing_mut().charged_off = Receivables::default();
         self.line.forgive(forgiven);
         self.mark(mark(forgiven));
         self.close();

@@ -199,6 +199,16 @@ impl Line {
         }
     }
 
+    /// Lowers the dispute of a purchase by its refund, and ends it at zero. Returns it as it was.
+    pub(super) fn lower_dispute(&mut self, refunder: u128, refund: u64) -> Option<Dispute> {
+        let disputes = &mut self.servicing_mut().disputes;
+        let open = disputes.iter_mut().find(|open| open.refunder == refunder)?;
+        let before = open.clone();
+        open.amount = open.amount.saturating_sub(refund);
+        disputes.retain(|open| open.amount > 0);
+        Some(before)
+    }
+
     fn take_dispute(&mut self, purchase: TransferId) -> Result<Dispute, Rejection> {
         let disputes = &mut self.servicing_mut().disputes;
         let found = disputes.iter().position(|open| open.purchase == purchase);
@@ -239,10 +249,9 @@ impl Outcome {
     pub(super) fn uphold(&mut self, purchase: TransferId) -> Result<u64, Rejection> {
         let dispute = self.line.take_dispute(purchase)?;
         let Dispute { amount, refunder, plan, .. } = dispute;
-        let mut rest = amount;
-        self.cancel_withheld(&dispute, &mut rest);
-        self.close_in_borrowers_favour(&dispute);
-        self.return_purchase(refunder, rest, plan)?;
+        let written_off = self.line.written_off;
+        self.return_purchase(refunder, amount, plan, Some(&dispute))?;
+        self.line.drop_written_off_charges(written_off.saturating_sub(self.line.written_off));
         // The lender stands in for the merchant.
         for entry in self.entries.iter_mut().filter(|entry| entry.debit == Account::Merchant) {
             entry.debit = Account::Expense;
@@ -253,29 +262,18 @@ impl Outcome {
         Ok(amount)
     }
 
-    /// Lowers the dispute of a purchase by its refund, and spends the refund on what was withheld.
-    pub(super) fn refund_disputed(&mut self, refunder: u128, money: &mut u64) {
-        let mut disputes = self.line.servicing_mut().disputes.iter_mut();
-        let Some(open) = disputes.find(|open| open.refunder == refunder) else { return };
-        let dispute = open.clone();
-        open.amount = open.amount.saturating_sub(*money);
-        let is_over = open.amount == 0;
-        self.cancel_withheld(&dispute, money);
-        if is_over && self.line.take_dispute(dispute.purchase).is_ok() {
-            self.close_in_borrowers_favour(&dispute);
-            self.note_case(CaseKind::Refunded(dispute.purchase), dispute.amount, "");
-        }
-    }
-
-    fn cancel_withheld(&mut self, dispute: &Dispute, money: &mut u64) {
+    pub(super) fn cancel_withheld(&mut self, dispute: &Dispute, money: &mut u64) {
         let is_withheld = |item: Item| item.bill == dispute.place && item.kind.is_principal();
         let taken = self.line.debts.take(money, is_withheld);
         self.post_paid(Account::Merchant, taken.into_iter().collect());
     }
 
-    /// Waives the withheld charges, except those of other purchases' plans.
-    fn close_in_borrowers_favour(&mut self, dispute: &Dispute) {
-        let is_own = |item: Item| item.plan.is_none() || item.plan == dispute.plan;
+    /// Waives the withheld charges, except those of plans that other purchases began with.
+    pub(super) fn close_in_borrowers_favour(&mut self, dispute: &Dispute) {
+        let converted = self.line.level_3.converted.clone();
+        let is_own = |item: Item| {
+            item.plan.is_none_or(|plan| Some(plan) == dispute.plan || converted.contains(&plan))
+        };
         let charges = self.line.debts.take_all(|item| {
             item.bill == dispute.place && !item.kind.is_principal() && is_own(item)
         });

@@ -16,7 +16,7 @@ use bincode::{Decode, Encode};
 use ledger::Rejection;
 
 use super::debts::FUTURE;
-use super::disputes::{Bought, DISPUTE_DAYS};
+use super::disputes::{Bought, DISPUTE_DAYS, Dispute};
 use super::{Account, CaseKind, Line, Outcome};
 use crate::BusinessDate;
 use crate::merchant::REFUND_DAYS;
@@ -159,9 +159,13 @@ impl Line {
         let repaid =
             next.line.servicing_mut().forgiveness.note_refund(refunder, amount, self.today);
         next.post(Account::Merchant, Account::Expense, repaid);
-        let mut rest = amount.saturating_sub(repaid);
-        next.refund_disputed(refunder, &mut rest);
-        let reclaimed = next.return_purchase(refunder, rest, plan)?.saturating_add(repaid);
+        let rest = amount.saturating_sub(repaid);
+        let dispute = next.line.lower_dispute(refunder, rest);
+        let reclaimed =
+            next.return_purchase(refunder, rest, plan, dispute.as_ref())?.saturating_add(repaid);
+        if let Some(ended) = dispute.filter(|it| it.amount <= rest) {
+            next.note_case(CaseKind::Refunded(ended.purchase), ended.amount, "");
+        }
         if reclaimed > 0 {
             next.note_case(CaseKind::Reclaimed, reclaimed, "");
         }
@@ -171,19 +175,30 @@ impl Line {
 
 impl Outcome {
     /// Refunds an amount, less what was forgiven of it. Returns that part.
+    ///
+    /// The lender comes before the dispute, which may withhold other purchases in place of this one.
     pub(super) fn return_purchase(
         &mut self,
         refunder: u128,
         amount: u64,
         plan: Option<u32>,
+        dispute: Option<&Dispute>,
     ) -> Result<u64, Rejection> {
         // What is left of the purchase's own plan was not forgiven.
         let own = self.line.debts.sum(|item| item.bill == FUTURE && item.plan == plan);
         let (rest, owed) = (amount.saturating_sub(own), self.line.payable_purchases());
         let reclaimed = self.line.servicing_mut().forgiveness.reclaim(refunder, rest, owed);
         self.post(Account::Merchant, Account::Expense, reclaimed);
-        if amount > reclaimed {
-            self.refund(amount.saturating_sub(reclaimed), plan)?;
+        let mut spare = rest.saturating_sub(reclaimed);
+        if let Some(dispute) = dispute {
+            self.cancel_withheld(dispute, &mut spare);
+            if dispute.amount <= amount {
+                self.close_in_borrowers_favour(dispute);
+            }
+        }
+        let left = spare.saturating_add(own.min(amount));
+        if left > 0 {
+            self.refund(left, plan)?;
         }
         Ok(reclaimed)
     }

@@ -36,7 +36,7 @@ impl Line {
     }
 
     pub(super) fn note_conversion(&mut self, plan: u32, financed: Financed) {
-        if self.is_level_3() && matches!(financed, Financed::Unbilled(_) | Financed::Bill) {
+        if self.is_level_3() && !matches!(financed, Financed::New(..)) {
             self.level_3.converted.retain(|number| self.plans.contains_key(number));
             self.level_3.converted.push(plan);
         }

@@ -11,7 +11,7 @@ use super::disputes::Dispute;
 use super::forgiveness::Forgiveness;
 use super::repricing::Repricing;
 use super::restructuring::RestructuringRequest;
-use super::{Line, Outcome, Record};
+use super::{Line, Outcome, Receivables, Record};
 
 /// Maximum bytes of a reason. Those of open cases are part of the line's state.
 pub const REASON_BYTES_MAX: usize = 200;
@@ -26,6 +26,10 @@ pub(super) struct Servicing {
     pub(super) repricing: Repricing,
     /// The charges of each open plan that the lender gave up. A settlement must not give them back.
     pub(super) waived: BTreeMap<u32, u64>,
+    /// What the written-off debt was made of, less upheld disputes.
+    pub(super) charged_off: Receivables,
+    /// Whether the line was closed for fraud. Debt that comes back is then written off too.
+    pub(super) is_fraud: bool,
 }
 
 /// A lender's correction or answer. Amounts are minor units.
@@ -120,8 +124,11 @@ impl Line {
 
     /// A reopened line still gets the refunds of its earlier purchases.
     pub(super) fn keep_cases_of(&mut self, closed: &Self) {
-        *self.servicing_mut() =
-            Servicing { repricing: Repricing::default(), ..closed.servicing().clone() };
+        *self.servicing_mut() = Servicing {
+            repricing: Repricing::default(),
+            is_fraud: false,
+            ..closed.servicing().clone()
+        };
         if !closed.is_level_3() {
             self.note_unknown_refunds(Some(closed.today));
         }
@@ -177,6 +184,7 @@ impl Outcome {
         if *self.line.servicing() == Servicing::default() && self.line.disputed() == 0 {
             return;
         }
+        self.repeat_fraud_write_off();
         self.line.release_undisputed();
         // An acceleration or a bounce can put disputed debt on a bill.
         self.withhold_disputed(false);

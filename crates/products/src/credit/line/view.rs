@@ -18,7 +18,7 @@ pub struct OpenBill {
     pub unpaid_minimum: u64,
     /// The repayment that pays it today. From level 3 that includes the older bills and their penalty, which are paid first.
     pub payable: u64,
-    /// The same for its minimum payment.
+    /// The same for its minimum payment. From level 3, that of an overdue bill is all of it.
     pub payable_minimum: u64,
     /// Whether it is overdue.
     pub is_overdue: bool,
@@ -79,13 +79,14 @@ impl Line {
         let (unpaid, unpaid_minimum) = (bill.unpaid(&self.debts), bill.unpaid_minimum(&self.debts));
         let older = self.debts.sum(|item| self.is_level_3() && item.bill < bill.number);
         let first = older.saturating_add(self.unposted_penalty());
+        let is_all_due = self.is_level_3() && bill.is_overdue();
         OpenBill {
             number: bill.number,
             due: bill.due,
             unpaid,
             unpaid_minimum,
             payable: first.saturating_add(unpaid),
-            payable_minimum: first.saturating_add(unpaid_minimum),
+            payable_minimum: first.saturating_add(if is_all_due { unpaid } else { unpaid_minimum }),
             is_overdue: bill.is_overdue(),
         }
     }

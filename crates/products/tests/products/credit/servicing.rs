@@ -247,6 +247,63 @@ fn a_settlement_gives_back_no_fee_that_was_never_paid() {
 }
 
 #[test]
+fn a_dispute_follows_its_purchase_into_a_converted_or_restructured_plan() {
+    for is_restructured in [false, true] {
+        let mut it = borrower();
+        let bought = it.shop(120_000, None, false).unwrap();
+        if is_restructured {
+            it.reach("02-19");
+            it.ask(&Action::Restructure { waiver: 10_000, plan: THREE_PERIODS }).unwrap();
+        } else {
+            it.reach("02-02");
+            it.ask(&Action::ConvertBill(THREE_PERIODS)).unwrap();
+        }
+        it.ask(&dispute(bought, None)).unwrap();
+        it.reach("04-15");
+        it.ask(&decide(Decision::Uphold(bought.id))).unwrap();
+        assert_eq!((it.owes(), it.gained()), (0, 0));
+    }
+}
+
+#[test]
+fn a_dispute_does_not_move_forgiveness_to_a_later_purchase() {
+    let mut it = borrower();
+    let forgiven = it.shop(40_000, None, true).unwrap();
+    it.ask(&decide(Decision::Credit(40_000))).unwrap();
+    let later = it.shop(9_000, None, true).unwrap();
+    it.ask(&dispute(forgiven, None)).unwrap();
+    it.ask(&decide(Decision::Uphold(forgiven.id))).unwrap();
+    it.refund(later, 9_000).unwrap();
+    assert_eq!((it.owes(), it.gained()), (0, 0));
+}
+
+#[test]
+fn an_upheld_dispute_takes_its_written_off_charges_with_it() {
+    let mut it = borrower();
+    let bought = it.shop(120_000, Some(THREE_PERIODS), true).unwrap();
+    it.reach("02-19");
+    it.ask(&Action::WriteOff).unwrap();
+    it.ask(&dispute(bought, None)).unwrap();
+    it.ask(&decide(Decision::Uphold(bought.id))).unwrap();
+    assert_eq!((it.owes(), it.gained()), (0, 0));
+}
+
+#[test]
+fn a_bounce_after_fraud_is_no_claim_on_the_victim() {
+    let mut it = borrower();
+    let payer = it.scene.payer;
+    op::customer(&mut it.scene, payer);
+    it.buy(100_000);
+    let paid = it.ask(&repay(60_000, CARD)).unwrap();
+    it.scene.bank_says(Word::Paid);
+    it.ask(&decide(Decision::Fraud)).unwrap();
+    it.reach("04-01");
+    it.ask(&Action::Bounce(ActivityId::Request(paid.transfer))).unwrap();
+    assert_eq!((it.owes(), it.debt(), it.settled().status()), (0, 0, Status::Closed));
+    assert!(!it.events().iter().any(|event| matches!(event, CreditEvent::PastDue { .. })));
+}
+
+#[test]
 fn corrections_are_booked_and_audited() {
     let mut it = borrower();
     let bought = it.shop(50_000, None, true).unwrap();
