@@ -23,7 +23,7 @@ const TYPES: &[(&str, &str)] = &[
         "disputed dispute_upheld dispute_rejected dispute_refunded restructuring_requested restructuring_granted \
          restructuring_refused waived credited settled_for_less fraud reclaimed rate_set bill_day_set",
     ),
-    ("credit_correction", "done"),
+    ("credit_correction", "pending done"),
     (
         "credit_line",
         "opened limit_set autopay_set suspended frozen reactivated accelerated written_off closed_with_debt closed mark_amended",

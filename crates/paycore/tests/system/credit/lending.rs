@@ -158,13 +158,14 @@ fn report_of(count: usize) -> Duration {
         runtime.block_on(client.advance_clock(Duration::from_hours(5 * 24))).unwrap();
     }
     runtime.block_on(client.credit(&CreditRequest::write_off(&lines[1]))).unwrap();
-    until("most lines are dormant", || {
+    // Lines in arrears stay in memory.
+    until("the other lines are dormant", || {
         scene.json("clock advance 1m");
         let (_, page) = scene.cluster.ask("n1", "/metrics")?;
         let is_dormant =
             |line: &&str| line.starts_with("paycore_ledger_open_orders") && line.contains("disk");
         let value = |line: &str| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap();
-        (page.lines().filter(is_dormant).map(value).sum::<usize>() > count / 2).then_some(())
+        (page.lines().filter(is_dormant).map(value).sum::<usize>() > count / 4).then_some(())
     });
 
     let timed = |_| {
