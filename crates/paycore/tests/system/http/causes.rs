@@ -19,7 +19,7 @@ fn an_error_points_at_its_cause() {
         ("POST", "accounts/acc_lin/endpoint:stop", json!({}), "no such webhook endpoint"),
         ("GET", "accounts/acc_lin/charges/order-404", Value::Null, "no such charge"),
         ("POST", &refund, json!({}), "missing or 0"),
-        ("POST", "accounts", account, "use one of wallet at"),
+        ("POST", "accounts", account, "use one of wallet, overdraft, external at"),
     ] {
         let (_, problem) =
             demo.send(method, &format!("/v1/{path}"), &format!("cause-{path}"), &body);
