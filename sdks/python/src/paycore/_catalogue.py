@@ -541,6 +541,7 @@ class EventType(StrEnum):
     CREDIT_CONVERSION_FAILED = "paycore.credit_conversion.failed.v1"
     CREDIT_CONVERSION_PENDING = "paycore.credit_conversion.pending.v1"
     CREDIT_CORRECTION_DONE = "paycore.credit_correction.done.v1"
+    CREDIT_CORRECTION_PENDING = "paycore.credit_correction.pending.v1"
     CREDIT_DRAW_BOUNCED = "paycore.credit_draw.bounced.v1"
     CREDIT_DRAW_DONE = "paycore.credit_draw.done.v1"
     CREDIT_DRAW_FAILED = "paycore.credit_draw.failed.v1"

@@ -5839,7 +5839,7 @@ class Request(TypedDict):
 
 
 class ReverseTransaction(TypedDict):
-    """Says what to reverse of a transaction. With neither `amount` nor `legs`, it is all that is left."""
+    """Says what to reverse of a transaction. Set one of `amount`, `legs` and `rest`."""
 
     amount: NotRequired[Money]
     """An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer."""
@@ -5849,6 +5849,8 @@ class ReverseTransaction(TypedDict):
     """A text for every payer and payee, at most 256 bytes."""
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
+    rest: NotRequired[bool]
+    """Reverses all that is left of every leg."""
     value_date: NotRequired[str]
     """The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today."""
 
@@ -6332,7 +6334,7 @@ class CreateEnvelope(TypedDict):
 
 
 class CreateTransferReversal(TypedDict):
-    """Says what to reverse of a transfer. With neither `amount` nor `legs`, it is all that is left."""
+    """Says what to reverse of a transfer. Set one of `amount`, `legs` and `rest`."""
 
     amount: NotRequired[Money]
     """An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer."""
@@ -6342,6 +6344,8 @@ class CreateTransferReversal(TypedDict):
     """A text for every payer and payee, at most 256 bytes."""
     metadata: NotRequired[dict[str, str]]
     """Up to 20 pairs for the caller's own use, with at most 2,048 bytes of keys and values. Other tenants never see them."""
+    rest: NotRequired[bool]
+    """Reverses all that is left of every leg."""
     value_date: NotRequired[str]
     """The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today."""
 

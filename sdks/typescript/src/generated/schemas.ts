@@ -1253,7 +1253,7 @@ export interface Schemas {
     /** The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier. */
     value_date?: string;
   };
-  /** Says what to reverse of a transfer. With neither `amount` nor `legs`, it is all that is left. */
+  /** Says what to reverse of a transfer. Set one of `amount`, `legs` and `rest`. */
   CreateTransferReversal: {
     /** An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
@@ -1265,6 +1265,8 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
+    /** Reverses all that is left of every leg. */
+    rest?: boolean;
     /** The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today. */
     value_date?: string;
   };
@@ -4389,7 +4391,7 @@ export interface Schemas {
     /** The amount to return. */
     amount: Schemas["Money"];
   };
-  /** Says what to reverse of a transaction. With neither `amount` nor `legs`, it is all that is left. */
+  /** Says what to reverse of a transaction. Set one of `amount`, `legs` and `rest`. */
   ReverseTransaction: {
     /** An amount to take from the legs in proportion to what is left of them. Only if all legs have the same payer. */
     amount?: Schemas["Money"];
@@ -4401,6 +4403,8 @@ export interface Schemas {
     metadata?: {
       [key: string]: string;
     };
+    /** Reverses all that is left of every leg. */
+    rest?: boolean;
     /** The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today. */
     value_date?: string;
   };
