@@ -320,11 +320,11 @@ class Operations:
         """Reads a purchase, draw, refund or repayment."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/activities/{activitie}", "read", [id, credit_line, activitie]), options)
 
-    def get_credit_application(self, id: str, credit_application: str, **options: Unpack[Options]) -> m.CreditApplication:
+    def get_credit_application(self, id: str, credit_application: str = "", **options: Unpack[Options]) -> m.CreditApplication:
         """Reads an application."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-applications/{credit_application}", "read", [id, credit_application]), options)
 
-    def get_credit_bill(self, id: str, credit_line: str = "", bill: str, **options: Unpack[Options]) -> m.ItemizedCreditBill:
+    def get_credit_bill(self, id: str, credit_line: str = "", bill: str = "", **options: Unpack[Options]) -> m.ItemizedCreditBill:
         """Reads a bill with its items."""
         return self._transport.json(Request("GET", "/v1/accounts/{id}/credit-lines/{credit_line}/bills/{bill}", "read", [id, credit_line, bill]), options)
 

@@ -393,12 +393,12 @@ export class Operations {
   }
 
   /** Reads an application. */
-  getCreditApplication(id: string, creditApplication: string, options?: Options): Promise<Schemas["CreditApplication"]> {
+  getCreditApplication(id: string, creditApplication = "", options?: Options): Promise<Schemas["CreditApplication"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-applications/{credit_application}", safety: "read", ids: [id, creditApplication] }, options);
   }
 
   /** Reads a bill with its items. */
-  getCreditBill(id: string, creditLine = "", bill: string, options?: Options): Promise<Schemas["ItemizedCreditBill"]> {
+  getCreditBill(id: string, creditLine = "", bill = "", options?: Options): Promise<Schemas["ItemizedCreditBill"]> {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credit-lines/{credit_line}/bills/{bill}", safety: "read", ids: [id, creditLine, bill] }, options);
   }
 
