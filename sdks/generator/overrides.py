@@ -62,4 +62,13 @@ SAFETY = {
 }
 
 # The path parameters of resources whose names include their parents' ids, as `accounts/acc_…/cards/card_…` does.
-NESTED_IDS = {"activitie", "authorization", "bill", "card", "credit_application", "credit_line", "plan", "score_incident"}
+NESTED_IDS = {
+    "activitie",
+    "authorization",
+    "bill",
+    "card",
+    "credit_application",
+    "credit_line",
+    "plan",
+    "score_incident",
+}
