@@ -302,7 +302,6 @@ fn systemd_is_told() {
     let socket = home.path().join("notify");
     let heard = UnixDatagram::bind(&socket).unwrap();
     let variables = [("NOTIFY_SOCKET", socket.to_str().unwrap()), ("WATCHDOG_USEC", "300000")];
-    let mut cluster = Cluster::builder().env(&variables).start();
     // As systemd does, somebody always reads: the socket keeps a few messages, and the next ones are lost.
     let (to, said) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
@@ -311,9 +310,11 @@ fn systemd_is_told() {
             let _ = to.send(String::from_utf8(bytes[..len].to_vec()).unwrap());
         }
     });
+    let mut cluster = Cluster::builder().env(&variables).start();
     let hear = |wanted: &str, times: usize| {
-        let mut seen = 0;
+        let (mut seen, began) = (0, Instant::now());
         while seen < times {
+            assert!(began.elapsed() < PATIENCE, "no {wanted}");
             let message = said.recv_timeout(PATIENCE).unwrap_or_else(|_| panic!("no {wanted}"));
             seen += usize::from(message.contains(wanted));
         }
