@@ -190,7 +190,13 @@ fn a_restructured_borrower_gets_credit_only_when_the_lender_says_so() {
         ensure!(it.me.it.ask(&draw(100, None)).is_err(), "the restructured line lends");
         it.must_be_refused(case, "after a restructuring")?;
         it.me.it.ask(&Action::SetFrozen(false)).unwrap();
-        ensure!(it.me.it.ask(&draw(100, None)).is_ok(), "the unfrozen line does not lend");
+        // A bill that was in its grace days is not restructured, and may be overdue by now.
+        let arrears = it.me.it.shown().arrears();
+        if arrears > 0 {
+            it.me.it.ask(&repay(arrears, None)).unwrap();
+        }
+        let drawn = it.me.it.ask(&draw(100, None));
+        ensure!(drawn.is_ok(), "the unfrozen line does not lend: {drawn:?}");
         it.must_be_trusted(case)
     });
 }

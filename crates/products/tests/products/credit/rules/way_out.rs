@@ -71,10 +71,14 @@ fn every_purchase_can_be_read_and_undone() {
 
             let worth = |it: &Borrower| it.gained() - i128::from(it.owes());
             let (before, shop) = (worth(&it), it.scene.balance(it.scene.payee));
+            // A billed fee stays. In a plan's first 12 days, a settlement would cut it to the cap.
+            let line = it.shown();
+            let young = line.plans().filter(|(_, plan)| plan.start.plus_days(12) >= it.today());
+            let fee: u64 = young.map(|(_, plan)| plan.principal.minor() / 100).sum();
             let undone = it.refund(bought, bought.price).or_else(|_| it.reverse(bought));
             ensure!(undone.is_ok(), "{bought:?} cannot be undone: {undone:?}");
             let (gain, price) = (worth(&it) - before, i128::from(bought.price));
-            ensure!(gain >= price, "the refund of {bought:?} is worth {gain}");
+            ensure!(gain + i128::from(fee) >= price, "the refund of {bought:?} is worth {gain}");
             let paid = shop - it.scene.balance(it.scene.payee);
             ensure!(
                 bought.charge.is_some() || paid == price,
