@@ -72,7 +72,7 @@ impl Shared {
         try_join_all(readers).await.map(drop)
     }
 
-    /// Waits until no money is on its way any more: a share reaches its claimer after he was told. Held transactions expire meanwhile.
+    /// Waits until no money is in transit, since a share arrives after its claim is answered. Held transactions expire meanwhile.
     async fn until_arrived(&self) -> anyhow::Result<()> {
         let reader = self.fresh_process();
         loop {

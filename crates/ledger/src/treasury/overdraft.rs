@@ -1,9 +1,8 @@
 //! Accounts that may go below zero: overdraft accounts and external accounts.
 //!
 //! Their limits are kept beside the accounts, and are read only after a debit has found too little
-//! money. A wallet therefore pays no byte and no instruction for them. Whoever calls
-//! [`Account::after_debit`] instead of [`Ledger::debited`] cannot overdraw, and that is how products
-//! draw on an account.
+//! money. So they add nothing to a wallet's stored form. Products debit an account with
+//! [`Account::after_debit`] instead of [`Ledger::debited`], and so cannot overdraw it.
 //!
 //! In a real currency, a limit is a part of its tenant's cap. A lower limit applies at once. A higher
 //! one is pending until the meta group has reserved the difference.
