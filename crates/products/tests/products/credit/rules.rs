@@ -3,8 +3,6 @@
 //! A property judges only what a read of the line shows, and what enters or leaves the wallet. It
 //! must hold at level 3. If it corrects a rule of level 2, it must also find a counterexample there.
 
-#![allow(dead_code, reason = "each property uses its part")]
-
 use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::{Command, Currency};
 use products::BusinessDate;
