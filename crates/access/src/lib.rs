@@ -9,6 +9,7 @@ pub mod keyring;
 mod rate;
 mod secrets;
 pub mod tls;
+mod token;
 
 pub use api_key::{ApiKey, KeyMac, MacKey};
 pub use callbacks::{Callbacks, EndpointKeys, is_private};
@@ -16,3 +17,4 @@ pub use incoming::{Connection, Incoming, Port, Remote, Shown, connections, deal}
 pub use keyring::Keyring;
 pub use rate::Bucket;
 pub use secrets::{ALSO_ACCEPTED_MAX, Secrets};
+pub use token::{Token, TokenKind, TokenLimits};

@@ -11,7 +11,7 @@ use wire::audit_log::REASON;
 use wire::status;
 
 use crate::api::{Api, refused};
-use crate::auth::{AUTHORIZATION, Grant, TENANT};
+use crate::auth::{AUTHORIZATION, Admitted, Grant, TENANT};
 use crate::call::Caller;
 use crate::deadline;
 use crate::outer::Outer;
@@ -94,8 +94,12 @@ pub(crate) fn reads_assets<T>(call: &Request<T>) -> bool {
 impl Head<'_> {
     fn authenticate(self) -> Result<Grant, Status> {
         let header = |name| self.metadata.get(name).map(|value| value.as_bytes());
-        let grant =
-            self.api.access.grant(header(AUTHORIZATION), header(TENANT)).map_err(refused)?;
+        let grant = match self.extensions.get() {
+            Some(Admitted(grant)) => grant.clone(),
+            None => {
+                self.api.access.grant(header(AUTHORIZATION), header(TENANT)).map_err(refused)?
+            }
+        };
         grant.with_origin(header(REASON), self.extensions.get()).map_err(refused)
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use access::Callbacks;
+use access::{Callbacks, TokenLimits};
 use ledger::Command;
 use runtime::Instant;
 use tokio::sync::watch;
@@ -47,6 +47,10 @@ pub struct Api {
     pub(crate) callbacks: Option<Callbacks>,
     /// Makes proofs of payment passwords; nobody has one, when absent.
     pub(crate) passwords: Option<Passwords>,
+    /// The rate limits of restricted credentials.
+    pub(crate) token_limits: Arc<TokenLimits>,
+    /// See [`crate::Options::public_url`].
+    pub(crate) public_url: String,
     /// Who judges payments before they are made, if anybody does.
     pub(crate) risk: Option<RiskCheck>,
     /// Whether the cluster has a test clock.

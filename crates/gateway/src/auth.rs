@@ -1,16 +1,17 @@
-//! Who calls, on whose behalf, and whether he may.
+//! Who calls, for which tenant, and what the caller may do.
 //!
-//! Every door asks [`Access::grant`] once for each call, with what the caller sent; nothing behind a door knows of keys.
+//! A listener asks [`Access::grant`] once for each call, with what the caller sent; nothing behind it knows of keys.
 //! What a [`Grant`] allows is checked before anything is proposed: a tenant's accounts are then the ledger's own affair,
 //! which knows no other tenant's.
 
 mod attribution;
+mod restricted;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use access::keyring::{KeyEntry, Keyring, Scope, Scopes};
-use access::{ApiKey, Bucket, KeyMac};
+use access::{ApiKey, Bucket, KeyMac, TokenKind};
 use ledger::{Authority, Command, Directory, TenantId};
 use wire::audit_log::Fingerprint;
 use wire::convert::{
@@ -18,6 +19,8 @@ use wire::convert::{
 };
 
 pub(crate) use self::attribution::is_privileged;
+pub use self::restricted::Admitted;
+use self::restricted::Restriction;
 use crate::cached::Cached;
 use crate::keys::Keys;
 use crate::outer::Outer;
@@ -48,6 +51,8 @@ pub struct Grant {
     scopes: Scopes,
     /// The keyring that knew the API key, and its hash there.
     key: Option<(Arc<Keyring>, KeyMac)>,
+    /// The restricted credential that the caller has instead of a key.
+    restriction: Option<Arc<Restriction>>,
     certificate: Option<Fingerprint>,
     reason: String,
     bucket: Option<Arc<Bucket>>,
@@ -60,19 +65,23 @@ impl Access {
     ///
     /// # Errors
     /// [`Refusal::Unauthenticated`] without a key that is good here, [`Refusal::PermissionDenied`] when it names a
-    /// tenant that is not its own, [`Refusal::InvalidField`] when what it names is no tenant, and
+    /// tenant that is not its own or has a restricted credential, [`Refusal::InvalidField`] when what it names is no tenant, and
     /// [`Refusal::DirectoryUnread`] for a key that may be in a directory that has not been read yet.
     pub fn grant(
         &self,
         authorization: Option<&[u8]>,
         tenant: Option<&[u8]>,
     ) -> Result<Grant, Refusal> {
+        if authorization.and_then(TokenKind::of_header).is_some() {
+            return Err(Refusal::PermissionDenied(Forbidden::Closed));
+        }
         let named = tenant.map(read_tenant).transpose()?;
         let Some(keys) = &self.keys else {
             return Ok(Grant {
                 tenant: named.unwrap_or_default(),
                 scopes: [Scope::Admin].into_iter().collect(),
                 key: None,
+                restriction: None,
                 certificate: None,
                 reason: String::new(),
                 bucket: None,
@@ -131,6 +140,7 @@ impl Access {
             tenant,
             scopes,
             key,
+            restriction: None,
             certificate: None,
             reason: String::new(),
             bucket,

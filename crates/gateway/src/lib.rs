@@ -55,7 +55,7 @@ mod traffic;
 mod unread;
 
 pub use api::{Api, check_batch, refused};
-pub use auth::{AUTHORIZATION, Access, Grant, TENANT};
+pub use auth::{AUTHORIZATION, Access, Admitted, Grant, TENANT};
 pub use call::Caller;
 pub use cluster_check::{ClusterCheck, Findings};
 pub use config::{ConfigError, GatewayConfig, Limits, Topology};
@@ -70,6 +70,7 @@ pub use reads::Reads;
 pub use risk::{PROOF, Payment, RiskEngine, Verdict};
 pub use router::{Halt, Router};
 pub use services::bills::Parts;
+pub use services::checkouts::web_address;
 pub use services::cluster::ClusterApi;
 pub use services::faults::{FaultInjector, FaultsApi};
 pub use services::passwords::Passwords;

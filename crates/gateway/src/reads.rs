@@ -329,6 +329,20 @@ impl Reads {
         }
     }
 
+    /// The customer records of the person who owns this one.
+    pub(crate) async fn owner_records(
+        &self,
+        record: &Order,
+        owner: u128,
+        deadline: Instant,
+    ) -> Result<Vec<Order>, Status> {
+        let (link, tenant) = (self.link(record.id.slot()), record.tenant.0);
+        let question = Question::Group(OrderQuestion { order: sixteen(owner), tenant });
+        let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
+        let Some(Answer::Order(bytes)) = reply.answer else { return read(None) };
+        read(ledger::codec::get_hot(&bytes).ok())
+    }
+
     /// An account's endpoint.
     pub(crate) async fn endpoint(
         &self,

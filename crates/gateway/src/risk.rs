@@ -215,6 +215,7 @@ impl Part {
             | customer::Action::Service(_)
             | customer::Action::IdentifyAs(..)
             | customer::Action::Own(_)
+            | customer::Action::Access(_)
             | customer::Action::Remind(..) => None,
         }
     }

@@ -6,7 +6,7 @@
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use access::{Callbacks, Keyring};
+use access::{Callbacks, Keyring, TokenLimits};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
@@ -54,8 +54,10 @@ pub struct Options {
     pub callbacks: Option<Callbacks>,
     /// Judges payments before money moves.
     pub risk: Option<Arc<dyn RiskEngine>>,
-    /// Enables payment passwords and payment codes.
+    /// Enables payment passwords, payment codes and restricted credentials.
     pub passwords: Option<Passwords>,
+    /// The origin at which customers reach the HTTP listener. If it is empty, the wallet's addresses are paths alone.
+    pub public_url: String,
     /// Whether the gateway takes its time from the cluster's test clock.
     pub has_test_clock: bool,
 }
@@ -78,6 +80,7 @@ struct Shared {
     directory: Arc<SharedDirectory>,
     watchers: Arc<Watchers>,
     turns: Turns,
+    token_limits: Arc<TokenLimits>,
 }
 
 /// A worker's place among the gateway's workers.
@@ -193,6 +196,8 @@ impl Setup {
             tariff: options.tariff,
             callbacks: options.callbacks,
             passwords: options.passwords,
+            token_limits: shared.token_limits,
+            public_url: options.public_url,
             risk,
             has_test_clock: options.has_test_clock,
             watchers: shared.watchers,

@@ -2,11 +2,13 @@
 //! what it matched with each call.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use access::Remote;
+use access::{Remote, TokenKind};
 use futures::future::{BoxFuture, Either, ready};
-use gateway::{AUTHORIZATION, Access, Api, TENANT, refused};
+use gateway::{AUTHORIZATION, Api, TENANT, refused};
+use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::codegen::http::{Request, Response};
@@ -23,7 +25,7 @@ type FutureOf<S> = <S as Service<Request<Body>>>::Future;
 pub(crate) struct Services {
     pub(crate) payments: PaymentsServer<Api>,
     pub(crate) others: Routes,
-    pub(crate) access: Access,
+    pub(crate) api: Arc<Api>,
     pub(crate) hosts: AllowedHosts,
 }
 
@@ -38,10 +40,27 @@ impl Services {
             let header = |name: &str| call.headers().get(name).map(|value| value.as_bytes());
             // Over TLS a browser can post to this port too.
             self.hosts.check(None, header("origin"))?;
-            remote.assign(self.access.grant(header(AUTHORIZATION), header(TENANT))?.tenant);
+            remote.assign(self.api.access.grant(header(AUTHORIZATION), header(TENANT))?.tenant);
         }
         Ok(())
     }
+
+    /// Hands a call to its service.
+    #[inline]
+    pub(crate) fn route(&mut self, call: Request<Body>) -> FutureOf<Self> {
+        if call.uri().path().split('/').nth(1) == Some(SERVICE_NAME) {
+            Either::Left(self.payments.call(call))
+        } else {
+            Either::Right(Box::pin(self.others.call(call)))
+        }
+    }
+}
+
+/// Whether a call of the API has a restricted credential. Health and reflection ignore credentials.
+fn is_restricted(call: &Request<Body>) -> bool {
+    let authorization = call.headers().get(AUTHORIZATION);
+    authorization.is_some_and(|header| TokenKind::of_header(header.as_bytes()).is_some())
+        && call.uri().path().starts_with("/paycore.")
 }
 
 impl Service<Request<Body>> for Services {
@@ -58,12 +77,13 @@ impl Service<Request<Body>> for Services {
     }
 
     fn call(&mut self, call: Request<Body>) -> Self::Future {
-        if let Err(refusal) = self.identify(&call) {
+        if is_restricted(&call) {
+            let guarded = self.clone().guard(call);
+            Either::Right(Box::pin(async { Ok(guarded.await.unwrap_or_else(Status::into_http)) }))
+        } else if let Err(refusal) = self.identify(&call) {
             Either::Right(Box::pin(ready(Ok(refused(refusal).into_http()))))
-        } else if call.uri().path().split('/').nth(1) == Some(SERVICE_NAME) {
-            Either::Left(self.payments.call(call))
         } else {
-            Either::Right(Box::pin(self.others.call(call)))
+            self.route(call)
         }
     }
 }

@@ -20,7 +20,7 @@
 //!
 //! Invariants:
 //! - Connections, heads (actix's 128 KiB and 96 fields), bodies, batches being read, and idle time have bounds (A11).
-//! - Every API request is authenticated, by `extract::grant_of`, before its body is read.
+//! - Every API request is authenticated, in `extract`, before its body is read.
 
 mod aliases;
 mod amounts;
@@ -30,11 +30,11 @@ mod banks;
 mod batch;
 mod bills;
 mod clock;
-mod console;
 mod derived;
 mod events;
 mod extract;
 mod feed;
+mod files;
 mod key;
 mod metadata;
 mod openapi;

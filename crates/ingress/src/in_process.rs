@@ -8,7 +8,7 @@ use http_body_util::{BodyExt, Full};
 use prost::Message;
 use tonic::body::Body;
 use tonic::codegen::Service;
-use tonic::codegen::http::Request;
+use tonic::codegen::http::{Request, Response};
 use tonic::{Code, Status};
 
 use crate::dispatch::Services;
@@ -24,23 +24,35 @@ impl Services {
         request: Request<&impl Message>,
     ) -> Result<Bytes, Status> {
         let request = request.map(|message| Body::new(Full::new(frame(message))));
-        let Ok(mut response) = outer.scope(async { self.call(request).await }).await;
-        // Unlike the headers, the status itself lists every invalid field.
-        let refusal = response.extensions_mut().remove::<Status>();
-        check(refusal.or_else(|| Status::from_header_map(response.headers())))?;
-        let body = response.into_body().collect().await?;
-        check(body.trailers().and_then(Status::from_header_map))?;
-        let bytes = body.to_bytes();
-        let message = bytes.get(PREFIX_BYTES..).map(|message| bytes.slice_ref(message));
-        message.ok_or_else(|| Status::internal("the method returned no message"))
+        let Ok(response) = outer.scope(async { self.call(request).await }).await;
+        message_of(response).await
     }
+}
+
+/// The encoded message of a unary method's response.
+pub(crate) async fn message_of(mut response: Response<Body>) -> Result<Bytes, Status> {
+    // Unlike the headers, the status itself lists every invalid field.
+    let refusal = response.extensions_mut().remove::<Status>();
+    check(refusal.or_else(|| Status::from_header_map(response.headers())))?;
+    let body = response.into_body().collect().await?;
+    check(body.trailers().and_then(Status::from_header_map))?;
+    unframe(&body.to_bytes()).ok_or_else(|| Status::internal("the method returned no message"))
+}
+
+/// The message in a body that is one uncompressed frame.
+pub(crate) fn unframe(body: &Bytes) -> Option<Bytes> {
+    let ([0, length @ ..], message) = body.split_first_chunk::<PREFIX_BYTES>()? else {
+        return None;
+    };
+    (u32::try_from(message.len()) == Ok(u32::from_be_bytes(*length)))
+        .then(|| body.slice_ref(message))
 }
 
 fn check(status: Option<Status>) -> Result<(), Status> {
     status.filter(|status| status.code() != Code::Ok).map_or(Ok(()), Err)
 }
 
-fn frame(message: &impl Message) -> Bytes {
+pub(crate) fn frame(message: &impl Message) -> Bytes {
     let message = message.encode_to_vec();
     let mut frame = BytesMut::with_capacity(message.len().saturating_add(PREFIX_BYTES));
     frame.put_u8(0);

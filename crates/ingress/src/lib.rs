@@ -1,19 +1,22 @@
-//! A gateway's listeners: gRPC, HTTP/JSON with its OpenAPI description, and the console.
+//! A gateway's listeners: gRPC, HTTP/JSON with its OpenAPI description, the console and the wallet.
 //!
 //! The services themselves are in the `gateway` crate, which opens no port, so the simulator runs them too. This crate accepts
 //! connections and turns bytes into calls of those services. An HTTP route calls its gRPC method in process, so the two APIs
 //! cannot disagree.
 
 mod dispatch;
+mod guard;
 mod hosts;
 mod http;
 mod in_process;
 mod routes;
 mod server;
 mod threads;
+mod web;
 mod worker;
 
 pub use hosts::AllowedHosts;
 pub use server::Gateway;
 pub use threads::WorkerProbe;
+pub use web::Web;
 pub use worker::ServeError;

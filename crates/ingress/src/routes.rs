@@ -14,9 +14,11 @@ use wire::proto::v1::bills_server::BillsServer;
 use wire::proto::v1::bookmarks_server::BookmarksServer;
 use wire::proto::v1::cards_server::CardsServer;
 use wire::proto::v1::charges_server::ChargesServer;
+use wire::proto::v1::checkouts_server::CheckoutsServer;
 use wire::proto::v1::clock_server::ClockServer;
 use wire::proto::v1::closures_server::ClosuresServer;
 use wire::proto::v1::cluster_server::ClusterServer;
+use wire::proto::v1::credentials_server::CredentialsServer;
 use wire::proto::v1::credit_applications_server::CreditApplicationsServer;
 use wire::proto::v1::credit_server::CreditServer;
 use wire::proto::v1::credit_servicing_server::CreditServicingServer;
@@ -65,6 +67,8 @@ pub(crate) fn others(
         .add_service(CreditServer::from_arc(api()))
         .add_service(CreditServicingServer::from_arc(api()))
         .add_service(CustomersServer::from_arc(api()))
+        .add_service(CredentialsServer::from_arc(api()))
+        .add_service(CheckoutsServer::from_arc(api()))
         .add_service(CardsServer::from_arc(api()))
         .add_service(SecurityServer::from_arc(api()))
         .add_service(ClosuresServer::from_arc(api()))

@@ -14,9 +14,9 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::AllowedHosts;
 use crate::threads::{self, WorkerProbe};
 use crate::worker::{ServeError, Shared, Worker};
+use crate::{AllowedHosts, Web};
 
 /// A gateway. Its life is one call of [`Gateway::serve`].
 #[derive(Debug)]
@@ -26,6 +26,7 @@ pub struct Gateway {
     identity: Option<watch::Receiver<Arc<Identity>>>,
     http: Option<TcpListener>,
     hosts: AllowedHosts,
+    web: Web,
     check: Option<ClusterCheck>,
     addresses: Option<watch::Receiver<BTreeMap<u64, String>>>,
     faults: Option<Arc<dyn FaultInjector>>,
@@ -46,6 +47,7 @@ impl Gateway {
             identity: None,
             http: None,
             hosts: AllowedHosts::default(),
+            web: Web::default(),
             check: None,
             addresses: None,
             faults: None,
@@ -88,6 +90,12 @@ impl Gateway {
     #[must_use]
     pub fn with_allowed_hosts(self, hosts: AllowedHosts) -> Self {
         Self { hosts, ..self }
+    }
+
+    /// Sets the origins that may call the HTTP listener, and the wallet's sign-in page.
+    #[must_use]
+    pub fn with_web(self, web: Web) -> Self {
+        Self { web, ..self }
     }
 
     /// Uses TLS towards callers and nodes. Each new connection uses the identity that is in the channel then.
@@ -152,6 +160,7 @@ impl Gateway {
         let shared = Shared {
             identity: self.identity,
             hosts: self.hosts,
+            web: self.web,
             addresses: self.addresses,
             faults: self.faults,
             is_checked: Arc::new(AtomicBool::new(self.check.is_none())),

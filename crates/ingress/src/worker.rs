@@ -19,7 +19,7 @@ use wire::limits::{DEADLINE_DEFAULT, DEADLINE_MAX};
 use wire::proto::gateway::payments_server::SERVICE_NAME;
 
 use crate::dispatch::Services;
-use crate::{AllowedHosts, http, routes};
+use crate::{AllowedHosts, Web, http, routes};
 
 /// How long a gateway that was told to stop waits for what is under way: below the 30 s that a supervisor grants.
 const DRAIN_MAX: Duration = Duration::from_secs(15);
@@ -69,6 +69,7 @@ pub(crate) struct Worker {
 pub(crate) struct Shared {
     pub(crate) identity: Option<watch::Receiver<Arc<Identity>>>,
     pub(crate) hosts: AllowedHosts,
+    pub(crate) web: Web,
     pub(crate) addresses: Option<watch::Receiver<BTreeMap<u64, String>>>,
     pub(crate) faults: Option<Arc<dyn FaultInjector>>,
     /// False until the cluster check has passed.
@@ -86,7 +87,8 @@ impl Worker {
         shutdown: LocalBoxFuture<'_, ()>,
     ) -> Result<(), ServeError> {
         let Self { setup, grpc: incoming, http, check, shared } = self;
-        let Shared { identity, hosts, addresses, faults, is_checked, standing, batches } = shared;
+        let Shared { identity, hosts, web, addresses, faults, is_checked, standing, batches } =
+            shared;
         let (limits, is_tls) = (setup.config().limits, identity.is_some());
         let nodes = Arc::new(Nodes::new(&setup.config().topology, identity).gated_by(is_checked));
         if let Some(addresses) = addresses {
@@ -100,10 +102,10 @@ impl Worker {
         let services = Services {
             payments: routes::payments(&api),
             others: routes::others(&api, Arc::clone(&nodes), faults)?.add_service(health).prepare(),
-            access: api.access.clone(),
+            api: Arc::clone(&api),
             hosts,
         };
-        let http = http::serve(http, Arc::clone(&api), services.clone(), batches, is_tls);
+        let http = http::serve(http, services.clone(), web, batches, is_tls);
         let grpc = Server::builder()
             .timeout(CALL_MAX)
             .max_concurrent_streams(limits.streams_per_connection)

@@ -328,6 +328,7 @@ fn start(
         let Some(listeners) = topology.gateways.first().cloned() else { return Ok(()) };
         let (authentication, trace) = (Authentication::ThisMachine, Trace::default());
         let files = None;
+        let public_url = listeners.http.as_ref().map(|address| format!("http://{address}"));
         let plan = gateway_process::Plan {
             topology,
             listeners,
@@ -335,6 +336,8 @@ fn start(
             sockets,
             authentication,
             allowed_hosts: Some(allowed_hosts),
+            web: gateway_process::Web::default(),
+            public_url: public_url.unwrap_or_default(),
             files,
             faults,
             threads: std::num::NonZeroUsize::MIN,

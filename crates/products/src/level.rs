@@ -153,7 +153,7 @@ impl Leveled for customer::Action {
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
             Self::Card(..) => LEVEL_2,
-            Self::Own(_) => LEVEL_3,
+            Self::Own(_) | Self::Access(_) => LEVEL_3,
             Self::Service(action) => action.level(),
             Self::Wallet(action) => action.level(),
         }

@@ -5,6 +5,7 @@ use ledger::{
 };
 
 use crate::bank::Word;
+use crate::customer::access::{AccessAction, CredentialId, CredentialKind};
 use crate::repayment::{Action, Kind, Terms};
 use crate::service_order::authorization;
 use crate::{closure, credit, customer, endpoint, score};
@@ -34,15 +35,26 @@ pub(crate) fn owner(order: &Order) -> Option<AccountId> {
     })
 }
 
-/// A password that was set without the old one.
+/// A password that was set without the old one, or a merchant key. Sessions are as common as sign-ins, and get no record.
 pub(crate) fn of_customer(order: &Order, input: Input<'_>) -> Option<Privileged> {
     let Input::Action(action) = input else { return None };
-    let customer::Action::Password { old: None, new } = codec::get_hot(action).ok()? else {
+    let action: customer::Action = codec::get_hot(action).ok()?;
+    let of_key = |id: CredentialId, what| {
+        let is_key = id.kind() == CredentialKind::MerchantKey;
+        is_key.then(|| (AuditAction::ApiKey, format!("merchant key {id} {what}")))
+    };
+    let (action, detail) = if let customer::Action::Password { old: None, new } = action {
+        let detail = if new.is_some() { "password set" } else { "password removed" };
+        (AuditAction::PasswordReset, detail.to_owned())
+    } else if let customer::Action::Access(AccessAction::Issue { id, .. }) = action {
+        of_key(id, "created")?
+    } else if let customer::Action::Access(AccessAction::Revoke(id)) = action {
+        of_key(id, "revoked")?
+    } else {
         return None;
     };
     let account = codec::get_hot::<customer::Body>(&order.body).ok()?.account;
-    let detail = if new.is_some() { "password set" } else { "password removed" };
-    Some(AuditAction::PasswordReset.on(account.to_string(), detail))
+    Some(action.on(account.to_string(), detail))
 }
 
 /// A booking to suspense or out of it, a settlement, or an operator's verdict.

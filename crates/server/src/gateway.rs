@@ -8,6 +8,7 @@ use gateway::{
     ClusterCheck, FaultInjector, GatewayConfig, Meter, Options, Passwords, Sampling, Standing,
     Vitals,
 };
+pub use ingress::Web;
 use ingress::{AllowedHosts, Gateway, ServeError};
 use tokio::net::TcpListener;
 
@@ -48,6 +49,15 @@ pub struct Args {
     /// Refuse requests whose Host or Origin is neither loopback nor in this comma-separated list [default: allow all]
     #[arg(long, value_name = "HOSTS", value_delimiter = ',')]
     allowed_hosts: Option<Vec<String>>,
+    /// Let web pages from these comma-separated origins call the HTTP API, such as `https://app.example.com`
+    #[arg(long, value_name = "ORIGINS", value_delimiter = ',', value_parser = origin)]
+    allowed_origins: Vec<String>,
+    /// Origin at which customers reach the HTTP API; wallet and checkout addresses start with it [default: give paths alone]
+    #[arg(long, value_name = "ORIGIN", value_parser = origin)]
+    public_url: Option<String>,
+    /// Your page that signs a customer in; the wallet sends visitors without a session there
+    #[arg(long, value_name = "URL", value_parser = |text: &str| gateway::web_address(text).map(String::from))]
+    sign_in_url: Option<String>,
     /// Allow connections without TLS, even to and from other machines
     #[arg(long)]
     plaintext: bool,
@@ -57,6 +67,16 @@ pub struct Args {
     /// Worker threads, 1 to 64 [default: `gateway.threads`, or the cores available]
     #[arg(long, value_name = "N", value_parser = app::config::threads::parse)]
     threads: Option<usize>,
+}
+
+/// Reads an origin, and writes it as a browser does.
+fn origin(text: &str) -> Result<String, String> {
+    let url = gateway::web_address(text)?;
+    if url.path() != "/" || url.query().is_some() || url.fragment().is_some() || text.contains('*')
+    {
+        return Err("write only the scheme, host and port, without a path or a wildcard".to_owned());
+    }
+    Ok(url.origin().ascii_serialization())
 }
 
 /// What a gateway is to be.
@@ -74,6 +94,10 @@ pub struct Plan {
     pub authentication: Authentication,
     /// The hosts that requests may name beside loopback; `None` allows all.
     pub allowed_hosts: Option<Vec<String>>,
+    /// The origins that may call it, and the wallet's sign-in page.
+    pub web: Web,
+    /// The origin at which customers reach it, or nothing.
+    pub public_url: String,
     /// What it shows, and whom it trusts; `None` for plaintext.
     pub files: Option<Files>,
     /// What serves the fault routes; `None` outside the demo.
@@ -127,6 +151,11 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         sockets,
         authentication,
         allowed_hosts,
+        web: Web {
+            allowed_origins: args.allowed_origins.clone(),
+            sign_in_url: args.sign_in_url.clone(),
+        },
+        public_url: args.public_url.clone().unwrap_or_default(),
         files,
         faults: None,
         threads: app::config::threads::or_cores(args.threads.or(settings.gateway.threads)),
@@ -195,7 +224,8 @@ async fn serve_until(
     let meter = Arc::new(Meter::new(&*metrics.recorder()));
     let sampling =
         trace.otlp.as_ref().map(|_| Sampling::of(trace.sample_ratio)).unwrap_or_default();
-    let options = Options { keys, meter, sampling, ..options(&topology)? };
+    let options =
+        Options { keys, meter, sampling, public_url: plan.public_url, ..options(&topology)? };
     let findings = Arc::clone(&options.findings);
     let gateway = Gateway::new(GatewayConfig::new(places), options)
         .map_err(|why| Failure::config(why.to_string()))?;
@@ -205,7 +235,8 @@ async fn serve_until(
             .with_tls(identity, topology.tls.callers())
             .map_err(|why| Failure::config(why.to_string()))?,
     };
-    let gateway = web.into_iter().fold(gateway.with_allowed_hosts(hosts), Gateway::with_http);
+    let gateway = gateway.with_allowed_hosts(hosts).with_web(plan.web);
+    let gateway = web.into_iter().fold(gateway, Gateway::with_http);
     let gateway = with_cluster(gateway, &topology, findings).with_threads(threads);
     let gateway = faults.into_iter().fold(gateway, Gateway::with_faults);
     let ports = Ports { admin: listeners.admin, trace, sockets };

@@ -64,6 +64,7 @@ pub async fn answer(
         Question::Directory(question) => Some(directory(replica, &question)),
         Question::CutPage(question) => cut_page(replica, &question).await?,
         Question::Order(question) => order(replica, &question).await?,
+        Question::Group(question) => Some(group(replica, &question)?),
         Question::Events(question) => events(replica, &question, &mut mentioned).await?,
         Question::Unclaimed(question) => Some(unclaimed(replica, &question)?),
         Question::Transfers(question) => Some(transfers::answer(replica, &question).await?),
@@ -179,6 +180,17 @@ async fn order(
         codec::put_hot(&order, &mut bytes);
         ReplyAnswer::Order(bytes.into())
     }))
+}
+
+fn group(replica: &Replica, question: &OrderQuestion) -> Result<ReplyAnswer, Failure> {
+    let (name, tenant) = (read_u128(&question.order)?, TenantId(question.tenant));
+    let mut bytes = Vec::new();
+    replica.with_ledger(|ledger| {
+        let own = ledger.orders_in_group(name).filter(|order| order.tenant == tenant);
+        let customers = own.filter(|order| order.id.kind() == Some(ledger::AccountKind::Customer));
+        codec::put_hot(&customers.collect::<Vec<_>>(), &mut bytes);
+    });
+    Ok(ReplyAnswer::Order(bytes.into()))
 }
 
 async fn children(replica: &Replica, scans: &[u8]) -> Result<ReplyAnswer, Failure> {

@@ -4,13 +4,15 @@
 //!
 //! - a [`Route`], which turns a path, a query and a body into the RPC's request, and finds an invalid field in them again;
 //! - [`Json`] and [`to_json`], which write any public message;
-//! - [`openapi`], which describes both.
+//! - [`openapi`], which describes both;
+//! - an [`Audience`]'s rules, which open a method to a restricted credential.
 //!
 //! The conventions are decided in two places: `field.rs` for a field's name and type, and `layout.rs` for the members of a
 //! response. The readers, the writer and the schemas all follow those two, so the document cannot drift from the API.
 //!
 //! Only JSON types are checked here. The RPC checks the values, so gRPC and HTTP refuse the same requests. Nothing here does IO.
 
+mod access;
 mod amount;
 mod body;
 mod descriptors;
@@ -26,9 +28,10 @@ pub mod strict;
 mod text;
 mod write;
 
+pub use access::{Audience, enum_value, field_name, method_at};
 pub use amount::{SentAmount, currency_of};
 pub use descriptors::{method_taking, to_dynamic};
 pub use operation::{OpenApi, openapi};
-pub use prost_reflect::DynamicMessage;
+pub use prost_reflect::{DynamicMessage, MethodDescriptor, Value};
 pub use route::{Decoded, Route, Verb, routes};
 pub use write::{Json, to_json};

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::access;
 use crate::descriptors::{comment, snake_case};
 use crate::layout::next_cursor;
 use crate::path::Segment;
@@ -62,7 +63,7 @@ fn request(route: &Route, schemas: &mut Schemas) -> Value {
         "operationId": or(&rule.operation_id, &snake_case(method.name())),
         "tags": [or(&rule.tag, method.parent_service().name())],
         "summary": summary,
-        "description": format!("{description}\n\ngRPC: `{}/{}`.", method.parent_service().name(), method.name()),
+        "description": format!("{description}\n\ngRPC: `{}/{}`.{}", method.parent_service().name(), method.name(), access::describe(method)),
         "parameters": path.chain(query).collect::<Vec<_>>(),
     });
     if route.verb == Verb::Get {

@@ -106,6 +106,12 @@ impl Route {
         &self.template.path
     }
 
+    /// The path of its gRPC method.
+    #[must_use]
+    pub fn grpc_path(&self) -> String {
+        format!("/{}/{}", self.method.parent_service().full_name(), self.method.name())
+    }
+
     /// Whether it takes an `Idempotency-Key` header.
     #[must_use]
     pub fn takes_key(&self) -> bool {

@@ -15,6 +15,7 @@ mod charges;
 mod clock;
 mod closures;
 mod context;
+pub mod credentials;
 pub mod credit;
 mod customers;
 mod derive;

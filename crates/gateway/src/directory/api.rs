@@ -196,6 +196,7 @@ impl Directory for DirectoryApi {
             scope: scope.into(),
             key_name: grant.key_name().unwrap_or_default().to_owned(),
             is_demo: self.is_demo,
+            credential: grant.credential().cloned(),
         }))
     }
 

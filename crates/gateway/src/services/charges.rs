@@ -112,7 +112,8 @@ impl Charges for Api {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = charge_by_number(call.get_ref(), grant.context()).map_err(refused)?;
         let how = (call.get_ref().stale_ok, deadline);
-        self.reads.charge_by_id(grant.context(), id, how).await.map(Response::new)
+        let charge = self.reads.charge_by_id(grant.context(), id, how).await?;
+        Ok(Response::new(self.with_checkout(grant.tenant, charge)))
     }
 
     async fn get_refund(
@@ -137,6 +138,7 @@ impl Charges for Api {
         call: Request<v1::GetChargeRequest>,
     ) -> Result<Response<v1::Charge>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
-        self.reads.charge(grant.context(), &call.into_inner(), deadline).await.map(Response::new)
+        let charge = self.reads.charge(grant.context(), call.get_ref(), deadline).await?;
+        Ok(Response::new(self.with_checkout(grant.tenant, charge)))
     }
 }

@@ -46,7 +46,9 @@ impl Lists for Api {
         &self,
         call: Request<v1::ListChargesRequest>,
     ) -> Result<Response<v1::ListChargesResponse>, Status> {
-        let Page { rows: charges, next_page_token, .. } = self.list_page(call).await?;
+        let tenant = self.authenticate(&call)?.tenant;
+        let Page { rows, next_page_token, .. } = self.list_page(call).await?;
+        let charges = rows.into_iter().map(|charge| self.with_checkout(tenant, charge)).collect();
         Ok(Response::new(v1::ListChargesResponse { charges, next_page_token }))
     }
 

@@ -238,6 +238,14 @@ impl Repayments for Api {
         page.await.map(Response::new)
     }
 
+    async fn get_card_fee(
+        &self,
+        call: Request<v1::GetCardFeeRequest>,
+    ) -> Result<Response<v1::CardFee>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        self.card_fee(&grant, call.get_ref(), deadline).await.map(Response::new)
+    }
+
     async fn get_repayment(
         &self,
         call: Request<v1::GetRepaymentRequest>,

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use actix_web::body::BoxBody;
+use actix_web::body::MessageBody;
 use actix_web::dev::{ServiceFactory, ServiceRequest, ServiceResponse};
 use actix_web::http::Method;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Data, ServiceConfig};
 use actix_web::{App, Error, HttpResponse, Resource, Route, guard};
-use gateway::Api;
 use transcode::Verb;
 use wire::convert::Refusal;
 
@@ -18,32 +17,35 @@ use super::batch::Batches;
 use super::problem::Problem;
 use super::trace::Scheme;
 use super::{
-    aliases, banks, batch, bills, clock, console, derived, events, feed, openapi, pages, payroll,
+    aliases, banks, batch, bills, clock, derived, events, feed, files, openapi, pages, payroll,
     transfers,
 };
+use crate::Web;
 use crate::dispatch::Services;
 
 /// The application.
 pub(super) fn app(
-    api: Arc<Api>,
     services: Services,
+    settings: Web,
     batches: Arc<Batches>,
     scheme: Scheme,
 ) -> App<
     impl ServiceFactory<
         ServiceRequest,
         Config = (),
-        Response = ServiceResponse<BoxBody>,
+        Response = ServiceResponse<impl MessageBody>,
         Error = Error,
         InitError = (),
     >,
 > {
     App::new()
-        .app_data(Data::new(api))
+        .app_data(Data::new(Arc::clone(&services.api)))
         .app_data(Data::<Batches>::from(batches))
         .app_data(Data::new(scheme))
         .app_data(Data::new(services))
         .wrap(from_fn(around))
+        .wrap(settings.cors())
+        .app_data(Data::new(settings))
         .configure(resources)
         // Last, because it takes everything else below `/docs`.
         .service(openapi::browser())
@@ -79,7 +81,7 @@ fn handler(route: &'static transcode::Route) -> Route {
 }
 
 /// The routes whose shape is not that of a unary method.
-fn handwritten() -> [(Verb, &'static str, Route); 12] {
+fn handwritten() -> [(Verb, &'static str, Route); 16] {
     [
         (Verb::Post, "/v1/batches", web::to(batch::submit)),
         (Verb::Post, "/v1/aliases", web::to(aliases::create_alias)),
@@ -91,8 +93,12 @@ fn handwritten() -> [(Verb, &'static str, Route); 12] {
         (Verb::Get, "/docs/errors", web::to(pages::errors)),
         (Verb::Get, "/docs/errors/{id}", web::to(pages::error)),
         (Verb::Get, "/docs", web::to(pages::to_browser)),
-        (Verb::Get, "/", web::to(console::file)),
-        (Verb::Get, "/console/{id}", web::to(console::file)),
+        (Verb::Get, "/", web::to(files::file)),
+        (Verb::Get, "/console/{id}", web::to(files::file)),
+        (Verb::Get, "/wallet", web::to(files::file)),
+        (Verb::Get, "/wallet/", web::to(files::file)),
+        (Verb::Get, "/wallet/{id}", web::to(files::file)),
+        (Verb::Get, "/wallet/settings.json", web::to(files::wallet_settings)),
     ]
 }
 

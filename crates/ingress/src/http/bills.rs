@@ -8,6 +8,7 @@ use futures::StreamExt;
 use gateway::{Parts, deadline};
 use runtime::timeout_at;
 use serde::{Deserialize, Serialize};
+use transcode::{method_at, to_dynamic};
 use utoipa::ToSchema;
 use wire::Failure;
 use wire::convert::{Refusal, invalid};
@@ -17,6 +18,7 @@ use wire::proto::v1;
 use super::extract::{Call, Id, Parameters};
 use super::outcome::Answer;
 use super::problem::Problem;
+use crate::guard;
 
 /// The kind of bill.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
@@ -39,7 +41,9 @@ pub(super) struct Bill {
     sha256: String,
 }
 
-async fn parts(call: &Call, id: &Id, request: &HttpRequest) -> Result<Parts, Problem> {
+async fn parts(id: Id, request: &HttpRequest) -> Result<(Call, Parts), Problem> {
+    let method = method_at("/paycore.v1.Bills/DownloadBill").expect("the proto has this method");
+    let call = Call::open(request, &method).await?;
     let mut parameters = Parameters::read(request, &["kind"])?;
     let kind = match parameters.text("kind").as_str() {
         "trade" => v1::BillKind::Trade,
@@ -51,8 +55,13 @@ async fn parts(call: &Call, id: &Id, request: &HttpRequest) -> Result<Parts, Pro
     };
     call.charge()?;
     let date = request.match_info().get("date").unwrap_or_default().to_owned();
-    let asked = v1::DownloadBillRequest { account: id.0.clone(), date, kind: kind.into() };
-    Ok(call.api.bill(&call.grant, &asked, call.deadline).await?)
+    let asked = v1::DownloadBillRequest { account: id.0, date, kind: kind.into() };
+    if call.grant.token_kind().is_some() {
+        let rule = guard::rule(&call.grant, &method)?;
+        call.services().check(&call.grant, &rule, &to_dynamic(&asked), call.outer()).await?;
+    }
+    let parts = call.api.bill(&call.grant, &asked, call.deadline).await?;
+    Ok((call, parts))
 }
 
 /// Read a daily bill's row count and checksum
@@ -65,8 +74,8 @@ async fn parts(call: &Call, id: &Id, request: &HttpRequest) -> Result<Parts, Pro
     ),
     responses((status = 200, description = "The bill's download path, row count and checksum", body = Bill)),
 )]
-pub(super) async fn describe(call: Call, id: Id, request: HttpRequest) -> Answer {
-    let mut parts = parts(&call, &id, &request).await?;
+pub(super) async fn describe(id: Id, request: HttpRequest) -> Answer {
+    let (call, mut parts) = parts(id, &request).await?;
     let (mut rows, mut sha256) = (0, String::new());
     // Hashing reads the whole bill, so it gets the longest deadline unless the caller has set one.
     let is_timed = request.headers().contains_key(deadline::TIMEOUT);
@@ -93,8 +102,8 @@ pub(super) async fn describe(call: Call, id: Id, request: HttpRequest) -> Answer
     ),
     responses((status = 200, description = "The file", body = String, content_type = "text/csv")),
 )]
-pub(super) async fn download(call: Call, id: Id, request: HttpRequest) -> Answer {
-    let mut parts = parts(&call, &id, &request).await?;
+pub(super) async fn download(id: Id, request: HttpRequest) -> Answer {
+    let (_call, mut parts) = parts(id, &request).await?;
     if request.method() == Method::HEAD {
         parts = futures::stream::empty().boxed();
     }

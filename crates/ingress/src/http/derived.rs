@@ -1,9 +1,9 @@
 //! Serves a derived route: reads the request, calls the gRPC method in process, and writes its response.
 
 use access::Remote;
-use actix_web::HttpResponse;
 use actix_web::http::header::{CACHE_CONTROL, LINK};
 use actix_web::web::{BytesMut, Data, Payload};
+use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use gateway::Outer;
 use prost::Message;
@@ -17,9 +17,11 @@ use super::key::IdempotencyKey;
 use super::outcome::Answer;
 use super::problem::{Problem, REPLAYED_HEADER};
 use crate::dispatch::Services;
+use crate::guard::Verified;
 
 /// The handler of every route that has none of its own.
-pub(super) async fn serve(route: &'static Route, call: Call, payload: Payload) -> Answer {
+pub(super) async fn serve(route: &'static Route, request: HttpRequest, payload: Payload) -> Answer {
+    let call = Call::open(&request, &route.method).await?;
     let request = call.admit(route, payload).await?;
     call.answer(route, &request).await
 }
@@ -116,8 +118,7 @@ impl Call {
     /// Calls a route's method. An invalid field is reported where the caller sent it.
     pub(super) async fn invoke(&self, route: &Route, request: &Decoded) -> Result<Json, Problem> {
         let method = &route.method;
-        let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
-        let bytes = self.grpc(&path, &request.message).await.map_err(|status| {
+        let bytes = self.grpc(&route.grpc_path(), &request.message).await.map_err(|status| {
             Problem::from(status).relocated(|field, why| route.locate(field, why, &request.amounts))
         })?;
         DynamicMessage::decode(method.output(), bytes).map(Json).map_err(|why| undecodable(&why))
@@ -134,10 +135,18 @@ impl Call {
         if let Some(remote) = self.request.conn_data::<Remote>() {
             request = request.extension(remote.clone());
         }
+        if self.grant.token_kind().is_some() {
+            request = request.extension(Verified(self.grant.clone()));
+        }
         let request = request.body(message).map_err(|why| Status::internal(why.to_string()))?;
-        let services =
-            self.request.app_data::<Data<Services>>().expect("the app is made with them");
-        let outer = Outer { deadline: self.deadline, trace: self.trace.clone() };
-        services.get_ref().clone().call_in_process(outer, request).await
+        self.services().clone().call_in_process(self.outer(), request).await
+    }
+
+    pub(super) fn services(&self) -> &Services {
+        self.request.app_data::<Data<Services>>().expect("the app is made with them")
+    }
+
+    pub(super) fn outer(&self) -> Outer {
+        Outer { deadline: self.deadline, trace: self.trace.clone() }
     }
 }

@@ -1,6 +1,7 @@
 //! An account's events: a page, or server-sent events if the caller accepts them.
 
 use actix_web::web::{Bytes, Payload};
+use actix_web::{FromRequest, HttpRequest};
 use futures::TryStreamExt;
 use transcode::{Json, Route};
 use wire::proto::v1;
@@ -11,11 +12,18 @@ use super::outcome::Answer;
 use super::problem::Problem;
 use super::server_sent::{self, LAST_EVENT_ID};
 
-pub(super) async fn list(route: &'static Route, call: Call, payload: Payload) -> Answer {
+pub(super) async fn list(route: &'static Route, http: HttpRequest, payload: Payload) -> Answer {
+    // A stream could outlive a session, so it is closed to restricted credentials.
+    let is_stream = server_sent::is_accepted(&http);
+    let call = if is_stream {
+        Call::extract(&http).await?
+    } else {
+        Call::open(&http, &route.method).await?
+    };
     let request = call.admit(route, payload).await?;
     let header =
         |name: &str| call.request.headers().get(name).and_then(|value| value.to_str().ok());
-    if !server_sent::is_accepted(&call.request) {
+    if !is_stream {
         return call.answer(route, &request).await;
     }
     // Checked here so that an error names the header and not `cursor`.

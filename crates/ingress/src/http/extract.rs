@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use access::Remote;
+use access::{Remote, TokenKind};
 use actix_web::dev::Payload;
 use actix_web::http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use actix_web::web::{BytesMut, Data, Query};
@@ -13,12 +13,13 @@ use gateway::{AUTHORIZATION, Api, Caller, Grant, PROOF, TENANT, Traced, deadline
 use runtime::{Instant, timeout_at};
 use serde::de::DeserializeOwned;
 use transcode::query::marked;
-use transcode::strict;
+use transcode::{MethodDescriptor, strict};
 use wire::convert::Refusal;
 use wire::{Failure, status};
 
 use super::problem::Problem;
 use super::trace;
+use crate::guard;
 
 /// Bytes of a body at the most: a transfer of 64 legs has a sixth of it.
 pub(super) const BODY_BYTES_MAX: usize = 64 << 10;
@@ -26,10 +27,14 @@ pub(super) const BODY_BYTES_MAX: usize = 64 << 10;
 /// The most pairs in a query, as on derived routes.
 const PARAMETERS_MAX: usize = transcode::query::PAIRS_MAX;
 
-/// What the caller may do, and on whose behalf. Every call over HTTP is decided here, and nowhere else.
+/// What the caller may do, and on whose behalf. A restricted credential is refused; see [`Call::open`].
 pub(super) fn grant_of(request: &HttpRequest, api: &Api) -> Result<Grant, Problem> {
     let said = |name| request.headers().get(name).map(|said| said.as_bytes());
-    let grant = api.access.grant(said(AUTHORIZATION), said(TENANT))?;
+    with_origin(request, api.access.grant(said(AUTHORIZATION), said(TENANT))?)
+}
+
+fn with_origin(request: &HttpRequest, grant: Grant) -> Result<Grant, Problem> {
+    let said = |name| request.headers().get(name).map(|said| said.as_bytes());
     if let Some(remote) = request.conn_data::<Remote>() {
         remote.assign(grant.tenant);
     }
@@ -52,14 +57,16 @@ impl FromRequest for Call {
     type Future = Ready<Result<Self, Problem>>;
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
-        ready(call(request))
+        ready(grant_of(request, api_of(request)).and_then(|grant| call(request, grant)))
     }
 }
 
-fn call(request: &HttpRequest) -> Result<Call, Problem> {
-    let api = request.app_data::<Data<Arc<Api>>>().expect("the app is made with its api");
-    let api = Arc::clone(api.get_ref());
-    let grant = grant_of(request, &api)?;
+fn api_of(request: &HttpRequest) -> &Arc<Api> {
+    request.app_data::<Data<Arc<Api>>>().expect("the app is made with its api")
+}
+
+fn call(request: &HttpRequest, grant: Grant) -> Result<Call, Problem> {
+    let api = Arc::clone(api_of(request));
     // Nobody's call is traced who was not let in.
     let trace = trace::begin(request, api.router.sampling());
     let proof = request.headers().get(PROOF).and_then(|said| said.to_str().ok()).map(Arc::from);
@@ -67,6 +74,23 @@ fn call(request: &HttpRequest) -> Result<Call, Problem> {
 }
 
 impl Call {
+    /// Like the extractor, but also takes a restricted credential that may call this method. The handler must then reach the
+    /// method through the guard.
+    pub(super) async fn open(
+        request: &HttpRequest,
+        method: &MethodDescriptor,
+    ) -> Result<Self, Problem> {
+        let header = |name| request.headers().get(name).map(|value| value.as_bytes());
+        let api = api_of(request);
+        let Some(secret) = header(AUTHORIZATION).filter(|it| TokenKind::of_header(it).is_some())
+        else {
+            return call(request, grant_of(request, api)?);
+        };
+        let grant = Box::pin(api.verify(secret, header(TENANT), deadline_of(request)?)).await?;
+        guard::rule(&grant, method)?;
+        call(request, with_origin(request, grant)?)
+    }
+
     /// The caller asks for a change.
     pub(super) fn moves(&self) -> Result<(), Problem> {
         Ok(self.grant.check_moves()?)

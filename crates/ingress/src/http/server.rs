@@ -9,12 +9,12 @@ use actix_http::{HttpService, Protocol};
 use actix_service::{IntoServiceFactory, Service, ServiceFactory, ServiceFactoryExt, map_config};
 use actix_web::dev::AppConfig;
 use futures::StreamExt;
-use gateway::Api;
 use tokio::task::{JoinSet, LocalSet};
 
 use super::app::app;
 use super::batch::Batches;
 use super::trace::Scheme;
+use crate::Web;
 use crate::dispatch::Services;
 
 /// How long a connection may be silent between two requests: past what load balancers keep theirs, so that they close
@@ -30,25 +30,26 @@ const CLOSE_MAX: Duration = Duration::from_secs(5);
 /// Serves HTTP until the gateway drains and what is under way is answered. Returns at once if there is no listener.
 pub(crate) async fn serve(
     incoming: Option<Incoming>,
-    api: Arc<Api>,
     services: Services,
+    web: Web,
     batches: Arc<Batches>,
     is_tls: bool,
 ) {
     if let Some(incoming) = incoming {
         let scheme = Scheme(if is_tls { "https" } else { "http" });
-        LocalSet::new().run_until(accept_all(incoming, api, services, batches, scheme)).await;
+        LocalSet::new().run_until(accept_all(incoming, services, web, batches, scheme)).await;
     }
 }
 
 async fn accept_all(
     mut incoming: Incoming,
-    api: Arc<Api>,
     services: Services,
+    web: Web,
     batches: Arc<Batches>,
     scheme: Scheme,
 ) {
-    let app = app(Arc::clone(&api), services, batches, scheme)
+    let api = Arc::clone(&services.api);
+    let app = app(services, web, batches, scheme)
         .into_factory()
         .map_err(|why: actix_web::Error| why.error_response());
     let signal = Arc::clone(&api);

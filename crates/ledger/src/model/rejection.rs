@@ -910,5 +910,17 @@ generate::rejections! {
         #[error("the credit line has no such bill")]
         #[action("Check the number in the line's list of bills.")]
         BillNotFound,
+        #[code("WALLET_NOT_PROTECTED", 570, PRECONDITION)]
+        #[error("only a protected wallet can have a customer session")]
+        #[action("Protect the wallet first, so that a session cannot pay without the customer's password.")]
+        WalletNotProtected,
+        #[code("TOO_MANY_MERCHANT_KEYS", 571, PRECONDITION)]
+        #[error("a merchant has at most 16 keys")]
+        #[action("Revoke a key of this merchant, and use a new idempotency key.")]
+        TooManyMerchantKeys,
+        #[code("CREDENTIAL_NOT_FOUND", 572, NOT_FOUND)]
+        #[error("no such session or merchant key")]
+        #[action("Check the name in the account's list of credentials. It may have expired or been revoked.")]
+        CredentialNotFound,
     }
 }

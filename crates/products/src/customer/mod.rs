@@ -4,6 +4,7 @@
 //! What is known of a customer is an order of the ledger's that never has money and never ends. It makes his payments and repayments: an
 //! entry either takes the money, counts it against his limits and sends it on its way, or does nothing of it.
 
+pub mod access;
 mod autopay;
 mod cards;
 mod counters;
@@ -34,6 +35,7 @@ pub use cards::{
 pub use counters::{Count, Counters};
 pub use cycle::DECLINES_MAX;
 pub use identity::{CLASS_MAX, Identity};
+pub use money::FeeQuote;
 pub(crate) use order::Customers;
 pub use order::{Action, Portion, Terms, Wanted};
 pub(crate) use owner::wallets_of_owner;
@@ -154,8 +156,15 @@ struct Level2 {
     version: Version2,
     wallet: wallet::Wallet,
     cards: cards::CardState,
-    /// The consents of feature level 3 follow them.
-    preferred_sources: Appended<(Vec<Source>, Appended<Vec<wallet::Consented>>)>,
+    /// The fields of feature level 3 follow them.
+    preferred_sources: Appended<(Vec<Source>, Appended<Level3>)>,
+}
+
+/// The fields of feature level 3.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+struct Level3 {
+    consents: Vec<wallet::Consented>,
+    access: Appended<access::Access>,
 }
 
 impl Body {
@@ -192,8 +201,18 @@ impl Body {
     }
 
     const fn consents(&mut self) -> &mut Vec<wallet::Consented> {
-        let Appended((_, Appended(consents))) = &mut self.level_2_mut().preferred_sources;
-        consents
+        let Appended((_, Appended(fields))) = &mut self.level_2_mut().preferred_sources;
+        &mut fields.consents
+    }
+
+    const fn access(&self) -> &access::Access {
+        let Appended((_, Appended(fields))) = &self.level_2().preferred_sources;
+        &fields.access.0
+    }
+
+    const fn access_mut(&mut self) -> &mut access::Access {
+        let Appended((_, Appended(fields))) = &mut self.level_2_mut().preferred_sources;
+        &mut fields.access.0
     }
 
     /// Reads the customer in an order.

@@ -1,6 +1,6 @@
 //! Money between a customer's account and his cards: what he may move, and what it costs.
 
-use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection};
+use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection, Time};
 
 use super::counters::{Cap, Count, Origin};
 use super::order::Wanted;
@@ -11,6 +11,36 @@ use crate::calendar::BusinessDate;
 use crate::closure::CardPayout;
 use crate::repayment::{self, BankCard, Funding, Kind};
 use crate::tables::{Cards, Payments};
+use crate::used::Used;
+
+/// What a repayment from a card or a withdrawal would cost, in minor units.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FeeQuote {
+    /// The fee.
+    pub fee: u64,
+    /// What is free in a month.
+    pub quota: u64,
+    /// What is left of that.
+    pub quota_left: u64,
+}
+
+impl FeeQuote {
+    /// The quote for a person with these records. `None` for another kind of payment.
+    #[must_use]
+    pub fn new(kind: Kind, minor: u64, records: &[Body], table: &Cards, now: Time) -> Option<Self> {
+        if kind == Kind::Withdrawal {
+            let fee = if minor == 0 { 0 } else { table.withdrawal().on(minor) };
+            return Some(Self { fee, quota: 0, quota_left: 0 });
+        }
+        let (today, tariffs) = (BusinessDate::at(now), table.repayment());
+        let used = records.iter().map(|record| record.counters.used(Count::ByCard, today));
+        let used = used.fold(Used::NONE, Used::plus);
+        let cost = tariffs.cost(today, Funding::Card, minor, (used, u64::MAX)).ok()?;
+        let quota = tariffs.on(today).map_or(0, |tariff| tariff.quota);
+        let quota_left = quota.saturating_sub(used.sum());
+        (kind == Kind::Repayment).then_some(Self { fee: cost.fee, quota, quota_left })
+    }
+}
 
 impl Body {
     /// Authorizes and counts the withdrawal of a closing wallet's money. Returns its terms, and the authorization's event.

@@ -6,6 +6,7 @@ use ledger::{
     Present, Product, Rejection, Report, Step, Time, Trigger, codec,
 };
 
+use super::access::AccessAction;
 use super::autopay::{Autopay, Bill, End, Part, Schedule};
 use super::cards::{self, CardAction};
 use super::counters::{Counted, Origin};
@@ -79,6 +80,8 @@ pub enum Action {
     Service(ServiceAction),
     /// Records the owner that the account was opened with. Only a gateway sends it.
     Own(Owner),
+    /// Changes the account's restricted credentials, or what payers see of it.
+    Access(AccessAction),
 }
 
 /// How a customer came to the amount of a repayment 全额或部分还款. It is his word: a bill may have changed since he saw it.
@@ -197,6 +200,7 @@ fn payee(action: &[u8]) -> Option<AccountId> {
         | Action::Wallet(_)
         | Action::Service(_)
         | Action::Own(_)
+        | Action::Access(_)
         | Action::Remind(..) => None,
     }
 }
@@ -334,6 +338,7 @@ fn ask(
             return ask(body, Action::Identify(identity), (order, present));
         }
         Action::Own(owner) => body.own(owner, (order, present))?,
+        Action::Access(action) => return action.run(body, present),
         Action::Card(action) => return cards::ask(body, action, (order, present)),
         Action::Service(action) => return services::ask(body, action, (order, present)),
         Action::Remind(card, days) => body.set_reminder(card, days, now)?,
@@ -391,6 +396,7 @@ const fn changed(action: &Action) -> Option<EventKind> {
         | Action::Service(_)
         | Action::Card(_)
         | Action::Own(_)
+        | Action::Access(_)
         | Action::Pay(_) => None,
     }
 }

@@ -133,6 +133,10 @@ pub(super) fn change(
             return tried(body, password, Some(why));
         }
     }
+    // The session in which a customer chooses the first password goes on.
+    if body.password.is_some() {
+        body.access_mut().end_sessions();
+    }
     body.password = new.map(Password::new);
     *body.shown_until() = Time(0);
     body.revoke_all();

@@ -110,6 +110,7 @@ fn of_customer(action: Action) -> Option<EventKind> {
         | Action::Service(_)
         | Action::Card(_)
         | Action::Own(_)
+        | Action::Access(_)
         | Action::Owes(..) => None,
     }
 }

@@ -105,6 +105,12 @@ pub enum CredentialFault {
     /// Ask the operator for a new one.
     #[error("the API key has expired")]
     Expired,
+    /// Send it as it was issued, to a gateway of the cluster that issued it.
+    #[error("the session, merchant key or checkout link is malformed, or was not issued here")]
+    UnknownToken,
+    /// Sign in again, or ask the tenant for a new key.
+    #[error("the session, merchant key or checkout link has expired or was revoked")]
+    Ended,
 }
 
 /// Why a caller may not do what he asks for.
@@ -140,6 +146,15 @@ pub enum Forbidden {
     /// Serve the page from an allowed host.
     #[error("the `Origin` header is not allowed; add the page's host to --allowed-hosts")]
     Origin,
+    /// Have the tenant's server make the call.
+    #[error("this call is closed to the credential that was sent; it needs the tenant's API key")]
+    Closed,
+    /// Name the credential's own account, or something of it.
+    #[error("`{0}` must name something of the credential's own account")]
+    NotOwn(&'static str),
+    /// Leave the field out.
+    #[error("only the tenant's API key can send this value of `{0}`")]
+    TenantOnly(&'static str),
 }
 
 impl Refusal {

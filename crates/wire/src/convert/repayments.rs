@@ -42,6 +42,11 @@ impl FromIterator<(String, KnownBank)> for Banks {
 }
 
 impl Banks {
+    /// Their names.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
     /// Reads a card's name: its bank, and what that calls the card.
     fn card(&self, fields: &mut Fields<'_>, name: &str) -> Option<(KnownBank, String)> {
         let plain = name.strip_prefix("banks/").unwrap_or(name);
@@ -71,7 +76,7 @@ impl Banks {
     ) -> Option<KnownBank> {
         let known = self.0.get(name).copied();
         if known.is_none() {
-            let names: Vec<_> = self.0.keys().map(String::as_str).collect();
+            let names: Vec<_> = self.names().collect();
             let why = if names.is_empty() {
                 let name = invalid::excerpt(name);
                 format!(

@@ -31,6 +31,11 @@ impl Ledger {
         self.orders.get(id).or_else(|| self.recent.order(id))
     }
 
+    /// The open orders whose [`crate::Links`] name a group.
+    pub fn orders_in_group(&self, name: u128) -> impl Iterator<Item = &Order> {
+        self.orders.group(name)
+    }
+
     /// An order from memory or a volume, unless its retention is over.
     pub(crate) fn any_order<'a>(&'a self, id: &OrderId, fetched: &'a Fetched) -> Option<&'a Order> {
         let is_known =

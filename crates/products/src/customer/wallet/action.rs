@@ -134,6 +134,7 @@ impl WalletAction {
             Self::Protect => return Ok(switch(&body, true, present)),
             Self::Unprotect(_) => {
                 body.revoke_all();
+                body.access_mut().end_sessions();
                 return Ok(switch(&body, false, present));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {

@@ -106,6 +106,7 @@ impl Body {
         wallet.authorized.retain(|one| now < one.expires);
         wallet.revocable.retain(|one| now < one.until);
         self.drop_standing(|one| one.expires <= now);
+        self.access_mut().drop_expired(now);
     }
 
     /// Removes standing authorizations with their counters.

@@ -1,0 +1,119 @@
+//! Callers with a restricted credential: a customer session, a merchant key or a checkout link.
+//!
+//! [`Access::grant`] refuses them, so every method is closed to them by default. A listener opens one call at a time: it gets a
+//! grant from [`Api::verify`], checks the request against the method's rule, and hands the grant to the method as [`Admitted`].
+
+use std::sync::Arc;
+
+use access::keyring::Scope;
+use access::{Token, TokenKind};
+use ledger::{AccountId, Time};
+use products::customer::CardId;
+use runtime::Instant;
+use tonic::Status;
+use wire::convert::credentials::credential;
+use wire::convert::{CredentialFault, Forbidden, Refusal, charge_id, named_account};
+use wire::proto::v1;
+use wire::status;
+
+use super::{Access, Grant, read_tenant};
+use crate::api::{Api, refused};
+
+/// A request extension: the listener has checked that this caller may send this request. No remote caller can set it.
+#[derive(Clone, Debug)]
+pub struct Admitted(pub Grant);
+
+/// A restricted credential that was valid when the call began.
+#[derive(Debug)]
+pub(super) struct Restriction {
+    token: Token,
+    /// `None` for a checkout link.
+    credential: Option<v1::Credential>,
+}
+
+impl Api {
+    /// Authenticates a restricted credential, counts the call against its rate limit, and asks its account's shard whether it is
+    /// still valid.
+    ///
+    /// # Errors
+    /// `UNAUTHENTICATED`, `RATE_LIMITED`, or the failure of that read.
+    pub async fn verify(
+        &self,
+        authorization: &[u8],
+        tenant: Option<&[u8]>,
+        deadline: Instant,
+    ) -> Result<Grant, Status> {
+        let unauthenticated = |fault| refused(Refusal::Unauthenticated(fault));
+        let token = self.passwords.as_ref().and_then(|it| Token::read(authorization, it.secrets()));
+        let token = token.ok_or_else(|| unauthenticated(CredentialFault::UnknownToken))?;
+        if tenant
+            .map(read_tenant)
+            .transpose()
+            .map_err(refused)?
+            .is_some_and(|it| it != token.tenant)
+        {
+            return Err(refused(Refusal::PermissionDenied(Forbidden::OtherTenant)));
+        }
+        self.token_limits.take_one(&token).map_err(status::rate_limited)?;
+        let (now, ended) = (self.now(deadline).await?, || unauthenticated(CredentialFault::Ended));
+        let credential = if token.kind == TokenKind::CheckoutLink {
+            if now >= Time(token.id) {
+                return Err(ended());
+            }
+            None
+        } else {
+            let account = AccountId::from_u128(token.subject);
+            let record = self.customer_record(token.tenant, account, deadline).await?;
+            let record = record.ok_or_else(ended)?;
+            let found = record.credentials(now).find(|one| one.id.0 == token.id);
+            Some(credential(account, found.ok_or_else(ended)?))
+        };
+        Ok(self.access.restricted(Restriction { token, credential }))
+    }
+}
+
+impl Access {
+    fn restricted(&self, restriction: Restriction) -> Grant {
+        let tenant = restriction.token.tenant;
+        Grant {
+            tenant,
+            scopes: [Scope::Tenant].into_iter().collect(),
+            key: None,
+            restriction: Some(Arc::new(restriction)),
+            certificate: None,
+            reason: String::new(),
+            bucket: self.keys.as_ref().and_then(|keys| keys.now().bucket(tenant)),
+            directory: self.known(),
+        }
+    }
+}
+
+impl Grant {
+    /// The kind of the caller's restricted credential. `None` for an API key.
+    #[must_use]
+    pub fn token_kind(&self) -> Option<TokenKind> {
+        self.restriction.as_ref().map(|restriction| restriction.token.kind)
+    }
+
+    /// The caller's session or merchant key.
+    pub(crate) fn credential(&self) -> Option<&v1::Credential> {
+        self.restriction.as_ref()?.credential.as_ref()
+    }
+
+    /// Whether a name is that of the restricted caller's account or of something below it, or of a checkout link's charge.
+    #[must_use]
+    pub fn owns(&self, name: &str) -> bool {
+        let Some(Restriction { token, .. }) = self.restriction.as_deref() else { return false };
+        if token.kind == TokenKind::CheckoutLink {
+            return charge_id("", name).is_ok_and(|id| id.order().to_u128() == token.subject);
+        }
+        // A card's id alone means a card of the account that the request names.
+        if name.parse::<CardId>().is_ok() {
+            return true;
+        }
+        let mut segments = name.strip_prefix("accounts/").unwrap_or(name).split('/');
+        let account = named_account("", segments.next().unwrap_or_default(), self.context());
+        account.is_ok_and(|account| account.to_u128() == token.subject)
+            && segments.all(|segment| !segment.starts_with("acc_"))
+    }
+}

@@ -1,0 +1,135 @@
+//! The `Checkouts` service, and the addresses at which a charge is paid.
+
+use access::{Token, TokenKind};
+use ledger::{AccountId, TenantId};
+use products::customer::access::Profile;
+use runtime::Instant;
+use tonic::{Request, Response, Status};
+use url::{Host, Url};
+use wire::convert::credentials::AccessChange;
+use wire::convert::{CODE, Refusal, account_name, charge_id, invalid, named_account};
+use wire::proto::v1;
+use wire::proto::v1::checkouts_server::Checkouts;
+
+use crate::api::{Api, refused};
+use crate::call::Caller;
+
+/// How long a checkout link outlives its charge, so that a late visitor learns what became of it.
+const LINK_GRACE_S: u64 = 24 * 60 * 60;
+
+impl Api {
+    /// Adds the ways to pay an unpaid charge.
+    pub(crate) fn with_checkout(&self, tenant: TenantId, charge: v1::Charge) -> v1::Charge {
+        let is_unpaid = charge.state() == v1::ChargeState::Unpaid;
+        let Some(id) = charge_id("name", &charge.name).ok().filter(|_| is_unpaid) else {
+            return charge;
+        };
+        let expires_s = charge.expire_time.and_then(|time| u64::try_from(time.seconds).ok());
+        let ends = expires_s.unwrap_or_default().saturating_add(LINK_GRACE_S).saturating_mul(1_000);
+        let subject = id.order().to_u128();
+        let link = Token { kind: TokenKind::CheckoutLink, tenant, subject, id: ends };
+        let checkout_url = self.passwords.as_ref().map(|passwords| {
+            let secret = link.secret(passwords.secrets());
+            format!("{}/wallet#/checkout/{id}?link={secret}", self.public_url)
+        });
+        let code_url = format!("{CODE}{}", charge.name);
+        v1::Charge { checkout_url: checkout_url.unwrap_or_default(), code_url, ..charge }
+    }
+
+    async fn payee(
+        &self,
+        tenant: TenantId,
+        id: AccountId,
+        deadline: Instant,
+    ) -> Result<v1::Payee, Status> {
+        let (account, _) = self.reads.account_by_id((tenant, id), (false, deadline)).await?;
+        let record = self.customer_record(tenant, id, deadline).await?;
+        let Profile { display_name, return_url } =
+            record.map(|record| record.profile().clone()).unwrap_or_default();
+        let currency_code = account.currency.code().to_string();
+        Ok(v1::Payee { account: account_name(id), display_name, currency_code, return_url })
+    }
+}
+
+/// Reads an address to which a browser may be sent: `https`, or `http` on loopback, without a user name.
+///
+/// # Errors
+/// What is wrong with it.
+pub fn web_address(text: &str) -> Result<Url, String> {
+    let is_safe = |url: &Url| {
+        let is_local = match url.host() {
+            Some(Host::Domain(name)) => name == "localhost",
+            Some(Host::Ipv4(address)) => address.is_loopback(),
+            Some(Host::Ipv6(address)) => address.is_loopback(),
+            None => false,
+        };
+        (url.scheme() == "https" || url.scheme() == "http" && is_local)
+            && url.username().is_empty()
+            && url.password().is_none()
+    };
+    Url::parse(text).ok().filter(is_safe).ok_or_else(|| {
+        let expected = "https://HOST/PATH, or http:// on loopback, without a user name";
+        invalid::text(text, "is not a secure web address", expected)
+    })
+}
+
+/// The merchant's address, with the charge that the payer comes from.
+fn return_url(merchant: &v1::Payee, charge: &v1::Charge) -> Option<String> {
+    let mut url = web_address(&merchant.return_url).ok()?;
+    url.query_pairs_mut().append_pair("charge", charge.name.trim_start_matches("charges/"));
+    if !charge.out_trade_no.is_empty() {
+        url.query_pairs_mut().append_pair("out_trade_no", &charge.out_trade_no);
+    }
+    Some(url.into())
+}
+
+#[tonic::async_trait]
+impl Checkouts for Api {
+    async fn set_payee(
+        &self,
+        call: Request<v1::SetPayeeRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let asked = call.get_ref();
+        let change = AccessChange::set_payee(asked, grant.context()).map_err(refused)?;
+        if !asked.return_url().is_empty() {
+            web_address(asked.return_url())
+                .map_err(|why| refused(Refusal::field("return_url", why)))?;
+        }
+        self.change_access(&grant, &asked.idempotency_key, &change, caller).await.map(Response::new)
+    }
+
+    async fn get_payee(
+        &self,
+        call: Request<v1::GetPayeeRequest>,
+    ) -> Result<Response<v1::Payee>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        let id =
+            named_account("account", &call.get_ref().account, grant.context()).map_err(refused)?;
+        self.payee(grant.tenant, id, deadline).await.map(Response::new)
+    }
+
+    async fn get_checkout(
+        &self,
+        call: Request<v1::GetCheckoutRequest>,
+    ) -> Result<Response<v1::Checkout>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        let id = charge_id("charge", &call.get_ref().charge).map_err(refused)?;
+        let charge = self.reads.charge_by_id(grant.context(), id, (false, deadline)).await?;
+        let merchant =
+            named_account("charge", &charge.merchant_account, grant.context()).map_err(refused)?;
+        let merchant = self.payee(grant.tenant, merchant, deadline).await?;
+        let is_settled = charge.state() == v1::ChargeState::Settled;
+        Ok(Response::new(v1::Checkout {
+            return_url: return_url(&merchant, &charge).unwrap_or_default(),
+            merchant: Some(merchant),
+            state: if is_settled { v1::ChargeState::Paid.into() } else { charge.state },
+            is_paid_by_caller: grant.owns(&charge.payer_account),
+            charge: charge.name,
+            amount: charge.amount,
+            memo: charge.memo,
+            out_trade_no: charge.out_trade_no,
+            expire_time: charge.expire_time,
+        }))
+    }
+}

@@ -1,0 +1,134 @@
+//! The `Credentials` service: issuing and revoking customer sessions and merchant keys.
+
+use access::{Token, TokenKind};
+use ledger::directory::LEVEL_3;
+use ledger::{AccountId, Rejection, TenantId};
+use products::customer::Body;
+use products::customer::access::CredentialKind;
+use runtime::Instant;
+use tonic::{Code, Request, Response, Status};
+use wire::convert::credentials::{AccessChange, NewCredential, credential};
+use wire::convert::{Forbidden, Refusal, customer_of, named_account};
+use wire::proto::v1;
+use wire::proto::v1::credentials_server::Credentials;
+
+use crate::api::{Api, refused};
+use crate::auth::Grant;
+use crate::call::Caller;
+use crate::services::passwords::no_record_as;
+
+impl Api {
+    /// An account's customer record, if it has one.
+    pub(crate) async fn customer_record(
+        &self,
+        tenant: TenantId,
+        account: AccountId,
+        deadline: Instant,
+    ) -> Result<Option<Body>, Status> {
+        let record = customer_of(tenant, account);
+        match self.reads.order(tenant.into(), record, (false, deadline)).await {
+            Ok((record, ..)) => Ok(Some(Body::of(&record))),
+            Err(status) if status.code() == Code::NotFound => Ok(None),
+            Err(status) => Err(status),
+        }
+    }
+
+    /// Carries out a change, after making the account's record if it has none.
+    pub(super) async fn change_access(
+        &self,
+        grant: &Grant,
+        key: &str,
+        change: &AccessChange,
+        caller: Caller,
+    ) -> Result<v1::Posted, Status> {
+        self.reads.require_level(LEVEL_3, caller.deadline).await?;
+        self.know_payer(grant, (key, change.account), &caller).await?;
+        self.carry_out(Ok(grant.attribute(change.intent())), caller).await
+    }
+
+    async fn issue(
+        &self,
+        grant: &Grant,
+        new: NewCredential<'_>,
+        caller: Caller,
+    ) -> Result<Response<v1::IssuedCredential>, Status> {
+        let secrets = self.passwords()?.secrets();
+        let (change, id) = AccessChange::issue(new, grant.context()).map_err(refused)?;
+        let posted = self.change_access(grant, new.idempotency_key, &change, caller).await?;
+        let kind = match new.kind {
+            CredentialKind::Session => TokenKind::Session,
+            CredentialKind::MerchantKey => TokenKind::MerchantKey,
+        };
+        let subject = change.account.to_u128();
+        let secret = Token { kind, tenant: grant.tenant, subject, id: id.0 }.secret(secrets);
+        let wallet_url = (kind == TokenKind::Session)
+            .then(|| format!("{}/wallet#/?session={secret}", self.public_url));
+        Ok(Response::new(v1::IssuedCredential {
+            credential: change.issued(&posted),
+            secret,
+            wallet_url: wallet_url.unwrap_or_default(),
+            replayed: posted.replayed,
+        }))
+    }
+}
+
+/// A session knows nothing of its account's merchant keys.
+fn may_manage(grant: &Grant, kind: CredentialKind) -> bool {
+    kind == CredentialKind::Session || grant.token_kind().is_none()
+}
+
+#[tonic::async_trait]
+impl Credentials for Api {
+    async fn create_customer_session(
+        &self,
+        call: Request<v1::CreateCustomerSessionRequest>,
+    ) -> Result<Response<v1::IssuedCredential>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let v1::CreateCustomerSessionRequest { idempotency_key, account, ttl, label } =
+            call.get_ref();
+        let (kind, ttl) = (CredentialKind::Session, ttl.as_ref());
+        let new = NewCredential { kind, idempotency_key, account, ttl, label };
+        self.issue(&grant, new, caller).await
+    }
+
+    async fn create_merchant_key(
+        &self,
+        call: Request<v1::CreateMerchantKeyRequest>,
+    ) -> Result<Response<v1::IssuedCredential>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let v1::CreateMerchantKeyRequest { idempotency_key, account, ttl, label } = call.get_ref();
+        let (kind, ttl) = (CredentialKind::MerchantKey, ttl.as_ref());
+        let new = NewCredential { kind, idempotency_key, account, ttl, label };
+        self.issue(&grant, new, caller).await
+    }
+
+    async fn revoke_credential(
+        &self,
+        call: Request<v1::RevokeCredentialRequest>,
+    ) -> Result<Response<v1::Posted>, Status> {
+        let (grant, caller) = self.authorize_write(&call)?;
+        let (change, id) =
+            AccessChange::revoke(call.get_ref(), grant.context()).map_err(refused)?;
+        if !may_manage(&grant, id.kind()) {
+            return Err(refused(Refusal::PermissionDenied(Forbidden::NotOwn("name"))));
+        }
+        let revoked = self.carry_out(Ok(grant.attribute(change.intent())), caller).await;
+        no_record_as(Rejection::CredentialNotFound, revoked).map(Response::new)
+    }
+
+    async fn list_credentials(
+        &self,
+        call: Request<v1::ListCredentialsRequest>,
+    ) -> Result<Response<v1::ListCredentialsResponse>, Status> {
+        let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
+        let account =
+            named_account("account", &call.get_ref().account, grant.context()).map_err(refused)?;
+        self.reads.account_by_id((grant.tenant, account), (false, deadline)).await?;
+        let record = self.customer_record(grant.tenant, account, deadline).await?;
+        let now = self.now(deadline).await?;
+        let valid = record.iter().flat_map(|record| record.credentials(now));
+        let shown = valid.filter(|one| may_manage(&grant, one.id.kind()));
+        let credentials = shown.map(|one| credential(account, one)).collect();
+        Ok(Response::new(v1::ListCredentialsResponse { credentials }))
+    }
+}

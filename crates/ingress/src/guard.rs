@@ -1,0 +1,211 @@
+//! The one way in for customer sessions, merchant keys and checkout links.
+//!
+//! Every method refuses these credentials unless the call is [`Admitted`], and only this module admits one. It does so if the
+//! proto opens the method to the credential and the request keeps that [`AccessRule`]. It then removes from the response what the
+//! caller may not see. Calls with an API key never come here.
+
+use access::{Remote, TokenKind};
+use bytes::Bytes;
+use futures::future::ready;
+use gateway::{AUTHORIZATION, Admitted, Grant, Outer, PROOF, TENANT, deadline, refused};
+use http_body_util::{BodyExt, Full, Limited};
+use tonic::Status;
+use tonic::body::Body;
+use tonic::codegen::http::{HeaderMap, HeaderValue, Request, Response};
+use transcode::{
+    Audience, DynamicMessage, MethodDescriptor, Route, Value, enum_value, field_name, method_at,
+};
+use wire::catalogue::Kind;
+use wire::convert::{Forbidden, Refusal};
+use wire::proto::v1::{self, AccessRule};
+use wire::status::{self, Said};
+
+use crate::dispatch::Services;
+use crate::in_process::{frame, message_of, unframe};
+
+/// The largest request, as on a derived HTTP route.
+const REQUEST_BYTES_MAX: usize = 64 << 10;
+
+/// The collections of the ids that a request may give without one.
+const COLLECTIONS: [(&str, &str); 6] = [
+    ("chg_", "charges/"),
+    ("off_", "offers/"),
+    ("ref_", "refunds/"),
+    ("rep_", "repayments/"),
+    ("sord_", "service-orders/"),
+    ("svc_", "services/"),
+];
+
+/// A request extension: the HTTP listener has verified this credential, so the guard need not do that again.
+#[derive(Clone, Debug)]
+pub(crate) struct Verified(pub(crate) Grant);
+
+/// The rule that opens a method to a restricted caller.
+pub(crate) fn rule(grant: &Grant, method: &MethodDescriptor) -> Result<AccessRule, Refusal> {
+    let rule = audience(grant).and_then(|audience| audience.rule(method));
+    rule.ok_or(Refusal::PermissionDenied(Forbidden::Closed))
+}
+
+fn audience(grant: &Grant) -> Option<Audience> {
+    grant.token_kind().map(|kind| match kind {
+        TokenKind::Session => Audience::Customer,
+        TokenKind::MerchantKey => Audience::Merchant,
+        TokenKind::CheckoutLink => Audience::CheckoutLink,
+    })
+}
+
+fn forbidden(why: Forbidden) -> Status {
+    refused(Refusal::PermissionDenied(why))
+}
+
+fn text(message: &DynamicMessage, field: &str) -> Option<String> {
+    message.get_field_by_name(field)?.as_str().map(str::to_owned)
+}
+
+impl Services {
+    /// Serves a gRPC call that has a restricted credential.
+    pub(crate) async fn guard(self, call: Request<Body>) -> Result<Response<Body>, Status> {
+        let (mut head, body) = call.into_parts();
+        let header = |name: &str| head.headers.get(name).map(HeaderValue::as_bytes);
+        let deadline = deadline::of_header(header(deadline::TIMEOUT)).map_err(refused)?;
+        let grant = if let Some(Verified(grant)) = head.extensions.get() {
+            grant.clone()
+        } else {
+            self.hosts.check(None, header("origin")).map_err(refused)?;
+            let authorization = header(AUTHORIZATION).unwrap_or_default();
+            self.api.verify(authorization, header(TENANT), deadline).await?
+        };
+        if let Some(remote) = head.extensions.get::<Remote>() {
+            remote.assign(grant.tenant);
+        }
+        let method = method_at(head.uri.path()).ok_or_else(|| forbidden(Forbidden::Closed))?;
+        let rule = rule(&grant, &method).map_err(refused)?;
+
+        let too_large = |_| refused(Refusal::BodyTooLarge(REQUEST_BYTES_MAX));
+        let body = Limited::new(body, REQUEST_BYTES_MAX).collect().await.map_err(too_large)?;
+        let request = unframe(&body.to_bytes())
+            .and_then(|bytes| DynamicMessage::decode(method.input(), bytes).ok())
+            .ok_or_else(|| Status::invalid_argument("send one uncompressed request message"))?;
+        self.check(&grant, &rule, &request, Outer { deadline, trace: None }).await?;
+
+        // A proof attests something to the risk engine, which only the tenant may do.
+        head.headers.remove(PROOF);
+        head.headers.remove("content-length");
+        head.extensions.insert(Admitted(grant.clone()));
+        // The method gets the message that was checked, not the bytes that were sent.
+        let call = Request::from_parts(head, Body::new(Full::new(frame(&request))));
+        let Ok(response) = self.clone().route(call).await;
+        if method.is_server_streaming() {
+            return Ok(response);
+        }
+        filter(&grant, &rule, &method, response).await
+    }
+
+    /// Checks a request against its method's rule. A rule that names no field of it admits nothing.
+    pub(crate) async fn check(
+        &self,
+        grant: &Grant,
+        rule: &AccessRule,
+        request: &DynamicMessage,
+        outer: Outer,
+    ) -> Result<(), Status> {
+        let only_tenant =
+            |field: &str| forbidden(Forbidden::TenantOnly(field_name(request, field)));
+        if let Some(field) = rule.unset.iter().find(|field| request.has_field_by_name(field)) {
+            return Err(only_tenant(field));
+        }
+        for (field, value) in rule.only.iter().filter_map(|only| only.split_once('=')) {
+            if enum_value(request, field).is_none_or(|sent| sent != value)
+                && request.has_field_by_name(field)
+            {
+                return Err(only_tenant(field));
+            }
+        }
+        let required = rule.own.iter().map(|path| (path, false));
+        for (path, may_be_empty) in required.chain(rule.own_if_set.iter().map(|path| (path, true)))
+        {
+            let (field, parties) = path.split_once('.').unwrap_or((path, ""));
+            let not_own = || forbidden(Forbidden::NotOwn(field_name(request, field)));
+            let names = match text(request, field) {
+                Some(name) if !parties.is_empty() => {
+                    let resource = self.read(grant, &name, outer.clone()).await?;
+                    let resource = resource.ok_or_else(not_own)?;
+                    parties.split('|').filter_map(|party| text(&resource, party)).collect()
+                }
+                name => Vec::from_iter(name),
+            };
+            if !names.iter().any(|name| grant.owns(name) || may_be_empty && name.is_empty()) {
+                return Err(not_own());
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a resource, to see whose it is. The caller is not shown it. `None` if the name is of no resource.
+    async fn read(
+        &self,
+        grant: &Grant,
+        name: &str,
+        outer: Outer,
+    ) -> Result<Option<DynamicMessage>, Status> {
+        let collection = COLLECTIONS.iter().find(|(prefix, _)| name.starts_with(prefix));
+        let name = [collection.map_or("", |(_, collection)| collection), name].concat();
+        let Some((route, ids)) = Route::reading(&name) else { return Ok(None) };
+        let request = route.decode(&ids, "", None, &[]).map_err(refused)?.message;
+        let call = Request::post(route.grpc_path())
+            .extension(Admitted(grant.clone()))
+            .body(Body::new(Full::new(frame(&request))))
+            .map_err(|why| Status::internal(why.to_string()))?;
+        let Ok(response) = outer.scope(async { self.clone().route(call).await }).await;
+        decode(&route.method, message_of(response).await?).map(Some)
+    }
+}
+
+fn decode(method: &MethodDescriptor, bytes: Bytes) -> Result<DynamicMessage, Status> {
+    DynamicMessage::decode(method.output(), bytes).map_err(|why| Status::internal(why.to_string()))
+}
+
+/// A unary response without what the caller may not see.
+async fn filter(
+    grant: &Grant,
+    rule: &AccessRule,
+    method: &MethodDescriptor,
+    response: Response<Body>,
+) -> Result<Response<Body>, Status> {
+    let headers = response.headers().clone();
+    let bytes = message_of(response).await;
+    let mut message = decode(method, bytes.map_err(|status| without_details(rule, status))?)?;
+    if !rule.own_rows.is_empty() {
+        let is_own = |row: &Value| {
+            let party = row.as_message().and_then(|row| text(row, &rule.own_rows));
+            party.is_some_and(|party| grant.owns(&party))
+        };
+        for rows in message.fields_mut().filter_map(|(_, value)| value.as_list_mut()) {
+            rows.retain(is_own);
+        }
+    }
+    audience(grant).into_iter().for_each(|audience| audience.redact(&mut message));
+    let mut trailers = HeaderMap::new();
+    Status::ok("").add_header(&mut trailers)?;
+    let body = Full::new(frame(&message)).with_trailers(ready(Some(Ok(trailers))));
+    let mut response = Response::new(Body::new(body));
+    *response.headers_mut() = headers;
+    Ok(response)
+}
+
+/// A rejection's message and metadata can give another account's balance or limit.
+fn without_details(rule: &AccessRule, status: Status) -> Status {
+    match Said::read(&status) {
+        Said::Coded { entry, metadata, .. }
+            if rule.hides_rejection_details && entry.kind == Kind::Rejection =>
+        {
+            status::rejected(v1::Rejected {
+                code: entry.code.to_owned(),
+                message: entry.code.to_lowercase().replace('_', " "),
+                replayed: metadata.iter().any(|(name, _)| name == "replayed"),
+                ..v1::Rejected::default()
+            })
+        }
+        Said::Coded { .. } | Said::NotConnected { .. } | Said::Foreign { .. } => status,
+    }
+}

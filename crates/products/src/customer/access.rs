@@ -1,0 +1,212 @@
+//! Who may act for an account with a restricted credential, and how the account is shown to payers.
+//!
+//! A gateway authenticates a credential's secret by itself, and then looks here to see that it is still valid. So a credential
+//! ends on every gateway with the entry that removes it. No secret is stored.
+
+use std::fmt;
+use std::str::FromStr;
+
+use bincode::{Decode, Encode};
+use ledger::{Present, Rejection, Step, Time};
+
+use super::Body;
+use crate::event::EventKind;
+
+/// Credentials of one kind that an account can have. Every payment of the account reads them with its record.
+pub const CREDENTIALS_MAX: usize = 16;
+
+/// The longest life of a session.
+pub const SESSION_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
+
+/// The longest label or display name, in bytes.
+pub const NAME_BYTES_MAX: usize = 64;
+
+/// The longest return address, in bytes.
+pub const RETURN_URL_BYTES_MAX: usize = 512;
+
+/// What a credential is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CredentialKind {
+    /// The owner of a protected wallet.
+    Session,
+    /// A merchant's server.
+    MerchantKey,
+}
+
+/// Identifies a credential within its account. The lowest bit is its kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct CredentialId(pub u64);
+
+impl CredentialId {
+    /// The id of a new credential.
+    #[must_use]
+    pub const fn new(kind: CredentialKind, nonce: u64) -> Self {
+        match kind {
+            CredentialKind::Session => Self(nonce & !1),
+            CredentialKind::MerchantKey => Self(nonce | 1),
+        }
+    }
+
+    /// Its kind.
+    #[must_use]
+    pub const fn kind(self) -> CredentialKind {
+        if self.0 & 1 == 0 { CredentialKind::Session } else { CredentialKind::MerchantKey }
+    }
+}
+
+impl fmt::Display for CredentialId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "cred_{:016x}", self.0)
+    }
+}
+
+impl FromStr for CredentialId {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let digits = text.strip_prefix("cred_").filter(|digits| digits.len() == 16);
+        let digits = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        digits.and_then(|digits| u64::from_str_radix(digits, 16).ok()).map(Self).ok_or(())
+    }
+}
+
+/// A customer session or a merchant key.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Credential {
+    /// Its id.
+    pub id: CredentialId,
+    /// What the tenant calls it.
+    pub label: String,
+    /// When it was issued.
+    pub created: Time,
+    /// When it ends, if it does so by itself.
+    pub expires: Option<Time>,
+}
+
+impl Credential {
+    fn is_valid(&self, now: Time) -> bool {
+        self.expires.is_none_or(|expires| now < expires)
+    }
+}
+
+/// What payers see of an account. An empty field is not set.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Profile {
+    /// The name to show before a payment.
+    pub display_name: String,
+    /// Where a checkout returns to.
+    pub return_url: String,
+}
+
+/// This module's part of a customer's record.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub(super) struct Access {
+    /// The oldest first.
+    credentials: Vec<Credential>,
+    profile: Profile,
+}
+
+/// A change to an account's credentials or profile.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum AccessAction {
+    /// Adds a credential. One session too many ends the oldest, so that a customer can always sign in.
+    Issue {
+        /// Its id, which has its kind.
+        id: CredentialId,
+        /// What the tenant calls it.
+        label: String,
+        /// Its life. A session must have one.
+        ttl_ms: Option<u64>,
+    },
+    /// Ends a credential.
+    Revoke(CredentialId),
+    /// Sets the fields of the [`Profile`] that are given.
+    SetProfile {
+        /// The new name.
+        display_name: Option<String>,
+        /// The new return address.
+        return_url: Option<String>,
+    },
+}
+
+impl AccessAction {
+    pub(super) fn run(self, mut body: Body, present: Present<'_>) -> Result<Step, Rejection> {
+        let (now, account) = (present.now, body.account);
+        let access = body.access_mut();
+        access.drop_expired(now);
+        match self {
+            Self::Issue { id, label, ttl_ms } => {
+                check_length(&label, NAME_BYTES_MAX)?;
+                if id.kind() == CredentialKind::Session {
+                    ttl_ms.filter(|ms| *ms <= SESSION_MS_MAX).ok_or(Rejection::InvalidCommand)?;
+                    if !present.is_protected(account) {
+                        return Err(Rejection::WalletNotProtected);
+                    }
+                }
+                let expires = ttl_ms.map(|ms| now.plus_ms(ms));
+                access.add(Credential { id, label, created: now, expires })?;
+                Ok(body.step())
+            }
+            Self::Revoke(id) => {
+                let place = access.credentials.iter().position(|one| one.id == id);
+                access.credentials.remove(place.ok_or(Rejection::CredentialNotFound)?);
+                Ok(body.step())
+            }
+            Self::SetProfile { display_name, return_url } => {
+                let profile = &mut access.profile;
+                if let Some(name) = display_name {
+                    check_length(&name, NAME_BYTES_MAX)?;
+                    profile.display_name = name;
+                }
+                if let Some(url) = return_url {
+                    check_length(&url, RETURN_URL_BYTES_MAX)?;
+                    profile.return_url = url;
+                }
+                Ok(body.step().report(EventKind::CustomerChanged.to(account)))
+            }
+        }
+    }
+}
+
+const fn check_length(text: &str, bytes_max: usize) -> Result<(), Rejection> {
+    if text.len() <= bytes_max { Ok(()) } else { Err(Rejection::InvalidCommand) }
+}
+
+impl Access {
+    fn add(&mut self, new: Credential) -> Result<(), Rejection> {
+        let kind = new.id.kind();
+        let same_kind = || self.credentials.iter().filter(|one| one.id.kind() == kind);
+        if same_kind().any(|one| one.id == new.id) {
+            return Err(Rejection::InvalidCommand);
+        }
+        let is_full = same_kind().count() >= CREDENTIALS_MAX;
+        if is_full && kind == CredentialKind::MerchantKey {
+            return Err(Rejection::TooManyMerchantKeys);
+        }
+        let ended = same_kind().next().map(|oldest| oldest.id).filter(|_| is_full);
+        self.credentials.retain(|one| Some(one.id) != ended);
+        self.credentials.push(new);
+        Ok(())
+    }
+
+    pub(super) fn drop_expired(&mut self, now: Time) {
+        self.credentials.retain(|one| one.is_valid(now));
+    }
+
+    pub(super) fn end_sessions(&mut self) {
+        self.credentials.retain(|one| one.id.kind() != CredentialKind::Session);
+    }
+}
+
+impl Body {
+    /// The credentials that are valid at a time, the oldest first.
+    pub fn credentials(&self, now: Time) -> impl Iterator<Item = &Credential> {
+        self.access().credentials.iter().filter(move |one| one.is_valid(now))
+    }
+
+    /// What payers see of the account.
+    #[must_use]
+    pub const fn profile(&self) -> &Profile {
+        &self.access().profile
+    }
+}

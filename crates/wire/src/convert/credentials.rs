@@ -1,0 +1,175 @@
+//! Customer sessions, merchant keys and payee profiles: their requests and responses.
+
+use ledger::{AccountId, Command, Key, TenantId, Time};
+use products::customer::Action;
+use products::customer::access::{
+    AccessAction, Credential, CredentialId, CredentialKind, NAME_BYTES_MAX, RETURN_URL_BYTES_MAX,
+    SESSION_MS_MAX,
+};
+use prost_types::{Duration, Timestamp};
+
+use super::fields::Fields;
+use super::requests::whole_ms;
+use super::wallets::ttl;
+use super::{
+    Intent, Refusal, TenantContext, account_name, customer_of, intent, invalid, key, timestamp,
+};
+use crate::proto::v1;
+
+/// The life of a session whose request names none.
+const SESSION_MS_DEFAULT: u64 = 30 * 60 * 1_000;
+
+/// The longest life that a merchant key's request can name.
+const KEY_MS_MAX: u64 = 3_660 * SESSION_MS_MAX;
+
+const CREDENTIALS: &str = "/credentials/";
+
+/// A valid request to change an account's credentials or profile.
+#[derive(Clone, Debug)]
+pub struct AccessChange {
+    /// The account.
+    pub account: AccountId,
+    /// The change.
+    pub action: AccessAction,
+    key: Key,
+    tenant: TenantId,
+}
+
+/// What the requests for a session and for a merchant key have in common.
+#[derive(Clone, Copy, Debug)]
+pub struct NewCredential<'a> {
+    /// Which of the two it is.
+    pub kind: CredentialKind,
+    /// The request's key, from which the credential's id follows.
+    pub idempotency_key: &'a str,
+    /// The account's name.
+    pub account: &'a str,
+    /// Its life.
+    pub ttl: Option<&'a Duration>,
+    /// Its label.
+    pub label: &'a str,
+}
+
+impl AccessChange {
+    /// Reads a request for a credential, and gives its id.
+    ///
+    /// # Errors
+    /// When a field is wrong or the key is missing.
+    pub fn issue(
+        new: NewCredential<'_>,
+        context: TenantContext<'_>,
+    ) -> Result<(Self, CredentialId), Refusal> {
+        let (key, tenant) = (key(new.idempotency_key)?, context.tenant);
+        let mut fields = Fields::of(context);
+        let account = fields.account("account", new.account);
+        let ttl_ms = match (new.kind, new.ttl) {
+            (CredentialKind::Session, None) => Some(Some(SESSION_MS_DEFAULT)),
+            (CredentialKind::MerchantKey, None) => Some(None),
+            (CredentialKind::Session, life) => {
+                ttl(&mut fields, life, (SESSION_MS_MAX, "24 hours")).map(Some)
+            }
+            (CredentialKind::MerchantKey, life) => {
+                ttl(&mut fields, life, (KEY_MS_MAX, "3,660 days")).map(Some)
+            }
+        };
+        let label = text(&mut fields, "label", new.label, NAME_BYTES_MAX);
+        let (account, ttl_ms) = fields.done(account.zip(ttl_ms))?;
+        let hash = super::payments::derived(b"paycore/cred", &[key.to_u128()]).to_u128();
+        let id = CredentialId::new(new.kind, u64::try_from(hash >> 64).unwrap_or_default());
+        Ok((Self { account, action: AccessAction::Issue { id, label, ttl_ms }, key, tenant }, id))
+    }
+
+    /// Reads a request to end a credential, and gives its id.
+    ///
+    /// # Errors
+    /// When the name is wrong or the key is missing.
+    pub fn revoke(
+        asked: &v1::RevokeCredentialRequest,
+        context: TenantContext<'_>,
+    ) -> Result<(Self, CredentialId), Refusal> {
+        let (key, tenant) = (key(&asked.idempotency_key)?, context.tenant);
+        let parts = asked.name.split_once(CREDENTIALS);
+        let Some((account, Ok(id))) = parts.map(|(account, id)| (account, id.parse())) else {
+            let expected = "accounts/acc_…/credentials/cred_ and 16 hexadecimal digits";
+            // The value is not repeated: a caller may well have sent the secret.
+            return Err(Refusal::field(
+                "name",
+                format!("is not a credential; expected {expected}"),
+            ));
+        };
+        let account = super::named_account("name", account, context)?;
+        Ok((Self { account, action: AccessAction::Revoke(id), key, tenant }, id))
+    }
+
+    /// Reads a request to change a payee. The caller checks that the address is one.
+    ///
+    /// # Errors
+    /// When a field is wrong or the key is missing.
+    pub fn set_payee(
+        asked: &v1::SetPayeeRequest,
+        context: TenantContext<'_>,
+    ) -> Result<Self, Refusal> {
+        let (key, tenant) = (key(&asked.idempotency_key)?, context.tenant);
+        let mut fields = Fields::of(context);
+        let account = fields.account("account", &asked.account);
+        let mut read = |field, value: Option<&str>, bytes_max| {
+            value.map(|value| text(&mut fields, field, value, bytes_max))
+        };
+        let display_name = read("display_name", asked.display_name.as_deref(), NAME_BYTES_MAX);
+        let return_url = read("return_url", asked.return_url.as_deref(), RETURN_URL_BYTES_MAX);
+        if display_name.is_none() && return_url.is_none() {
+            fields.wrong("display_name", "is missing; send it, `return_url`, or both");
+        }
+        let action = AccessAction::SetProfile { display_name, return_url };
+        Ok(Self { account: fields.done(account)?, action, key, tenant })
+    }
+
+    /// The request to the account's record.
+    #[must_use]
+    pub fn intent(&self) -> Intent {
+        let action = Action::Access(self.action.clone()).encode();
+        let order = customer_of(self.tenant, self.account);
+        intent(self.key, self.tenant, Command::Act { order, action })
+    }
+
+    /// The credential that the ledger has issued for this request.
+    #[must_use]
+    pub fn issued(self, posted: &v1::Posted) -> Option<v1::Credential> {
+        let AccessAction::Issue { id, label, ttl_ms } = self.action else { return None };
+        let Timestamp { seconds, nanos } = posted.post_time?;
+        let created = Time(whole_ms(&Duration { seconds, nanos })?);
+        let expires = ttl_ms.map(|ms| created.plus_ms(ms));
+        Some(credential(self.account, &Credential { id, label, created, expires }))
+    }
+}
+
+/// One line of text. A character that changes the direction of writing could disguise a name or the amount beside it.
+fn text(fields: &mut Fields<'_>, field: &'static str, value: &str, bytes_max: usize) -> String {
+    let is_hidden = |letter: char| {
+        letter.is_control() || matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    };
+    if value.len() > bytes_max {
+        fields.wrong(field, invalid::length(value, &format!("at most {bytes_max} bytes")));
+    } else if value.chars().any(is_hidden) {
+        fields.wrong(field, "has a control character; send one line of plain text");
+    }
+    value.to_owned()
+}
+
+/// A credential as the API shows it.
+#[must_use]
+pub fn credential(account: AccountId, credential: &Credential) -> v1::Credential {
+    let kind = match credential.id.kind() {
+        CredentialKind::Session => v1::CredentialKind::CustomerSession,
+        CredentialKind::MerchantKey => v1::CredentialKind::MerchantKey,
+    };
+    let account = account_name(account);
+    v1::Credential {
+        name: format!("{account}{CREDENTIALS}{}", credential.id),
+        account,
+        kind: kind.into(),
+        label: credential.label.clone(),
+        create_time: Some(timestamp(credential.created)),
+        expire_time: credential.expires.map(timestamp),
+    }
+}
