@@ -247,6 +247,7 @@ impl FakeNode {
                 ledger::lists::Slice::<()>::EMPTY,
             ))),
             Question::Unclaimed(_) => Some(Told::CutPage(CutPage::default())),
+            Question::Group(_) => None,
             Question::Transfers(_) => Some(Told::Transfers(Default::default())),
             Question::Status(_) => Some(Told::Status(ReplicaStatus {
                 node_id: self.id,
