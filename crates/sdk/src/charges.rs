@@ -321,6 +321,8 @@ pub struct ChargeDetails {
     pub memo: String,
     /// The metadata.
     pub metadata: BTreeMap<String, String>,
+    /// While it is unpaid: the page on which a customer pays it. A path alone, unless the gateway has a public URL.
+    pub checkout_url: Option<String>,
 }
 
 impl ChargeDetails {
@@ -332,6 +334,7 @@ impl ChargeDetails {
             paid_at: time(charge.pay_time.as_ref()),
             memo: charge.memo.clone(),
             metadata: charge.metadata.clone().into_iter().collect(),
+            checkout_url: Some(charge.checkout_url.clone()).filter(|url| !url.is_empty()),
         })
     }
 }

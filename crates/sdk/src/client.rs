@@ -108,7 +108,12 @@ impl Client {
         }
     }
 
-    /// Sends this API key (`pk_…`) with every call.
+    /// Sends this API key (`pk_…`), customer session (`pcs_…`) or merchant key (`pmk_…`) with every call.
+    ///
+    /// A session can read its own wallet, pay with [`Client::pay`], and use the customer's envelopes, offers, cards, credit,
+    /// score and service orders. A merchant key can use its merchant's charges, refunds, service orders, bills and webhook.
+    /// Other calls get `PERMISSION_DENIED`. Among them are transfers, holds, [`Client::send_batch`], [`Client::session`],
+    /// [`Client::watch_events`] and [`Client::alias`].
     ///
     /// # Errors
     /// [`Error::Refused`] if the key is malformed.

@@ -33,8 +33,10 @@ mod audit_log;
 mod bills;
 mod bookmarks;
 mod buckets;
+mod card_fees;
 mod cards;
 mod charges;
+mod checkouts;
 mod client;
 mod clock;
 mod closures;
@@ -64,6 +66,7 @@ mod reads;
 mod refunds;
 mod repayments;
 mod request;
+mod restricted;
 mod retry;
 pub mod scores;
 mod security;
@@ -84,8 +87,10 @@ pub use audit::{Audit, AuditSum};
 pub use audit_log::{AuditFilter, BooksExport};
 pub use bills::{BillKind, BillPart, Summary as StatementSummary, SummaryLine};
 pub use buckets::{Bucket, PendingBalance};
+pub use card_fees::CardFee;
 pub use cards::{CardDetails, CardRequest, CardVerification, Cards, PlanEntry, PlanEntryState};
 pub use charges::{Charge, ChargeDetails, ChargeRequest, ChargeState};
+pub use checkouts::{Checkout, Payee, SetPayeeRequest};
 pub use client::Client;
 pub use clock::ClockReading;
 pub use closures::{Closure, ClosureCause, ClosureNotice, ClosureRequest, ClosureState};
@@ -127,6 +132,10 @@ pub use repayments::{
     NewRepayment, Repayment, RepaymentKind, RepaymentPage, RepaymentStage, RepaymentState,
 };
 pub use request::Request;
+pub use restricted::{
+    CreateCustomerSessionRequest, CreateMerchantKeyRequest, Credential, CredentialKind,
+    IssuedCredential, RevokeCredentialRequest,
+};
 pub use security::{CreditAutopayStatus, PasswordStatus, RiskDecision, SecurityStatus};
 pub use session::{Pending, Session};
 pub use suspense::SuspenseCase;

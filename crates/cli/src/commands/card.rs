@@ -1,6 +1,7 @@
 //! `paycore card`: an account's bank cards, top-ups, withdrawals and autopay.
 
 pub mod customer;
+mod fee;
 mod plan;
 mod show;
 mod verify;
@@ -58,6 +59,7 @@ enum Command {
     /// The fee is 0.1% unless a published table sets another.
     #[command(after_help = "Example:\n  paycore card withdraw acc_lin salary 100.00")]
     Withdraw(Money),
+    Fee(fee::Fee),
     Autopay(Autopay),
     /// Cancel a card's autopay
     #[command(after_help = "Example:\n  paycore card stop-autopay acc_lin salary")]
@@ -288,6 +290,7 @@ impl Args {
             | Command::Bill(args)
             | Command::StopAutopay(args) => &args.reach,
             Command::TopUp(args) | Command::Withdraw(args) => &args.reach,
+            Command::Fee(args) => &args.reach,
             Command::Autopay(args) => &args.reach,
             Command::Remind(args) => &args.one.reach,
             Command::Limit(args) => &args.reach,
@@ -343,6 +346,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
             let remind = |card| CustomerRequest::remind(card, *days);
             change("set", (&one.account, &one.card), remind, (&one.key, &context))
         }
+        Command::Fee(args) => fee::run(args, &context),
         Command::Autopay(args) => autopay(args, &context),
         Command::Limit(args) => set_limit(args, &context),
         Command::Level(args) => set_level(args, &context),

@@ -5,18 +5,18 @@ mod pending;
 use std::time::Duration;
 
 use clap::Subcommand;
-use client::{ChargeDetails, ChargeId, ChargeRequest, ChargeState, Client, RefundId};
+use client::{ChargeDetails, ChargeId, ChargeRequest, ChargeState, Client, Freshness, RefundId};
 use ledger::{Currency, IdError};
 use serde::Serialize;
 
 use super::annotation::{AnnotationArgs, AnnotationView};
 use super::balance::freshness;
-use super::context::{CliContext, read_money};
+use super::context::{CliContext, READ_BACK_MAX, Sent, read_money};
 use super::views::{Amount, Done, units};
 use app::Invocation;
 use app::exit::Failure;
 use app::options::{Connection, KeyArg};
-use app::output::{Paint, Show, duration, time};
+use app::output::{Format, Paint, Show, duration, time};
 
 /// Create, pay, refund, share and settle merchant charges
 #[derive(Debug, clap::Args)]
@@ -277,20 +277,7 @@ impl Args {
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
-        Command::Create(args) => {
-            let merchant = context.account(&args.merchant)?;
-            let money = read_money(&args.amount, &args.currency)?;
-            let number = args.out_trade_no.as_deref().unwrap_or_default();
-            let request =
-                ChargeRequest::create(merchant, money, args.shared).with_out_trade_no(number);
-            let request = match args.expires_in {
-                Some(ttl) => request.expiring_in(ttl),
-                None => request,
-            };
-            let request = annotated(request, &args.annotation)?;
-            let moved = Some((units(money.amount), money.currency));
-            send("charged", (request, moved), &args.key, &context)
-        }
+        Command::Create(args) => create(args, &context),
         Command::Collect(args) => {
             let merchant = context.account(&args.merchant)?;
             let money = read_money(&args.amount, &args.currency)?;
@@ -341,6 +328,37 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 
 fn annotated(request: ChargeRequest, args: &AnnotationArgs) -> Result<ChargeRequest, Failure> {
     Ok(request.with_memo(&args.memo).with_metadata(args.metadata()?))
+}
+
+fn create(args: &Create, context: &CliContext<'_>) -> Result<(), Failure> {
+    let merchant = context.account(&args.merchant)?;
+    let money = read_money(&args.amount, &args.currency)?;
+    let number = args.out_trade_no.as_deref().unwrap_or_default();
+    let request = ChargeRequest::create(merchant, money, args.shared).with_out_trade_no(number);
+    let request = match args.expires_in {
+        Some(ttl) => request.expiring_in(ttl),
+        None => request,
+    };
+    let request = annotated(request, &args.annotation)?;
+    app::block_on(async {
+        let send =
+            async |client: &Client, key: &str| client.send_charge(&request.with_key(key)).await;
+        let sent = context.send_new(money.currency, &args.key, send).await?;
+        let url = checkout_url(&sent).await;
+        let done = Done::new("charged", &sent).with_amount(units(money.amount), money.currency);
+        context.screen().show(&done.with_checkout_url(url.clone()))?;
+        // The address repeats the charge's id, which scripts search standard output for.
+        if let Some(url) = url.filter(|_| context.screen().format() == Format::Table) {
+            context.screen().say(format_args!("pay at {url}"));
+        }
+        Ok(())
+    })
+}
+
+/// The charge exists whether or not this read succeeds.
+async fn checkout_url(sent: &Sent) -> Option<String> {
+    let client = sent.client.clone().with_timeout(READ_BACK_MAX);
+    client.charge_details(sent.posted.charge?, Freshness::Linearizable).await.ok()?.checkout_url
 }
 
 fn refund(args: &Refund, context: &CliContext<'_>) -> Result<(), Failure> {
@@ -424,6 +442,8 @@ pub(super) struct ChargeView {
     expire_time: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     ttl_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    checkout_url: Option<String>,
     #[serde(flatten)]
     annotation: AnnotationView,
     position: u64,
@@ -455,6 +475,7 @@ impl ChargeView {
             pay_time: details.paid_at.map(time),
             expire_time: time(charge.expires_at),
             ttl_ms: details.created_at.map(|at| charge.expires_at.0.saturating_sub(at.0)),
+            checkout_url: details.checkout_url.clone(),
             annotation: AnnotationView::new(&details.memo, &details.metadata),
             position: charge.position.index,
             names: (context.name(charge.merchant), charge.payer.map(|payer| context.name(payer))),
@@ -482,6 +503,7 @@ impl Show for ChargeView {
         ];
         lines.extend(self.create_time.as_ref().map(|at| format!("created    {at}")));
         lines.extend(self.pay_time.as_ref().map(|at| format!("paid       {at}")));
+        lines.extend(self.checkout_url.as_ref().map(|url| format!("checkout   {url}")));
         lines.extend(self.annotation.lines());
         lines.join("\n")
     }

@@ -7,10 +7,14 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
+use access::TokenKind;
 use app::config::settings;
-use app::context::{Aliases, Meaning};
+use app::context::{Aliases, Meaning, bare};
 use app::exit::{self, Failure};
+use client::Client;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
+
+use super::api_view::id;
 
 type Question = (String, SyncSender<Meaning>);
 
@@ -54,8 +58,11 @@ async fn answer(
     mut questions: Receiver<Question>,
 ) -> Result<(), Failure> {
     let mut connection = settings.connect().await;
+    let header = settings.api_key.as_ref().map(|key| format!("Bearer {}", key.reveal()));
+    let is_restricted = header.is_some_and(|it| TokenKind::of_header(it.as_bytes()).is_some());
     while let Some((text, reply)) = questions.recv().await {
         let asked = match &connection {
+            Ok(client) if is_restricted => payee(client, &text).await,
             Ok(client) => aliases.meaning(client, &text).await.map_err(|why| failed(&text, why)),
             Err(failure) => Err(failure.clone()),
         };
@@ -65,6 +72,20 @@ async fn answer(
         drop(reply.send(asked.unwrap_or_else(Err)));
     }
     Ok(())
+}
+
+/// The list of aliases is closed to customer sessions and merchant keys. A session can read any payee, and a key its own.
+async fn payee(client: &Client, text: &str) -> Result<Meaning, Failure> {
+    match client.payee(bare(text)).await {
+        Ok(payee) => Ok(Ok(id(&payee.account).parse().ok())),
+        Err(error) => match error.code() {
+            Some("ALIAS_NOT_FOUND" | "ACCOUNT_NOT_FOUND" | "INVALID_FIELD") => Ok(Ok(None)),
+            Some("PERMISSION_DENIED") => Ok(Err(Failure::from(error)
+                .saying(format!("this credential cannot look up `{text}`"))
+                .with_hint("a merchant key knows only its own account's aliases; give another account by its id"))),
+            _ => Err(failed(text, error)),
+        },
+    }
 }
 
 /// A lookup without an answer leaves no outcome in doubt.

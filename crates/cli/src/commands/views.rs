@@ -69,6 +69,8 @@ pub(super) struct Done {
     charge: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     refund: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    checkout_url: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     postings: Vec<Line>,
     idempotency_key: String,
@@ -114,6 +116,7 @@ impl Done {
             repayment: posted.repayment.map(|id| id.to_string()),
             charge: posted.charge.map(|id| id.to_string()),
             refund: None,
+            checkout_url: None,
             postings: Vec::new(),
             idempotency_key: sent.key.clone(),
             elapsed_us: u64::try_from(sent.elapsed.as_micros()).unwrap_or(u64::MAX),
@@ -132,6 +135,10 @@ impl Done {
 
     pub(super) fn with_refund(self, refund: Option<client::RefundId>) -> Self {
         Self { refund: refund.map(|id| id.to_string()), ..self }
+    }
+
+    pub(super) fn with_checkout_url(self, checkout_url: Option<String>) -> Self {
+        Self { checkout_url, ..self }
     }
 
     pub(super) fn with_postings(self, postings: Vec<Line>) -> Self {

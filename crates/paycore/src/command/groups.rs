@@ -35,6 +35,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         ],
     ),
     ("Customers", &["wallet", "customer", "card", "password", "score", "closure"]),
+    ("Wallet and checkout", &["session", "merchant-key", "credential", "payee"]),
     ("Credit", &["credit"]),
     ("Events", &["event", "feed", "webhook"]),
     ("Merchant onboarding", &["service", "sandbox"]),

@@ -1,0 +1,205 @@
+//! `paycore session`, `paycore merchant-key` and `paycore credential`: credentials that are bound to one account.
+
+use std::time::Duration;
+
+use app::exit::Failure;
+use app::options::{Connection, KeyArg};
+use app::output::duration;
+use app::{Invocation, block_on};
+use clap::Subcommand;
+use client::{Client, Credential, IssuedCredential, ListPage};
+use serde_json::Value;
+use transcode::to_json;
+use wire::proto::v1;
+
+use super::api_view::{View, field};
+use super::context::CliContext;
+use super::list::flags::ListFlags;
+use super::tables::when;
+
+/// Create a customer session for one protected wallet
+#[derive(Debug, clap::Args)]
+pub struct SessionArgs {
+    #[command(subcommand)]
+    command: SessionCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum SessionCommand {
+    /// Create a customer session and print its secret
+    ///
+    /// The session can do what the wallet's owner may do, and nothing else. It lasts 30 minutes by default, and at most
+    /// 24 hours. Its name and the address that opens the wallet go to standard error.
+    #[command(after_help = "Example:\n  paycore session create acc_mei --ttl 2h --label Phone")]
+    Create(Create),
+}
+
+/// Create a key for one merchant's server
+#[derive(Debug, clap::Args)]
+pub struct MerchantKeyArgs {
+    #[command(subcommand)]
+    command: MerchantKeyCommand,
+}
+
+#[derive(Debug, Subcommand)]
+enum MerchantKeyCommand {
+    /// Create a merchant key and print its secret
+    ///
+    /// The key reaches only this merchant's charges, refunds, service orders, bills and webhook. Without --ttl it lasts
+    /// until it is revoked. Its name goes to standard error.
+    #[command(after_help = "Example:\n  paycore merchant-key create acc_shop --label 'Web shop'")]
+    Create(Create),
+}
+
+/// List and revoke customer sessions and merchant keys
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List an account's valid sessions and merchant keys
+    #[command(after_help = "Example:\n  paycore credential list acc_mei")]
+    List {
+        /// Account alias or id
+        account: String,
+        #[command(flatten)]
+        reach: Connection,
+    },
+    /// End a session or a merchant key on every gateway at once
+    #[command(
+        after_help = "Example:\n  paycore credential revoke accounts/acc_mei/credentials/cred_5f0c19a7d2e43b68"
+    )]
+    Revoke {
+        /// Name of the credential, as `paycore credential list` shows it
+        name: String,
+        #[command(flatten)]
+        key: KeyArg,
+        #[command(flatten)]
+        reach: Connection,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+struct Create {
+    /// Account alias or id
+    account: String,
+    /// Time until it expires, such as 2h
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    ttl: Option<Duration>,
+    /// What it is for, in up to 64 bytes
+    #[arg(long, value_name = "TEXT")]
+    label: Option<String>,
+    #[command(flatten)]
+    key: KeyArg,
+    #[command(flatten)]
+    reach: Connection,
+}
+
+impl SessionArgs {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Connection {
+        let SessionCommand::Create(args) = &self.command;
+        &args.reach
+    }
+}
+
+impl MerchantKeyArgs {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Connection {
+        let MerchantKeyCommand::Create(args) = &self.command;
+        &args.reach
+    }
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Connection {
+        let (Command::List { reach, .. } | Command::Revoke { reach, .. }) = &self.command;
+        reach
+    }
+}
+
+/// Runs `paycore session`.
+pub fn run_session(args: &SessionArgs, around: &Invocation) -> Result<(), Failure> {
+    let SessionCommand::Create(args) = &args.command;
+    create(args, around, async |client, request| client.create_customer_session(&request).await)
+}
+
+/// Runs `paycore merchant-key`.
+pub fn run_merchant_key(args: &MerchantKeyArgs, around: &Invocation) -> Result<(), Failure> {
+    let MerchantKeyCommand::Create(args) = &args.command;
+    create(args, around, async |client, request| {
+        let v1::CreateCustomerSessionRequest { idempotency_key, account, ttl, label } = request;
+        let request = v1::CreateMerchantKeyRequest { idempotency_key, account, ttl, label };
+        client.create_merchant_key(&request).await
+    })
+}
+
+/// Runs `paycore credential`.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(around)?;
+    match &args.command {
+        Command::List { account, .. } => {
+            let account = context.account(account)?;
+            let all =
+                block_on(async { Ok(context.connect().await?.list_credentials(account).await?) })?;
+            let (page, header) = (
+                ListPage::new(all, String::new()),
+                ["NAME", "KIND", "LABEL", "CREATED", "EXPIRES"],
+            );
+            ListFlags::show(context.screen(), &page, header, row)
+        }
+        Command::Revoke { name, key, .. } => {
+            context.change(key, |client, idempotency_key| async move {
+                let request = v1::RevokeCredentialRequest { idempotency_key, name: name.clone() };
+                client.revoke_credential(&request).await
+            })
+        }
+    }
+}
+
+/// Prints the secret alone, so that `KEY=$(paycore … create …)` works. Both kinds of request have the same fields.
+fn create(
+    args: &Create,
+    around: &Invocation,
+    send: impl AsyncFnOnce(
+        Client,
+        v1::CreateCustomerSessionRequest,
+    ) -> Result<IssuedCredential, client::Error>,
+) -> Result<(), Failure> {
+    let context = CliContext::new(around)?;
+    let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
+    let ttl = args.ttl.map(TryInto::try_into).transpose();
+    let request = v1::CreateCustomerSessionRequest {
+        idempotency_key: key.clone(),
+        account: context.account(&args.account)?.to_string(),
+        ttl: ttl.map_err(|_| Failure::usage("--ttl is too long; see --help"))?,
+        label: args.label.clone().unwrap_or_default(),
+    };
+    let issued = block_on(async { Ok(send(context.connect().await?, request).await?) });
+    let issued = issued.map_err(|failure| failure.with_key(&key))?;
+    let screen = context.screen();
+    screen.show(&View { json: to_json(&issued), text: issued.secret.clone() })?;
+    let Credential { name, expire_time, .. } = issued.credential.unwrap_or_default();
+    let until = expire_time.map_or_else(|| "it is revoked".to_owned(), |at| when(Some(&at)));
+    screen.say(format_args!("{name} is valid until {until}"));
+    if !issued.wallet_url.is_empty() {
+        screen.say(format_args!("open the wallet at {}", issued.wallet_url));
+    }
+    Ok(())
+}
+
+fn row(credential: &Credential) -> (Value, [String; 5]) {
+    let json = to_json(credential);
+    let cells = [
+        credential.name.clone(),
+        field(&json, "kind").to_owned(),
+        credential.label.clone(),
+        when(credential.create_time.as_ref()),
+        when(credential.expire_time.as_ref()),
+    ];
+    (json, cells)
+}

@@ -1,0 +1,94 @@
+//! `paycore payee`: what payers see of an account.
+
+use app::exit::Failure;
+use app::options::{Connection, KeyArg};
+use app::{Invocation, block_on};
+use clap::Subcommand;
+use client::{Payee, SetPayeeRequest};
+
+use super::api_view::{View, id};
+use super::context::CliContext;
+
+/// Set or show the name that payers see, and a checkout's return address
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Set an account's display name or return address
+    ///
+    /// A flag that is left out keeps its value, and an empty one clears it. A merchant key can set only --return-url.
+    #[command(
+        after_help = "Example:\n  paycore payee set acc_shop --name 'Corner Shop' --return-url https://shop.example/paid"
+    )]
+    #[command(group = clap::ArgGroup::new("change").args(["name", "return_url"]).multiple(true).required(true))]
+    Set {
+        /// Account alias or id
+        account: String,
+        /// Name that every customer of the tenant can read, in up to 64 bytes
+        #[arg(long, value_name = "TEXT")]
+        name: Option<String>,
+        /// Address to which the checkout returns: https, or http on loopback
+        #[arg(long, value_name = "URL")]
+        return_url: Option<String>,
+        #[command(flatten)]
+        key: KeyArg,
+        #[command(flatten)]
+        reach: Connection,
+    },
+    /// Show what payers see of an account
+    #[command(after_help = "Example:\n  paycore payee show acc_shop")]
+    Show {
+        /// Account alias or id
+        account: String,
+        #[command(flatten)]
+        reach: Connection,
+    },
+}
+
+impl Args {
+    /// The flags that say how to connect to the cluster.
+    pub const fn reach(&self) -> &Connection {
+        let (Command::Set { reach, .. } | Command::Show { reach, .. }) = &self.command;
+        reach
+    }
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(around)?;
+    let (Command::Set { account, .. } | Command::Show { account, .. }) = &args.command;
+    let account = context.account(account)?;
+    match &args.command {
+        Command::Set { name, return_url, key, .. } => {
+            context.change(key, |client, idempotency_key| async move {
+                let request = SetPayeeRequest {
+                    idempotency_key,
+                    account: account.to_string(),
+                    display_name: name.clone(),
+                    return_url: return_url.clone(),
+                };
+                client.set_payee(&request).await
+            })
+        }
+        Command::Show { .. } => block_on(async {
+            context.screen().show(&view(&context.connect().await?.payee(account).await?))
+        }),
+    }
+}
+
+fn view(payee: &Payee) -> View {
+    let rows: [(&str, &str); 4] = [
+        ("account", id(&payee.account)),
+        ("name", &payee.display_name),
+        ("currency", &payee.currency_code),
+        ("returns to", &payee.return_url),
+    ];
+    let line = |(label, value): (&str, &str)| {
+        format!("{label:<11}{}", if value.is_empty() { "-" } else { value })
+    };
+    View { json: transcode::to_json(payee), text: rows.map(line).join("\n") }
+}

@@ -1,0 +1,47 @@
+//! What a payer sees before paying: the payee's name, and a charge's checkout.
+
+use std::fmt::Display;
+
+use wire::convert::{ChargeId, charge_name};
+use wire::proto::v1::checkouts_client::CheckoutsClient;
+pub use wire::proto::v1::{Checkout, Payee, SetPayeeRequest};
+use wire::proto::v1::{GetCheckoutRequest, GetPayeeRequest};
+
+use crate::client::{Client, timed};
+use crate::error::Error;
+use crate::posted::Posted;
+
+impl Client {
+    /// Sets the name that payers see for an account, or the address to which its checkout returns. Needs feature level 3.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn set_payee(&self, request: &SetPayeeRequest) -> Result<Posted, Error> {
+        self.insist(|left| async move {
+            CheckoutsClient::new(self.transport()).set_payee(timed(request.clone(), left)).await
+        })
+        .await
+    }
+
+    /// Reads what payers see of an account, given by its id or an alias.
+    ///
+    /// # Errors
+    /// `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.
+    pub async fn payee(&self, account: impl Display) -> Result<Payee, Error> {
+        let ask = |client: Self, request| async move {
+            CheckoutsClient::new(client.transport()).get_payee(request).await
+        };
+        self.read(GetPayeeRequest { account: account.to_string() }, ask).await
+    }
+
+    /// Reads what payers see of a charge.
+    ///
+    /// # Errors
+    /// `ORDER_NOT_FOUND`, or another [`Error`] if the call fails.
+    pub async fn checkout(&self, charge: ChargeId) -> Result<Checkout, Error> {
+        let ask = |client: Self, request| async move {
+            CheckoutsClient::new(client.transport()).get_checkout(request).await
+        };
+        self.read(GetCheckoutRequest { charge: charge_name(charge) }, ask).await
+    }
+}
