@@ -4,7 +4,9 @@
 //! shared. Three accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
 
 mod bench;
+mod customers;
 mod faults;
+mod history;
 mod node;
 mod rush;
 mod scaling;
@@ -43,6 +45,7 @@ use loadtest::bench::Workload;
 use server::gateway::Authentication;
 use server::{Ports, Sockets, Supervisor, gateway as gateway_process, node as node_process};
 
+use self::customers::Customers;
 use self::faults::Faults;
 
 const NODES: u16 = 3;
@@ -158,6 +161,9 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         if has_wallet {
             Box::pin(services::open(gateway_address(&topology))).await?;
         }
+        let customers =
+            Box::pin(Customers::open(gateway_address(&topology), &around.screen)).await?;
+        show_pages(&around.screen, &topology, customers.as_ref())?;
         show(args, around, &topology, &statuses, &groups, has_wallet)?;
         let mut listener = None;
         if let Some(socket) = wechat_socket {
@@ -358,6 +364,10 @@ fn gateway_address(topology: &Topology) -> &str {
     topology.gateways.first().map_or("", |gateway| &gateway.grpc)
 }
 
+fn http_address(topology: &Topology) -> Option<&str> {
+    topology.gateways.first()?.http.as_deref()
+}
+
 /// Waits until every group has a leader, and returns all but the meta group.
 async fn ready_groups(topology: &Topology, threads: &[Part]) -> Result<Vec<GroupId>, Failure> {
     let mut groups = Vec::new();
@@ -487,6 +497,22 @@ const COMMANDS: &[&str] = &[
     "account open --alias acc_chen --currency CNY",
 ];
 
+/// Prints the title, and the pages for a browser. The console's is the first address that the demo prints.
+fn show_pages(
+    screen: &Screen,
+    topology: &Topology,
+    customers: Option<&Customers>,
+) -> Result<(), Failure> {
+    let paint = screen.paint();
+    screen.line(&paint.bold("paycore demo: three replicas and a gateway in one process"))?;
+    screen.line(&paint.dim("demo only – not for production"))?;
+    let Some(http) = http_address(topology) else { return Ok(()) };
+    screen.line(&paint.bold(&format!("\nConsole http://{http}/")))?;
+    let Some(customers) = customers else { return Ok(()) };
+    screen.line(&paint.bold(&format!("Wallet  http://{http}/wallet")))?;
+    customers.show(screen, http)
+}
+
 fn show(
     args: &Args,
     around: &Invocation,
@@ -495,13 +521,8 @@ fn show(
     groups: &[GroupId],
     has_wallet: bool,
 ) -> Result<(), Failure> {
-    let (screen, paint) = (&around.screen, around.screen.paint());
-    screen.line(&paint.bold("paycore demo: three replicas and a gateway in one process"))?;
-    screen.line(&paint.dim("demo only – not for production"))?;
-    let http = topology.gateways.first().and_then(|gateway| gateway.http.as_deref());
-    if let Some(http) = http {
-        screen.line(&paint.bold(&format!("\nConsole http://{http}/")))?;
-    }
+    let screen = &around.screen;
+    let http = http_address(topology);
     screen.line("")?;
     for spec in &topology.nodes {
         let status = statuses.iter().find(|status| status.node_id == spec.id);

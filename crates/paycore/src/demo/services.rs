@@ -6,7 +6,7 @@ use app::output::Screen;
 use client::scores::{NewScore, ScoreInputs};
 use client::{
     AccountId, Amount, Client, Currency, CustomerRequest, Identity, Money, NewCard, NewService,
-    Request, ServiceChange, ServiceMode, ServiceStage,
+    Request, ServiceChange, ServiceId, ServiceMode, ServiceStage, Time,
 };
 use wire::proto::v1::{Alias, PutAliasRequest};
 
@@ -67,7 +67,7 @@ pub(super) async fn open(gateway: &str) -> Result<(), Failure> {
     let client = &Client::connect(format!("http://{gateway}")).await?;
     let [rental, purchase, visit] = OFFERINGS.each_ref().map(|offering| {
         open_account(client, offering.merchant, 0, async move |id| {
-            offer(client, id, offering).await
+            offer(client, id, offering).await.map(drop)
         })
     });
     let customer = open_account(client, CUSTOMER, OPENING, async |id| open_score(client, id).await);
@@ -85,21 +85,30 @@ pub(super) async fn open_account(
     alias: &'static str,
     opening: u64,
     prepare: impl AsyncFnOnce(AccountId) -> Result<(), client::Error>,
-) -> Result<(&'static str, AccountId), Failure> {
+) -> Result<(&'static str, AccountId), client::Error> {
     match client.alias(alias).await {
         Err(error) if error.code() == Some("ALIAS_NOT_FOUND") => {}
         found => return Ok((alias, found?)),
     }
+    let id = open_unnamed(client, alias, opening).await?;
+    prepare(id).await?;
+    let named = Some(Alias { alias: alias.to_owned(), account: id.to_string() });
+    client.put_alias(PutAliasRequest { idempotency_key: key(alias), alias: named }).await?;
+    Ok((alias, id))
+}
+
+/// Opens the account that will get an alias. It is the same account every time.
+pub(super) async fn open_unnamed(
+    client: &Client,
+    alias: &str,
+    opening: u64,
+) -> Result<AccountId, client::Error> {
     let mut open = Request::open_account(Currency::CNY).with_protection(false);
     if let Ok(opening) = Amount::from_minor(opening) {
         open = open.with_opening(opening);
     }
     let opened = client.send(&open.with_key(key(alias))).await?;
-    let id = opened.account.ok_or_else(|| Failure::internal("the response has no account id"))?;
-    prepare(id).await?;
-    let named = Some(Alias { alias: alias.to_owned(), account: id.to_string() });
-    client.put_alias(PutAliasRequest { idempotency_key: key(alias), alias: named }).await?;
-    Ok((alias, id))
+    opened.account.ok_or(client::Error::Unreadable("account"))
 }
 
 /// Gives another merchant a service of each mode: `rental` and `visit`.
@@ -109,38 +118,59 @@ pub(super) async fn offer_both_modes(
 ) -> Result<(), client::Error> {
     let [rental, _, visit] = &OFFERINGS;
     offer(client, merchant, rental).await?;
-    offer(client, merchant, visit).await
+    offer(client, merchant, visit).await.map(drop)
+}
+
+/// Gives another merchant the deposit-free service `tea-set`.
+pub(super) async fn offer_tea_sets(
+    client: &Client,
+    merchant: AccountId,
+) -> Result<ServiceId, client::Error> {
+    let [rental, ..] = OFFERINGS;
+    offer(client, merchant, &Offering { code: "tea-set", title: "Tea set rental", ..rental }).await
 }
 
 async fn offer(
     client: &Client,
     merchant: AccountId,
     offering: &Offering,
-) -> Result<(), client::Error> {
+) -> Result<ServiceId, client::Error> {
     let cap = Money::parse(offering.risk_cap, Currency::CNY).expect("a valid amount");
     let new = NewService::new(merchant, offering.code, offering.mode, THRESHOLD, cap);
     let service =
         client.create_service(&new.with_title(offering.title).with_key(key("apply"))).await?;
     let launch = ServiceChange::Waive(ServiceStage::Live);
-    client.change_service(service, &launch, &key("launch")).await.map(drop)
+    client.change_service(service, &launch, &key("launch")).await.map(|_| service)
 }
 
 pub(super) async fn open_score(client: &Client, customer: AccountId) -> Result<(), client::Error> {
-    let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
-    client
-        .change_customer(&CustomerRequest::identity(customer, identity).with_key(key("identify")))
-        .await?;
+    identify(client, customer).await?;
     let bound = client
         .bind_card(&NewCard::new(customer, "sim", "6200000000000005").with_key(key("bind")))
         .await?;
+    open_score_at(client, customer, bound.at).await
+}
+
+pub(super) async fn identify(client: &Client, customer: AccountId) -> Result<(), client::Error> {
+    let identity = Identity { class: 3, is_name_checked: true, is_face_checked: true };
+    let request = CustomerRequest::identity(customer, identity).with_key(key("identify"));
+    client.change_customer(&request).await.map(drop)
+}
+
+/// Opens the score of a customer who is identified and has a card.
+pub(super) async fn open_score_at(
+    client: &Client,
+    customer: AccountId,
+    now: Time,
+) -> Result<(), client::Error> {
     let inputs = ScoreInputs { social: Some(INPUT), assets: Some(INPUT), ..ScoreInputs::default() };
     // The customer is about 30, whatever year a test clock shows.
-    let born = format!("{}-01-01", (bound.at.0 / YEAR_MS).saturating_add(1970 - 30));
+    let born = format!("{}-01-01", (now.0 / YEAR_MS).saturating_add(1970 - 30));
     let score = NewScore::new(customer, &born).with_inputs(inputs);
     client.open_score(&score.with_key(key("score"))).await.map(drop)
 }
 
-fn key(step: &str) -> String {
+pub(super) fn key(step: &str) -> String {
     format!("paycore demo: {step}")
 }
 

@@ -5,8 +5,8 @@ use app::output::Screen;
 use client::{Amount, Client, Currency, CustomerRequest, Identity, PasswordRequest, Request};
 use wire::proto::v1::{Alias, PutAliasRequest};
 
-const ALIAS: &str = "acc_mei";
-const PASSWORD: &str = "246810";
+pub(super) const ALIAS: &str = "acc_mei";
+pub(super) const PASSWORD: &str = "246810";
 
 /// Its opening balance and its owner's daily limit, in fen.
 const OPENING: u64 = 1_000_000;

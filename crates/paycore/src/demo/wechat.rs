@@ -11,6 +11,7 @@ use app::output::Screen;
 use client::{AccountId, Client, CustomerRequest, Freshness};
 use wechatpay::{Config, PemKeyPair, Server};
 
+use super::customers::set_name;
 use super::services::{offer_both_modes, open_account, open_score};
 
 /// How far the listener's port lies above the gateway's gRPC port.
@@ -51,6 +52,10 @@ impl Listener {
             open_account(&client, PAYER, OPENING, async |id| prepare_payer(&client, id).await),
             open_account(&client, EMPTY_PAYER, 0, async |id| prepare_payer(&client, id).await),
         )?;
+        match set_name(&client, merchant, "示例商户 Sample Shop").await {
+            Err(error) if error.code() == Some("LEVEL_TOO_LOW") => {}
+            named => named?,
+        }
         let service = client.find_service(merchant, "rental").await?;
         let use_first = client.find_service(merchant, "visit").await?;
         let settings = vec![

@@ -33,6 +33,58 @@ fn a_newcomers_first_minutes() {
     an_import_that_is_killed(&demo);
 }
 
+#[test]
+fn the_demos_customers_use_sessions_and_its_shop_a_merchant_key() {
+    let mut demo = Cluster::builder().start_demo("--data data");
+    let screen = demo.log_of("demo");
+    let wallet = format!("Wallet  http://{}/wallet\n", demo.http);
+    assert!(screen.contains(&wallet) && screen.contains("#/order/sord_"), "{screen}");
+    let line = demo.json("credit show acc_lan");
+    demo.json("payee set acc_lan --name Lan");
+    demo.restart_demo("--data data");
+    assert_eq!(demo.json("credit show acc_lan")["available"], line["available"]);
+    assert_eq!(demo.json("payee show acc_lan")["display_name"], "Lan", "a restart keeps a change");
+    a_session(&demo);
+    a_merchant_key(&demo);
+}
+
+fn a_session(demo: &Cluster) {
+    let session = demo.json("session create acc_jun --ttl 1h --label Phone");
+    let key = session["secret"].as_str().unwrap();
+    let run = |words: &str| demo.run(&format!("{words} --api-key {key}"));
+    for (words, text) in [
+        ("payee show acc_teahouse", "Teahouse"),
+        ("card list acc_jun", "Salary"),
+        ("card fee acc_jun 1000.00 --withdrawal", "fee ¥1.00"),
+        ("list envelopes --account acc_jun", "¥66.00"),
+        ("credit show acc_jun", "¥6632.00"),
+        ("service-order list --account acc_jun", "TEA-SET-JUN"),
+        ("credential list acc_jun", "Phone"),
+    ] {
+        let (_, out, err) = run(words);
+        assert!(out.contains(text), "{words}: {out}{err}");
+    }
+    assert!(run("balance acc_lan").2.contains("PERMISSION_DENIED"));
+    demo.json(&format!("credential revoke {}", session["credential"]["name"].as_str().unwrap()));
+    assert!(run("balance acc_jun").2.contains("UNAUTHENTICATED"));
+}
+
+fn a_merchant_key(demo: &Cluster) {
+    let (_, key, _) = demo.run("merchant-key create acc_teahouse");
+    let json = |words: &str| demo.json(&format!("{words} --api-key {key}"));
+    let created = json("charge create acc_teahouse 30.00 --currency CNY --out-trade-no A-1");
+    let (charge, url) = (created["charge"].as_str().unwrap(), &created["checkout_url"]);
+    assert!(url.as_str().unwrap().contains(&format!("/wallet#/checkout/{charge}?link=pcl_")));
+    assert_eq!(&json("charge find acc_teahouse A-1")["checkout_url"], url);
+    demo.json(&format!("pay acc_lin {charge} 30.00 --currency CNY"));
+    json(&format!("charge refund {charge} 10.00 --currency CNY --out-refund-no R-1"));
+    assert_eq!(json("refund find acc_teahouse R-1")["amount"]["amount"], 1_000);
+    json("service-order create acc_teahouse/tea-set S-1 99.00");
+    assert_eq!(json("service-order cancel acc_teahouse/S-1")["state"], "revoked");
+    let (_, _, err) = demo.run(&format!("charge pending acc_shop --api-key {key}"));
+    assert!(err.contains("cannot look up `acc_shop`"), "{err}");
+}
+
 fn moving_money(demo: &Cluster) {
     let (lin, wang) = (balance(demo, "acc_lin"), balance(demo, "acc_wang"));
     let (code, out, err) = demo.run("transfer acc_lin acc_wang 8.88 --currency CNY");
