@@ -12,5 +12,5 @@ export default [
   { files: ['*.js', 'tests/**'], languageOptions: { globals: globals.node } },
   { files: ['**/*.svelte', '**/*.svelte.ts'], languageOptions: { parserOptions: { parser: typescript.parser } } },
   // TypeScript finds undefined names, and knows a component's type parameters.
-  { files: ['src/**'], rules: { 'no-undef': 'off' } },
+  { files: ['src/**', 'wallet/**'], rules: { 'no-undef': 'off' } },
 ];

@@ -15,6 +15,18 @@ import './pages/keys.js';
 import './pages/interrupted.js';
 import './pages/results.js';
 import './pages/busy.js';
+import './pages/support.js';
+import './pages/phone.js';
+import './pages/shop.js';
+import './wallet/home.js';
+import './wallet/envelopes.js';
+import './wallet/cards.js';
+import './wallet/credit.js';
+import './wallet/score.js';
+import './wallet/security.js';
+import './wallet/checkout.js';
+import './wallet/interrupted.js';
+import './wallet/signIn.js';
 import './pages/faults.js';
 
 after(async () => {

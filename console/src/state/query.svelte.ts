@@ -2,7 +2,7 @@
 
 import { untrack } from 'svelte';
 import { Problem, get } from '../api/http';
-import { session } from './session.svelte';
+import { changes } from './changes.svelte';
 
 /** How soon a read is repeated after a failure that can pass. */
 const RETRY_MS = 2_000;
@@ -22,7 +22,7 @@ export class Query<T> {
       this.data = this.problem = undefined;
     });
     $effect(() => {
-      void [session.revision, this.#reloads];
+      void [changes.count, this.#reloads];
       const current = key;
       if (!current) return;
       let timer: number | undefined;

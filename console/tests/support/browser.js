@@ -8,7 +8,7 @@ import { chromium } from 'playwright-core';
 import * as demo from './demo.js';
 
 /** A debug build on a busy machine is slow. A test that passes never waits this long. */
-const WAIT_MS = 60_000;
+export const WAIT_MS = Number(process.env.CONSOLE_WAIT_MS ?? 60_000);
 
 const DESKTOP = { width: 1280, height: 800 };
 const PHONE = { width: 360, height: 740 };
@@ -33,7 +33,7 @@ async function useFreshBuild(page) {
  */
 export async function visit(address, { origin = demo.origin, env, refusals = [] }, path) {
   const context = await browser.newContext({ viewport: DESKTOP, locale: 'en-US', colorScheme: 'light', reducedMotion: 'reduce' });
-  context.setDefaultTimeout(Number(process.env.CONSOLE_WAIT_MS ?? WAIT_MS));
+  context.setDefaultTimeout(WAIT_MS);
   const page = await context.newPage();
   const faults = [];
   // The console asks whether an alias is free.
@@ -187,14 +187,19 @@ class Visit {
     await this.button('English').click();
   }
 
-  async checkLook(name) {
-    if (!(await this.page.evaluate(() => 'axe' in window))) await this.page.evaluate(axe.source);
-    const { violations } = await this.page.evaluate(() => window.axe.run({ resultTypes: ['violations'] }));
-    const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
-    assert.deepEqual(serious.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(' ')}`), [], name);
-    assert(await this.page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} scrolls sideways`);
-    assert.equal(await this.page.locator('body :is(script, img)').count(), 0, 'a text became markup');
-    const folder = process.env.CONSOLE_SCREENSHOTS;
-    if (folder) await this.page.screenshot({ path: join(folder, `${name}.png`), fullPage: true });
+  checkLook(name) {
+    return checkLook(this.page, name);
   }
+}
+
+/** Fails on a serious axe finding, on sideways scrolling and on a text that became markup. With $CONSOLE_SCREENSHOTS, it saves a picture. */
+export async function checkLook(page, name, fullPage = true) {
+  if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe.source);
+  const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ['violations'] }));
+  const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
+  assert.deepEqual(serious.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html).join(' ')}`), [], name);
+  assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} scrolls sideways`);
+  assert.equal(await page.locator('body :is(script, img)').count(), 0, 'a text became markup');
+  const folder = process.env.CONSOLE_SCREENSHOTS;
+  if (folder) await page.screenshot({ path: join(folder, `${name}.png`), fullPage });
 }

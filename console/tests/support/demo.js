@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
-const home = mkdtempSync(join(tmpdir(), 'paycore-console-'));
+export const home = mkdtempSync(join(tmpdir(), 'paycore-console-'));
 mkdirSync(join(home, 'bin'));
 symlinkSync(resolve(process.env.PAYCORE ?? '../target/debug/paycore'), join(home, 'bin/paycore'));
 const env = { HOME: home, PATH: `${join(home, 'bin')}:${process.env.PATH}`, PAYCORE__CLUSTER__TOPOLOGY: join(home, 'data/cluster.toml') };
@@ -18,16 +18,16 @@ const env = { HOME: home, PATH: `${join(home, 'bin')}:${process.env.PATH}`, PAYC
 const children = [];
 process.on('exit', () => children.forEach((child) => child.kill('SIGKILL')));
 
-/** Starts a process, and returns its output up to a line that matches. */
-function start(words, stream, isReady) {
-  const child = spawn('paycore', words, { cwd: home, env });
+/** Starts a process, and waits for a line that matches. Its `output()` is all that it has written so far. */
+export function start(words, stream, isReady, more = {}) {
+  const child = spawn('paycore', words, { cwd: home, env: { ...env, ...more } });
   children.push(child);
   let output = '';
   return new Promise((ready, failed) => {
     for (const name of ['stdout', 'stderr']) {
       createInterface(child[name]).on('line', (line) => {
         output += `${line}\n`;
-        if (name === stream && isReady.test(line)) ready(output);
+        if (name === stream && isReady.test(line)) ready({ child, output: () => output });
       });
     }
     child.on('error', failed);
@@ -44,7 +44,8 @@ export async function stopAll() {
   rmSync(home, { recursive: true, force: true });
 }
 
-const screen = await start(['demo', '--random-ports', '--test-clock=2027-01-15', '--data', 'data'], 'stdout', /^Ctrl-C/);
+const demo = await start(['demo', '--random-ports', '--test-clock=2027-01-15', '--data', 'data'], 'stdout', /^Ctrl-C/);
+const screen = demo.output();
 
 /** The first address that the demo prints is the console's. */
 export const origin = /http:\/\/[\d.:]+/.exec(screen)[0];
@@ -73,7 +74,7 @@ export async function open(alias, opening) {
   return resource;
 }
 
-async function freeAddress() {
+export async function freeAddress() {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address();

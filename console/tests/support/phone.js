@@ -1,0 +1,120 @@
+// A phone with the wallet, and what must hold on every screen.
+
+import assert from 'node:assert/strict';
+import { WAIT_MS, browser, checkLook } from './browser.js';
+import * as secure from './secure.js';
+
+const TOKEN = /pc[sl]_\w/;
+
+/** The address at which a tenant's server would open a screen for a customer. */
+export async function signedIn(account, route = '/', label = 'Phone') {
+  const { wallet_url } = await secure.api(`${account}/sessions`, { label, ttl_ms: 86_400_000 });
+  return wallet_url.replace('#/?', `#${route}?`);
+}
+
+/**
+ * Opens an address and runs a path. It fails on a console error, an alert, a request to another origin than `shop`, and a token in an
+ * address, a referrer or the gateway's log. Chromium logs every 4xx answer as an error, so `refusals` names those that the path expects.
+ */
+export async function onPhone(address, { refusals = [], shop }, path) {
+  const context = await browser.newContext({
+    viewport: { width: 375, height: 740 }, hasTouch: true, locale: 'en-US', reducedMotion: 'reduce', ignoreHTTPSErrors: true,
+  });
+  context.setDefaultTimeout(WAIT_MS);
+  const origins = [address, shop].filter(Boolean).map((url) => new URL(url).origin);
+  const faults = [];
+  context.on('weberror', (error) => faults.push(error.error().stack));
+  context.on('dialog', (dialog) => faults.push(`a script ran: ${dialog.message()}`) && dialog.dismiss());
+  context.on('request', (request) => {
+    const [url, { referer }] = [new URL(request.url()), request.headers()];
+    if (!origins.includes(url.origin)) faults.push(`another origin: ${url}`);
+    if (referer || TOKEN.test(url.pathname + url.search)) faults.push(`${url} has a token, or the referrer ${referer}`);
+  });
+  context.on('console', (message) => {
+    const { url } = message.location();
+    const isExpected = message.text().startsWith('Failed to load resource') && refusals.some((refusal) => refusal.test(url));
+    if (['error', 'warning'].includes(message.type()) && !isExpected) faults.push(`${message.text()} (${url})`);
+  });
+  if (shop) await context.route(`${origins[1]}/**`, (route) => route.fulfill({ contentType: 'text/html', body: '<link rel="icon" href="data:,">' }));
+  const phone = new Phone(await context.newPage());
+  try {
+    await phone.page.goto(address);
+    assert.doesNotMatch(await phone.page.evaluate(() => location.href), TOKEN);
+    await path(phone);
+    assert.deepEqual(faults, []);
+    assert.doesNotMatch(secure.gatewayLog(), TOKEN);
+  } catch (error) {
+    process.stderr.write(`${[...faults, await phone.page.locator('body').innerText()].join('\n')}\n`);
+    throw error;
+  } finally {
+    await context.close();
+  }
+}
+
+export class Phone {
+  constructor(page) {
+    Object.assign(this, { page, main: page.locator('main'), sheet: page.getByRole('dialog') });
+  }
+
+  /** The button or link whose name starts with a text. */
+  control(name, within = this.page) {
+    const start = new RegExp(`^${name.replace(/[.*+?()[\]]/g, '\\$&')}(?!\\w)`);
+    return within.getByRole('button', { name: start }).or(within.getByRole('link', { name: start })).first();
+  }
+
+  async tap(...names) {
+    for (const name of names) await this.control(name).click();
+  }
+
+  async fill(values) {
+    for (const [label, value] of Object.entries(values)) await this.main.getByLabel(label).first().fill(value);
+  }
+
+  choose(name) {
+    return this.page.getByRole('radio', { name }).check();
+  }
+
+  sees(text, within = this.main) {
+    return within.getByText(text).first().waitFor();
+  }
+
+  goTo(route) {
+    return this.page.evaluate((hash) => (location.hash = hash), route);
+  }
+
+  /** Checks what the sheet shows before the password, and types that in. */
+  async type(shown, password = secure.PASSWORD) {
+    const field = this.sheet.getByLabel('Payment password');
+    await field.waitFor();
+    assert.match((await this.sheet.innerText()).replace(/\s+/g, ' '), shown);
+    await field.fill(password);
+  }
+
+  submit() {
+    return this.sheet.locator('form .primary').click();
+  }
+
+  /** Gives the password for a request that has no receipt. */
+  async approve(shown) {
+    await this.type(shown);
+    await this.submit();
+    await this.sheet.waitFor({ state: 'detached' });
+  }
+
+  async closeReceipt() {
+    await this.sees('Successful', this.sheet);
+    await this.control('Done', this.sheet).click();
+    await this.sheet.waitFor({ state: 'detached' });
+  }
+
+  async pay(shown) {
+    await this.type(shown);
+    await this.submit();
+    await this.closeReceipt();
+  }
+
+  async audit(name) {
+    await this.page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
+    await checkLook(this.page, `wallet-${name}`, false);
+  }
+}

@@ -1,0 +1,96 @@
+// A cluster as a tenant would run it: TLS everywhere, and a gateway with API keys. A demo's nodes speak no TLS, so it has its own.
+
+import { randomBytes, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { json, text } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
+import { fen, freeAddress, home, shell, start } from './demo.js';
+
+export const PASSWORD = '246810';
+export const SIGN_IN_URL = 'https://tenant.example/sign-in';
+const TENANT = '7';
+
+const [node, grpc, http, bank] = [await freeAddress(), await freeAddress(), await freeAddress(), await freeAddress()];
+const folder = join(home, 'secure');
+mkdirSync(folder);
+for (const name of ['bank', 'passwords']) writeFileSync(join(folder, `${name}.secret`), randomBytes(32).toString('hex'), { mode: 0o600 });
+writeFileSync(join(folder, 'cluster.toml'), `
+name = "secure"
+shards = 2
+groups = 1
+replicas = 1
+nodes = [{ id = 1, grpc = "${node}" }]
+gateways = [{ grpc = "${grpc}", http = "${http}" }]
+banks = [{ name = "sim", number = 1, address = "${bank}", secret = "bank.secret", plaintext = true }]
+tls = { ca = "certs/ca.pem", cert = "certs/{id}.pem", key = "certs/{id}.key" }
+passwords = { secret = "passwords.secret" }
+test_clock = { start = "2027-01-15T10:00:00+08:00" }
+`);
+
+export const origin = `https://${http}`;
+const env = {
+  PAYCORE__CLUSTER__TOPOLOGY: join(folder, 'cluster.toml'), PAYCORE__CLIENT__ENDPOINT: `https://${grpc}`, PAYCORE__CLIENT__CA: join(folder, 'certs/ca.pem'),
+};
+await shell('paycore config certs --out secure/certs --topology secure/cluster.toml', env);
+env.PAYCORE_API_KEY = await shell('paycore keys new --tenant 0 --scope admin --name root --file secure/keys.toml', env);
+const ca = readFileSync(env.PAYCORE__CLIENT__CA);
+
+const gateways = [];
+
+export async function startGateway() {
+  const flags = ['--keys', 'secure/keys.toml', '--public-url', origin, '--sign-in-url', SIGN_IN_URL, '--threads', '1'];
+  gateways.push(await start(['gateway', ...flags], 'stderr', /"opened"/, { ...env, PAYCORE__LOG__LEVEL: 'info,gateway=debug,ingress=debug' }));
+}
+
+export async function killGateway() {
+  const { child } = gateways.at(-1);
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+}
+
+export const gatewayLog = () => gateways.map(({ output }) => output()).join('');
+
+await start(['node', '--id', '1', '--data', 'secure/n1', '--threads', '1'], 'stderr', /"opened"/, env);
+await startGateway();
+const quota = fileURLToPath(new URL('../../../examples/cards-quota.json', import.meta.url));
+await shell(`paycore tables publish cards --effective 1970-01-01T00:00:00Z --file '${quota}' --timeout 60s`, env);
+await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /127\.0\.0\.1/, env);
+
+/** Calls the gateway as the operator, for the tenant. A call with a body is a POST. */
+export async function api(path, body) {
+  const headers = {
+    Authorization: `Bearer ${env.PAYCORE_API_KEY}`, 'Paycore-Tenant': TENANT, 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID(), 'Grpc-Timeout': '60S',
+  };
+  if (path === 'clock:advance') delete headers['Idempotency-Key'];
+  const [response] = await once(request(`${origin}/v1/${path}`, { method: body ? 'POST' : 'GET', headers, ca, agent: false }).end(JSON.stringify(body)), 'response');
+  if (response.statusCode >= 300) throw new Error(`${path}: ${await text(response)}`);
+  return json(response);
+}
+
+export const balanceOf = async (account) => (await api(account)).posted.amount;
+
+/** The code that the bank has sent to a card's holder. */
+export const cardCode = async (lastFour) => (await (await fetch(`http://${bank}/codes/${lastFour}`)).text()).trim();
+
+export async function merchant(display_name, return_url) {
+  const { resource } = await api('accounts', { currency_code: 'CNY' });
+  await api(`${resource}/payee:set`, { display_name, return_url });
+  return resource;
+}
+
+/** A verified customer's protected wallet, with ¥10,000 and a card. `prepare` runs before it is protected. */
+export async function customer(display_name, prepare = () => {}) {
+  const { resource: account } = await api('accounts', { currency_code: 'CNY', opening_balance: fen(1_000_000) });
+  await api(`${account}/payee:set`, { display_name });
+  await api(`${account}/customer:set-identity`, { class: 3, is_name_checked: true, is_face_checked: true });
+  await api(`${account}/cards`, { bank: 'sim', number: '6200000000000005', label: 'Salary' });
+  await prepare(account);
+  await api(`${account}/password:set`, { new_password: PASSWORD });
+  await api(`${account}:protect`, {});
+  return account;
+}
+
+export const grantCredit = (account) => api(`${account}/credit-lines`, { product: 'pay-later', limit: fen(500_000), bill_day: 1, decision_id: 'D-1' });

@@ -1,0 +1,50 @@
+// The fields of the API's resources that the wallet reads, beyond those that it shares with the console.
+
+import type * as shared from '../../src/api/resources';
+import type { Money } from '../../src/api/resources';
+
+export type { Account, CardBill, Clock, Envelope, Incident, Money, Page, Posting, Schedule, ScoreChange } from '../../src/api/resources';
+
+export interface Settings { sign_in_url: string | null; banks?: string[] }
+export interface Credential { name: string; account: string; label: string; create_time: string; expire_time?: string }
+export interface Caller { is_demo: boolean; credential?: Credential }
+export interface Payee { account: string; display_name: string }
+export interface Checkout {
+  charge: string; merchant: Payee; amount: Money; state: 'unpaid' | 'closed' | 'paid'; is_paid_by_caller: boolean; memo?: string;
+  out_trade_no?: string; expire_time: string; return_url?: string;
+}
+export interface Posted {
+  resource?: string; repayment?: Repayment; credit_activity?: CreditActivity; credit_application?: CreditApplication;
+  service_order?: ServiceOrder;
+}
+export interface Notice { id: string; type: string; subject: string; time: string; data: { amount?: Money } }
+
+export interface Card extends shared.Card { is_others: boolean; autopay?: { day: number; part: string; amount?: Money; next_time: string } }
+export interface CardFee { fee: Money; free_quota: Money; free_left: Money }
+export interface Repayment extends shared.Repayment { payee?: string; pay_time?: string; value_date?: string }
+export interface Customer { cards: Card[]; card_verification?: { card: string; last_four: string } }
+
+export interface CreditLine extends shared.CreditLine {
+  autopay: string; rates: { annual_interest_ppm: number; instalment_fees: { periods: number }[] };
+}
+export interface CreditBill extends shared.CreditBill { bill_date?: string; principal?: Money; interest?: Money; fees?: Money; past_due?: Money }
+export interface CreditActivity { name: string; kind: string; state: string; date: string; amount: Money; payee?: string; repayment?: string }
+export interface CreditQuote { price: Money; receipt?: { interest: Money; fees: Money }; schedule?: shared.Schedule; withdrawal_fee?: Money }
+export interface CreditPlan { name: string; schedule: shared.Schedule; unbilled_periods: shared.Period[] }
+export interface CreditApplication { name: string; product: string; state: string; reasons: string[]; limit?: Money }
+
+export interface Score extends shared.Score { evidence: Record<'payments' | 'on_time' | 'defaults' | 'complaints', number> }
+export interface ServiceOrder extends shared.ServiceOrder {
+  description?: string; risk_fund_kind: string; items: { name: string; amount_minor: bigint }[]; discounts: { name: string; amount_minor: bigint }[];
+  collection?: { in_progress: boolean };
+}
+
+export interface Summary { lines: { side: string; amount: Money }[]; credit?: { kind: string; amount: Money }[] }
+export interface Limit { name: string; max: Money; left: Money }
+export interface StandingAuthorization { name: string; scope: string; payee?: string; payment_max?: Money; day_max?: Money; credit_line?: string }
+export interface Security {
+  password: { is_set: boolean; unlock_time?: string }; freezes: shared.Freeze[]; cards: Card[];
+  protection: { standing_authorizations: StandingAuthorization[]; limits: Limit[] };
+  service_authorizations: { service: string; authorized: boolean; day_max?: Money }[];
+  credit_autopays: { line: string; autopay: string }[];
+}

@@ -1,0 +1,64 @@
+<script lang="ts">
+  import { t } from '../../src/state/preferences.svelte';
+  import { money } from '../../src/text/money';
+  import Facts from '../ui/Facts.svelte';
+  import Icon from '../ui/Icon.svelte';
+  import Status from '../ui/Status.svelte';
+  import Keypad from './Keypad.svelte';
+  import Receipt from './Receipt.svelte';
+  import type { Confirmation } from './confirmation';
+  import { sheet } from './sheet.svelte';
+
+  let { shown }: { shown: Confirmation } = $props();
+  let dialog: HTMLDialogElement;
+  $effect(() => dialog.showModal());
+
+  // A browser closes a dialog at the second Escape, whatever the page says.
+  function onclose() {
+    if (sheet.isBusy) dialog.showModal();
+    else sheet.close();
+  }
+</script>
+
+<dialog bind:this={dialog} aria-labelledby="sheet-title" {onclose}>
+  <header>
+    <h2 id="sheet-title">{shown.title}</h2>
+    <button class="plain" aria-label={t('Close', '关闭')} disabled={sheet.isBusy} onclick={() => sheet.close()}><Icon name="close" /></button>
+  </header>
+  {#if sheet.isResumed}<p class="note center">{t('You began this earlier.', '这是你之前发起的一笔交易。')}</p>{/if}
+  {#if shown.amount}<p class="figure center">{money(shown.amount)}</p>{/if}
+  <Facts facts={shown.facts} />
+  {#if sheet.stage === 'password'}
+    <Keypad error={sheet.error} verb={shown.amount ? t('Confirm', '确认') : t('OK', '确定')} onsubmit={(password) => sheet.submit(password)} />
+  {:else}
+    <div class="outcome stack" role="status">
+      {#if sheet.stage === 'sending'}
+        <Status tone="busy" title={t('Sending…', '正在提交…')} />
+      {:else if sheet.stage === 'checking'}
+        <Status tone="busy" title={t('Checking the result…', '正在查询结果…')} text={t('It will not be made twice.', '不会重复扣款。')} />
+      {:else if sheet.stage === 'unknown'}
+        <Status tone="warn" title={t('The result is not known yet', '暂未查到结果')} text={t('It may have gone through. Do not pay in another way.', '交易可能已成功，请勿重复支付。')} />
+        <button class="primary" onclick={() => sheet.checkAgain()}>{t('Check again', '再次查询')}</button>
+      {:else if sheet.stage === 'failed'}
+        <Status tone="bad" title={t('Not completed', '未完成')} text={sheet.error} />
+        <button onclick={() => sheet.close()}>{t('Back', '返回')}</button>
+      {:else if sheet.posted}
+        <Receipt posted={sheet.posted} />
+        <button class="primary" onclick={() => sheet.close()}>{t('Done', '完成')}</button>
+      {/if}
+    </div>
+  {/if}
+</dialog>
+
+<style>
+  dialog {
+    width: 100%; max-width: var(--width); max-height: 100dvh; margin: auto auto 0; padding: 0.5rem 1.25rem max(1rem, env(safe-area-inset-bottom));
+    border: 0; border-radius: 22px 22px 0 0; background: var(--card); color: inherit; animation: rise 0.22s ease-out;
+  }
+  dialog::backdrop { background: #0b1a1699; }
+  header { display: flex; align-items: center; justify-content: space-between; margin-right: -0.75rem; }
+  h2 { font-size: 1.05rem; }
+  .figure { margin-bottom: 0.25rem; }
+  .outcome { min-height: 14rem; padding-top: 1rem; justify-content: space-between; border-top: 1px solid var(--rule); }
+  @keyframes rise { from { translate: 0 30%; } }
+</style>

@@ -1,0 +1,38 @@
+<!-- A choice among the balance, the customer's own cards and the lines that pay merchants. -->
+<script lang="ts">
+  import { idOf } from '../../src/api/http';
+  import { t } from '../../src/state/preferences.svelte';
+  import { query } from '../../src/state/query.svelte';
+  import { money } from '../../src/text/money';
+  import type { Account, CreditLine, Customer, Page } from '../api/resources';
+  import { session } from '../state/session.svelte';
+  import Choices from '../ui/Choices.svelte';
+  import { type Source, sourceName } from './facts';
+
+  interface Props { source?: Source; title?: string; hasBalance?: boolean; hasCredit?: boolean; except?: string }
+  let { source = $bindable(), title = t('Pay from', '付款方式'), hasBalance = true, hasCredit = false, except }: Props = $props();
+
+  const account = query<Account>(() => (hasBalance ? session.account : ''));
+  const customer = query<Customer>(() => `${session.account}/customer`);
+  const lines = query<Page<CreditLine>>(() => (hasCredit ? `credit-lines?account=${session.account}&state=active` : ''));
+  const sources: Source[] = $derived([
+    ...(hasBalance ? [{}] : []),
+    ...(customer.data?.cards ?? []).filter((card) => !card.is_others && card.name !== except).map((card) => ({ card })),
+    ...(lines.data?.data ?? []).filter((line) => idOf(line.name) !== 'cash-loan').map((line) => ({ line })),
+  ]);
+  const keyOf = (each?: Source) => (each?.card ?? each?.line)?.name ?? '';
+  $effect(() => void (source ??= sources[0]));
+
+  const choices = $derived(
+    sources.map((each) => {
+      const available = each.card ? undefined : (each.line ?? account.data)?.available;
+      return { value: keyOf(each), title: sourceName(each), note: available && t(`${money(available)} available`, `可用 ${money(available)}`) };
+    }),
+  );
+</script>
+
+{#if choices.length}
+  <Choices {title} {choices} bind:value={() => keyOf(source), (key) => (source = sources.find((each) => keyOf(each) === key))} />
+{:else if customer.data}
+  <a class="button" href="#/add-card">{t('Add a card first', '请先添加银行卡')}</a>
+{/if}

@@ -1,0 +1,27 @@
+// The payment whose outcome the customer has not seen yet. Each account has at most one.
+//
+// It is in local storage from before it is sent until the ledger has answered, so that every tab finds it and none starts another.
+// A paid one then stays in its tab's storage until the receipt is closed, so that a reload shows the receipt again.
+
+import { parse, stringify } from '../../src/api/json';
+import type { Confirmation } from './confirmation';
+
+export type Entry = Confirmation & { key: string };
+
+const itemOf = (account: string) => `wallet.payment.${account}`;
+
+function read(storage: Storage, account: string): Entry | undefined {
+  const text = storage.getItem(itemOf(account));
+  return text ? (parse(text) as Entry) : undefined;
+}
+
+export const journal = {
+  pending: (account: string) => read(localStorage, account),
+  unseen: (account: string) => read(sessionStorage, account),
+  begin: (account: string, entry: Entry) => localStorage.setItem(itemOf(account), stringify(entry)),
+  end(account: string, entry: Entry, isPaid: boolean) {
+    if (isPaid) sessionStorage.setItem(itemOf(account), stringify(entry));
+    if (read(localStorage, account)?.key === entry.key) localStorage.removeItem(itemOf(account));
+  },
+  seen: (account: string) => sessionStorage.removeItem(itemOf(account)),
+};

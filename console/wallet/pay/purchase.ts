@@ -1,0 +1,30 @@
+// Paying an account, a charge or a scanned code from the balance, a card or credit.
+
+import { t } from '../../src/state/preferences.svelte';
+import type { Money, Payee } from '../api/resources';
+import { newKey } from '../api/write';
+import { session } from '../state/session.svelte';
+import type { Confirmation, Fact } from './confirmation';
+import { type Source, fee, from, instalments, quote, toPayee } from './facts';
+
+/** `payee` is what the API is sent, and `owner` who gets the money. */
+export async function purchase(payee: string, owner: Payee, amount: Money, source: Source, periods: number): Promise<Confirmation> {
+  // Paying a printed code creates its charge, so the authorization names the payment's key.
+  const key = payee.startsWith('paycore:accounts/') ? newKey() : undefined;
+  const common = { title: t('Payment', '付款'), amount, key };
+  const facts = [toPayee(owner), from(source)];
+  const authorized = { payee, amount, order_key: key };
+  const { card, line } = source;
+  if (!line) return { ...common, facts: [...facts, fee(amount)], authorized, path: `${session.account}:pay`, body: { payee, amount, from_card: card?.name } };
+
+  const terms = periods ? { periods } : undefined;
+  const { schedule } = await quote(line.name, 'pay', amount, periods);
+  const onTime: Fact = [t('Cost', '费用'), t('Free', '免息'), t('If you pay the bill on time', '按时全额还款免息')];
+  return {
+    ...common,
+    facts: [...facts, ...(terms && schedule ? instalments(schedule) : [onTime])],
+    authorized: { ...authorized, credit_line: line.name, instalments: terms },
+    path: `${line.name}:pay`,
+    body: { payee, amount, instalments: terms },
+  };
+}

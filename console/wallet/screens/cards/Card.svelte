@@ -1,0 +1,76 @@
+<script lang="ts">
+  import { idOf, scan } from '../../../src/api/http';
+  import { t } from '../../../src/state/preferences.svelte';
+  import { Query, query } from '../../../src/state/query.svelte';
+  import { money } from '../../../src/text/money';
+  import { date } from '../../../src/text/time';
+  import type { Card, CardBill, Repayment } from '../../api/resources';
+  import { write } from '../../api/write';
+  import { replace } from '../../state/route.svelte';
+  import { session } from '../../state/session.svelte';
+  import { word } from '../../text/words';
+  import Facts from '../../ui/Facts.svelte';
+  import Form from '../../ui/Form.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
+  import Row from '../../ui/Row.svelte';
+  import Screen from '../../ui/Screen.svelte';
+  import Face from './Face.svelte';
+  import Quota from './Quota.svelte';
+
+  let { id }: { id: string } = $props();
+  const [PAGES_MAX, SHOWN_MAX] = [20, 10];
+  const name = $derived(`${session.account}/cards/${id}`);
+  const card = query<Card>(() => name);
+  const bill = query<CardBill>(() => `${name}/bill`);
+  const history = new Query(() => `${session.account}/repayments?card=${id}`, (path) => scan<Repayment>(path, PAGES_MAX));
+  let label = $derived(card.data?.label ?? '');
+  let isRemoving = $state(false);
+
+  async function remove() {
+    if (!isRemoving) return (isRemoving = true);
+    await write(`${name}:unbind`);
+    replace('/cards');
+  }
+</script>
+
+<Screen title={t('Card', '银行卡')} back="/cards">
+  <Loaded query={card}>
+    {#snippet children(current)}
+      {const { autopay } = $derived(current)}
+      <Face card={current} />
+      <section class="card stack" aria-label={t('Bill', '账单')}>
+        <Loaded query={bill}>
+          {#snippet children({ amount, minimum, due_date })}
+            <div>
+              <p class="note">{t('Amount due', '本期应还')}</p>
+              <p class="figure">{money(amount)}</p>
+              <Facts facts={[[t('Minimum', '最低还款'), money(minimum)], [t('Due on', '还款日'), due_date]]} />
+            </div>
+          {/snippet}
+        </Loaded>
+        {#if bill.data}<Quota amount={bill.data.amount} />{/if}
+        <a class="button primary" href="#/repay-card/{id}">{t('Repay', '立即还款')}</a>
+      </section>
+      <div class="list">
+        <Row
+          title={t('Autopay', '自动还款')} href="/autopay/{id}"
+          note={autopay ? `${word(autopay.part)} · ${t('next on', '下次')} ${date(autopay.next_time)}` : t('Off', '未开启')}
+        />
+      </div>
+      {#if history.data?.rows.length}
+        <h2 class="heading">{t('History', '交易记录')}</h2>
+        <div class="list">
+          {#each history.data.rows.slice(-SHOWN_MAX).reverse() as { name: repayment, kind, state, amount, pay_time } (repayment)}
+            <Row title={word(kind)} note="{pay_time ? `${date(pay_time)} · ` : ''}{word(state)}" end={money(amount)} href="/repayment/{idOf(repayment)}" />
+          {/each}
+        </div>
+      {/if}
+      <div class="card">
+        <Form verb={t('Save the label', '保存备注名')} look="" disabled={label === current.label} run={() => write(`${name}:label`, { label })}>
+          <label>{t('Label', '备注名')}<input bind:value={label} maxlength="64" required /></label>
+        </Form>
+      </div>
+      <Form verb={isRemoving ? t('Yes, remove it and its autopay', '确认解绑并取消自动还款') : t('Remove this card', '解除绑定')} look="danger" run={remove} />
+    {/snippet}
+  </Loaded>
+</Screen>

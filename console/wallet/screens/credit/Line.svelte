@@ -1,0 +1,62 @@
+<script lang="ts">
+  import { t } from '../../../src/state/preferences.svelte';
+  import { query } from '../../../src/state/query.svelte';
+  import { money } from '../../../src/text/money';
+  import type { CreditActivity, CreditBill, CreditLine, Page } from '../../api/resources';
+  import { sheet } from '../../pay/sheet.svelte';
+  import { session } from '../../state/session.svelte';
+  import { word } from '../../text/words';
+  import Loaded from '../../ui/Loaded.svelte';
+  import Row from '../../ui/Row.svelte';
+  import Screen from '../../ui/Screen.svelte';
+  import Activities from './Activities.svelte';
+  import Limit from './Limit.svelte';
+  import PlanRow from './PlanRow.svelte';
+
+  let { id }: { id: string } = $props();
+  const name = $derived(`${session.account}/credit-lines/${id}`);
+  const credit = query<CreditLine>(() => name);
+  const bills = query<Page<CreditBill>>(() => `${name}/bills?limit=12`);
+  const activities = query<Page<CreditActivity>>(() => `${name}/activities?limit=15`);
+
+  function close({ owed }: CreditLine) {
+    sheet.open({
+      title: t(`Close ${word(id)}`, `关闭${word(id)}`),
+      facts: [
+        [t('Limit', '额度'), t('Ends at once', '立即失效'), t('You can apply again', '之后可重新申请')],
+        [t('Still owed', '剩余欠款'), money(owed), owed.amount ? t('It is billed as before', '仍将照常出账计息') : undefined],
+      ],
+      path: `${name}:close`, body: {}, password: 'field', next: '/credit',
+    });
+  }
+</script>
+
+<Screen title={word(id)} back="/credit">
+  <Loaded query={credit}>
+    {#snippet children(line)}
+      <Limit {line} />
+      {#if line.past_due.amount}<p class="error">{t(`${money(line.past_due)} is overdue. Repay it to use your credit again.`, `已逾期 ${money(line.past_due)}，还清后可恢复使用。`)}</p>{/if}
+      <div class="pair">
+        {#if line.state === 'active'}<a class="button primary" href="#/borrow/{id}">{t('Borrow', '借款')}</a>{/if}
+        {#if line.owed.amount}<a class="button" href="#/repay-line/{id}">{t('Repay', '还款')}</a>{/if}
+      </div>
+      {#if line.owed.amount}<div class="list"><Row title={t('Repay everything', '全部结清')} end={money(line.owed)} href="/repay-line/{id}?all=1" /></div>{/if}
+      <h2 class="heading">{t('Bills', '账单')}</h2>
+      <div class="list">
+        {#each bills.data?.data ?? [] as bill (bill.number)}
+          <Row title={word(bill.state)} note={t(`Due on ${bill.due_date}`, `还款日 ${bill.due_date}`)} end={money(bill.total ?? bill.unpaid)} href="/credit-bill/{id}.{bill.number}" />
+        {/each}
+        {#if line.next_bill_date}<Row title={t('Next bill', '下一账单日')} end={line.next_bill_date} />{/if}
+      </div>
+      {#if line.open_plans.length}
+        <h2 class="heading">{t('Instalment plans', '分期')}</h2>
+        <div class="list">{#each line.open_plans as number (number)}<PlanRow name="{name}/plans/{number}" />{/each}</div>
+      {/if}
+      {#if activities.data?.data.length}
+        <h2 class="heading">{t('Recent', '最近明细')}</h2>
+        <Activities activities={activities.data.data} />
+      {/if}
+      {#if !line.state.startsWith('closed')}<button class="danger" onclick={() => close(line)}>{t('Close this service', '关闭服务')}</button>{/if}
+    {/snippet}
+  </Loaded>
+</Screen>

@@ -1,0 +1,46 @@
+<!-- Pays an account. Only a merchant's printed code can be paid with credit. -->
+<script lang="ts">
+  import { t } from '../../../src/state/preferences.svelte';
+  import { query } from '../../../src/state/query.svelte';
+  import { readMoney } from '../../../src/text/money';
+  import { describe } from '../../api/payees';
+  import type { Payee } from '../../api/resources';
+  import Plans from '../../pay/Plans.svelte';
+  import Sources from '../../pay/Sources.svelte';
+  import { type Source, amountOf } from '../../pay/facts';
+  import { purchase } from '../../pay/purchase';
+  import { sheet } from '../../pay/sheet.svelte';
+  import { route } from '../../state/route.svelte';
+  import { session } from '../../state/session.svelte';
+  import Amount from '../../ui/Amount.svelte';
+  import Form from '../../ui/Form.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
+  import Row from '../../ui/Row.svelte';
+  import Screen from '../../ui/Screen.svelte';
+
+  let { id }: { id: string } = $props();
+  const payee = query<Payee>(() => `accounts/${id}/payee`);
+  const isScanned = $derived(Boolean(route.options.scanned));
+  let typed = $state('');
+  let source = $state.raw<Source>();
+  let periods = $state(0);
+
+  async function pay(owner: Payee) {
+    const confirmation = await purchase(isScanned ? `paycore:${owner.account}` : owner.account, owner, amountOf(typed), source ?? {}, periods);
+    sheet.open({ ...confirmation, next: '/' });
+  }
+</script>
+
+<Screen title={isScanned ? t('Pay a merchant', '向商户付款') : t('Transfer', '转账')} back="/">
+  <Loaded query={payee}>
+    {#snippet children(owner)}
+      {const { name, id: short } = $derived(describe(owner))}
+      <div class="list"><Row icon={isScanned ? 'shop' : 'person'} title={name || short} note={name && short} /></div>
+      <Form look="primary pinned" verb={t('Continue', '下一步')} run={() => pay(owner)}>
+        <Amount bind:value={typed} />
+        <Sources bind:source hasCredit={isScanned} />
+        {#if source?.line}<Plans line={source.line} operation="pay" amount={readMoney(typed, session.currency)} bind:periods />{/if}
+      </Form>
+    {/snippet}
+  </Loaded>
+</Screen>

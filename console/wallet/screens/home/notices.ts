@@ -1,0 +1,48 @@
+// The events that a customer is told about, and the screen of each.
+
+import { idOf } from '../../../src/api/http';
+import { t } from '../../../src/state/preferences.svelte';
+import type { Notice } from '../../api/resources';
+import type { IconName } from '../../ui/Icon.svelte';
+
+/** By the event's type. A route that ends in a slash takes the subject's id. */
+const NOTICES: Record<string, [english: string, chinese: string, icon: IconName, route?: string]> = {
+  'account.frozen': ['Your wallet was frozen', '钱包已冻结', 'lock'],
+  'account.unfrozen': ['Your wallet was unfrozen', '钱包已解冻', 'lock'],
+  'closure.notified': ['Your wallet is to be closed', '钱包即将被注销', 'lock'],
+  'customer.password_changed': ['Your password was set', '支付密码已设置', 'shield', '/me'],
+  'customer.password_locked': ['Your password was locked', '支付密码已锁定', 'shield', '/me'],
+  'card.bound': ['A card was added', '已添加银行卡', 'card', '/cards'],
+  'card.owes': ['A card bill is due', '信用卡账单待还', 'card', '/card/'],
+  'card.autopay_missed': ['A card’s autopay failed', '信用卡自动还款失败', 'card', '/card/'],
+  'repayment.done': ['Your card was repaid', '信用卡还款到账', 'card', '/repayment/'],
+  'repayment.refunded': ['A repayment came back', '信用卡还款已退回', 'card', '/repayment/'],
+  'repayment.not_funded': ['A repayment failed', '信用卡还款失败', 'card', '/repayment/'],
+  'top_up.done': ['Your top-up arrived', '充值到账', 'in', '/repayment/'],
+  'top_up.not_funded': ['A top-up failed', '充值失败', 'in', '/repayment/'],
+  'withdrawal.done': ['Your withdrawal arrived', '提现到账', 'out', '/repayment/'],
+  'withdrawal.refunded': ['A withdrawal came back', '提现已退回', 'out', '/repayment/'],
+  'envelope.opened': ['You opened a red envelope', '领到一个红包', 'envelope', '/envelope/'],
+  'envelope.emptied': ['Your envelope is empty', '红包已被领完', 'envelope', '/envelope/'],
+  'envelope.expired': ['Your envelope expired', '红包过期退款', 'envelope', '/envelope/'],
+  'credit_line.opened': ['Your credit is ready', '信用额度已开通', 'credit', '/line/'],
+  'credit_line.limit_set': ['Your credit limit changed', '信用额度已调整', 'credit', '/line/'],
+  'credit_application.refused': ['Your application was declined', '信用申请未通过', 'credit', '/credit'],
+  'credit_bill.issued': ['Your credit bill is ready', '信用账单已出', 'credit', '/line/'],
+  'credit_bill.due_soon': ['Your credit bill is due soon', '信用账单即将到期', 'credit', '/line/'],
+  'credit_bill.overdue': ['Your credit bill is overdue', '信用账单已逾期', 'credit', '/line/'],
+  'credit_bill.autopay_missed': ['Your credit autopay failed', '信用自动还款失败', 'credit', '/line/'],
+  'score.opened': ['Your Pay Score is ready', '支付分已开通', 'score', '/score'],
+  'score.zone_changed': ['Your Pay Score changed zone', '支付分等级变化', 'score', '/score'],
+  'service_order.paid': ['A Pay Score order was paid', '支付分订单已扣款', 'score', '/order/'],
+  'service_order.collection_failed': ['A Pay Score order is unpaid', '支付分订单扣款失败', 'score', '/order/'],
+  'service_order.overdue': ['A Pay Score order is overdue', '支付分订单已逾期', 'score', '/order/'],
+};
+
+/** Undefined for an event that is no notice. */
+export function describeNotice({ type, subject }: Notice) {
+  const known = NOTICES[type.replace(/^paycore\.|\.v1$/g, '')];
+  if (!known) return undefined;
+  const [english, chinese, icon, route] = known;
+  return { title: t(english, chinese), icon, href: route?.endsWith('/') ? route + idOf(subject) : route };
+}

@@ -1,0 +1,85 @@
+<!-- A service order. The mark 信用支付 must be at least 14 px, in either language. -->
+<script lang="ts">
+  import { get, idOf } from '../../../src/api/http';
+  import { t } from '../../../src/state/preferences.svelte';
+  import { query } from '../../../src/state/query.svelte';
+  import { money } from '../../../src/text/money';
+  import type { Payee, ServiceOrder } from '../../api/resources';
+  import Sources from '../../pay/Sources.svelte';
+  import type { Fact } from '../../pay/confirmation';
+  import { type Source, fee, from, toPayee } from '../../pay/facts';
+  import { sheet } from '../../pay/sheet.svelte';
+  import { session } from '../../state/session.svelte';
+  import Facts from '../../ui/Facts.svelte';
+  import Form from '../../ui/Form.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
+  import Name from '../../ui/Name.svelte';
+  import Row from '../../ui/Row.svelte';
+  import Screen from '../../ui/Screen.svelte';
+  import { orderState } from './orderState';
+
+  let { id }: { id: string } = $props();
+  const POLL_MS = 3000;
+  const order = query<ServiceOrder>(() => `service-orders/${id}`, POLL_MS);
+  const isEstimate = $derived(order.data?.risk_fund_kind === 'estimate_order_cost');
+  let source = $state.raw<Source>();
+  const merchantOf = async ({ merchant_account }: ServiceOrder) => toPayee(await get<Payee>(`${merchant_account}/payee`));
+
+  function fundOf({ risk_fund, confirm_time, deposit_paid }: ServiceOrder): Fact {
+    if (isEstimate) return [t('Estimated cost', '预估费用'), money(risk_fund), t('The final total may differ', '以实际结算为准')];
+    const settled = deposit_paid ? t('Paid from your balance', '已从余额支付') : t('Waived', '已免押金');
+    return [t('Deposit', '押金'), money(risk_fund), confirm_time ? settled : t('Waived if your score qualifies, or else paid from your balance', '支付分达标即免押，否则从余额扣除')];
+  }
+
+  async function confirm(current: ServiceOrder) {
+    sheet.open({
+      title: t('信用支付 · Confirm the order', '信用支付 · 确认订单'), amount: current.risk_fund,
+      facts: [await merchantOf(current), fundOf(current), [t('From', '付款方式'), t('Collected after use', '服务结束后自动扣款'), t('From your balance or cards', '从余额或银行卡')], fee(current.risk_fund)],
+      path: `${current.name}:confirm`, body: { customer_account: session.account }, password: 'field', skipsReceipt: true, next: `/order/${id}`,
+    });
+  }
+
+  async function pay(current: ServiceOrder) {
+    const amount = current.total ?? current.risk_fund;
+    sheet.open({
+      title: t('Payment', '付款'), amount, facts: [await merchantOf(current), from(source ?? {}), fee(amount)],
+      path: `${current.name}:pay`, body: { source: source?.card ? idOf(source.card.name) : 'wallet' }, password: 'field', skipsReceipt: true, next: `/order/${id}`,
+    });
+  }
+</script>
+
+<Screen title={t('Pay Score order', '支付分订单')} back="/score">
+  <Loaded query={order}>
+    {#snippet children(current)}
+      {const priced = $derived((amount: bigint) => money({ ...current.risk_fund, amount }))}
+      <div class="card">
+        <div class="head">
+          <p class="mark"><span lang="zh-CN">信用支付</span>{t(' · Pay on credit', '')}</p>
+          <h2><Name of={current.merchant_account} /></h2>
+          {#if current.description}<p><bdi>{current.description}</bdi></p>{/if}
+          {#if current.total}<p class="figure">{money(current.total)}</p>{/if}
+        </div>
+        <Facts facts={[[t('State', '状态'), orderState(current)], fundOf(current), [t('Order', '商户单号'), current.out_order_no]]} />
+      </div>
+      {#if current.items.length}
+        <div class="list">
+          {#each current.items as { name, amount_minor }, index (index)}<Row title={name} end={priced(amount_minor)} />{/each}
+          {#each current.discounts as { name, amount_minor }, index (index)}<Row title={name} end={priced(-amount_minor)} isIncome />{/each}
+        </div>
+      {/if}
+      {#if current.state === 'created'}
+        <p class="note">{t('After you use the service, its total is collected automatically. Not paying lowers your Pay Score.', '服务结束后将自动扣款，逾期未付会影响支付分。')}</p>
+        <Form verb={t('Confirm the order', '确认订单')} run={() => confirm(current)} />
+      {:else if current.collection?.in_progress}
+        <p class="warning" role="status">{t('The payment is in progress.', '正在扣款。')}</p>
+      {:else if current.state === 'completed'}
+        <Form verb={t('Pay now', '立即支付')} run={() => pay(current)}><Sources bind:source /></Form>
+      {/if}
+    {/snippet}
+  </Loaded>
+</Screen>
+
+<style>
+  .head { display: grid; justify-items: center; gap: 0.4rem; padding-bottom: 0.5rem; text-align: center; }
+  .mark { padding: 0.25rem 0.9rem; border-radius: 1rem; background: var(--jade); color: #fff; font-size: max(1rem, 14px); font-weight: 600; }
+</style>

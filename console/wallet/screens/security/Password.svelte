@@ -1,0 +1,40 @@
+<script lang="ts">
+  import { t } from '../../../src/state/preferences.svelte';
+  import { query } from '../../../src/state/query.svelte';
+  import type { Security } from '../../api/resources';
+  import { write } from '../../api/write';
+  import { replace } from '../../state/route.svelte';
+  import { session } from '../../state/session.svelte';
+  import { Mistake } from '../../text/problems';
+  import Form from '../../ui/Form.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
+  import Screen from '../../ui/Screen.svelte';
+
+  const security = query<Security>(() => `${session.account}/security`);
+  const body = $state({ old_password: '', new_password: '' });
+  let again = $state('');
+
+  // After a change, the next read finds that the session has ended.
+  async function run() {
+    if (again !== body.new_password) throw new Mistake(t('The two new passwords differ.', '两次输入的新密码不一致。'));
+    await write(`${session.account}/password:set`, { ...body });
+    replace('/me');
+  }
+</script>
+
+<Screen title={t('Payment password', '支付密码')} back="/me">
+  <Loaded query={security}>
+    {#snippet children({ password })}
+      <Form verb={t('Set the password', '设置密码')} {run}>
+        <div class="card stack">
+          {#if password.is_set}
+            <label>{t('Current password', '当前密码')}<input type="password" bind:value={body.old_password} autocomplete="off" required /></label>
+          {/if}
+          <label>{t('New password, at least 6 characters', '新密码（至少 6 位）')}<input type="password" bind:value={body.new_password} autocomplete="new-password" minlength="6" maxlength="64" required /></label>
+          <label>{t('Repeat it', '再次输入')}<input type="password" bind:value={again} autocomplete="new-password" required /></label>
+        </div>
+        <p class="note">{t('A new password signs out every device, and turns off the payment code. If you forgot yours, contact customer support.', '修改密码后所有设备将退出登录，付款码也会关闭。忘记密码请联系客服。')}</p>
+      </Form>
+    {/snippet}
+  </Loaded>
+</Screen>

@@ -1,0 +1,62 @@
+// The API's errors for a customer, who knows nothing of keys and shards. Those with amounts are shared with the console.
+
+import { Problem } from '../../src/api/http';
+import { t } from '../../src/state/preferences.svelte';
+import { ERRORS } from '../../src/text/chineseErrors';
+import { explain } from '../../src/text/problems';
+import { word } from './words';
+
+/** A mistake in a form, found before anything is sent. */
+export class Mistake extends Error {}
+
+const NO_PAYEE: [string, string] = ['There is no such account. Check the id.', '账户不存在，请检查账号。'];
+
+const TEXTS: Record<string, [english: string, chinese: string]> = {
+  UNREACHABLE: ['There is no connection. Check your network.', '网络连接失败，请检查网络。'],
+  UNAUTHENTICATED: ['This link or sign-in is no longer valid.', '链接或登录已失效。'],
+  PASSWORD_WRONG: ['Wrong password. Attempts left: {left}.', '密码错误，还可尝试 {left} 次。'],
+  PASSWORD_NOT_SET: ['Set a payment password first, under Me.', '请先在“我的”中设置支付密码。'],
+  PASSWORD_NEEDED: ['The password check has expired. Try again.', '密码验证已过期，请重试。'],
+  AUTHORIZATION_NEEDED: ['Your approval has expired, or the amount has changed. Try again.', '授权已过期或金额已变化，请重试。'],
+  ACCOUNT_NOT_FOUND: NO_PAYEE,
+  ALIAS_NOT_FOUND: NO_PAYEE,
+  ACCOUNT_FROZEN: ['The wallet or the payee is frozen.', '钱包或收款方已被冻结。'],
+  ACCOUNT_IN_USE: ['The wallet cannot be closed yet: {blockers}.', '暂时无法注销：{blockers}。'],
+  SAME_ACCOUNT: ['You cannot pay yourself.', '不能向自己付款。'],
+  ORDER_NOT_FOUND: ['This does not exist. Check the link.', '内容不存在，请检查链接。'],
+  ORDER_NOT_PAYABLE: ['The order is already paid, closed or expired.', '订单已支付、已关闭或已过期。'],
+  ENVELOPE_EMPTY: ['Too slow! Every share is taken.', '手慢了，红包已被领完。'],
+  ENVELOPE_EXPIRED: ['This red envelope has expired.', '红包已过期。'],
+  ENVELOPE_FOR_OTHERS: ['This red envelope is for someone else.', '这是给别人的专属红包。'],
+  HOLDER_NAME_MISMATCH: ['The bank has another name for this card.', '持卡人姓名与银行记录不符。'],
+  VERIFICATION_CODE_WRONG: ['Wrong code. Attempts left: {left}.', '验证码错误，还可尝试 {left} 次。'],
+  VERIFICATION_EXPIRED: ['The code has expired. Start again.', '验证码已失效，请重新添加。'],
+  TOO_MANY_VERIFICATIONS: ['You have tried too many cards today.', '今日绑卡次数已达上限。'],
+  SCORE_NAME_NEEDED: ['Have your name verified by your provider first.', '请先完成实名认证。'],
+  SCORE_FACE_NEEDED: ['Complete your provider’s face check first.', '请先完成人脸核验。'],
+  SCORE_CARD_NEEDED: ['Add a card of your own first.', '请先添加本人的银行卡。'],
+  GUARDIAN_CONSENT_NEEDED: ['At your age, customer support must open it with a guardian’s consent.', '须经监护人同意，请联系客服开通。'],
+  SCORE_REFUSED: ['Your Pay Score does not qualify for this service.', '支付分评估未通过，暂不能使用该服务。'],
+  BORROWER_IN_ARREARS: ['Repay your overdue debt first.', '请先还清逾期欠款。'],
+  BORROWER_SANCTIONED: ['Credit is paused while your Pay Score is frozen.', '支付分冻结期间不能使用信用额度。'],
+  PURCHASE_FROM_SELF: ['Credit cannot pay your own accounts.', '信用额度不能向本人账户付款。'],
+  RISK_CHALLENGED: ['This needs a further check. Contact customer support.', '此操作需要进一步验证，请联系客服。'],
+};
+
+export function problemText(problem: Problem | Mistake): string {
+  if (!(problem instanceof Problem)) return problem.message;
+  const { code, metadata, fields, isOpen } = problem;
+  const blockers = (metadata.blockers ?? '').split(/\W+/).map(word).join(t(', ', '、'));
+  const own = TEXTS[code];
+  if (own) return t(...own).replace('{left}', metadata.left ?? '').replace('{blockers}', blockers);
+  if (isOpen) return t('The service is busy. Try again in a moment.', '服务繁忙，请稍后重试。');
+  const { text, original } = explain(problem);
+  if (original && !fields.length && !ERRORS[code]) return `请求被拒绝（${code}）。`;
+  return text.replace(/^./, (first) => first.toUpperCase());
+}
+
+/** The text of an expected error. Any other is a bug, and is thrown again. */
+export function caught(error: unknown): string {
+  if (error instanceof Problem || error instanceof Mistake) return problemText(error);
+  throw error;
+}

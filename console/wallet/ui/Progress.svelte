@@ -1,0 +1,22 @@
+<!-- The stages that a payment to or from a card has reached. -->
+<script lang="ts">
+  import { time } from '../../src/text/time';
+  import type { Repayment } from '../api/resources';
+  import { word } from '../text/words';
+
+  let { stages }: { stages: Repayment['progress'] } = $props();
+</script>
+
+<ol>
+  {#each stages as { stage, reach_time }, index (index)}
+    <li><span class="grow">{word(stage)}</span><small>{time(reach_time).slice(5)}</small></li>
+  {/each}
+</ol>
+
+<style>
+  ol { margin: 0; padding: 0; list-style: none; }
+  li { position: relative; display: flex; align-items: center; height: 2rem; padding-left: 1.4rem; }
+  li::before, li + li::after { content: ''; position: absolute; background: var(--jade); }
+  li::before { left: 0; width: 10px; height: 10px; border-radius: 50%; }
+  li + li::after { left: 4px; bottom: 50%; width: 2px; height: 2rem; }
+</style>

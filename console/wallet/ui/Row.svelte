@@ -1,0 +1,36 @@
+<!-- A line of a list. With `href` it is a link. -->
+<script lang="ts">
+  import type { Snippet } from 'svelte';
+  import Icon, { type IconName } from './Icon.svelte';
+  import Name from './Name.svelte';
+
+  interface Props {
+    title?: string;
+    /** An account or a charge whose payee's name is the title. */
+    payee?: string;
+    note?: string;
+    end?: string;
+    isIncome?: boolean;
+    icon?: IconName;
+    href?: string;
+    hasArrow?: boolean;
+    children?: Snippet;
+  }
+  let { title, payee, note, end, isIncome, icon, href, hasArrow = true, children }: Props = $props();
+</script>
+
+<svelte:element this={href ? 'a' : 'div'} class="row" href={href && `#${href}`}>
+  {#if icon}<span class={['disc', icon === 'envelope' && 'red']}><Icon name={icon} /></span>{/if}
+  <span class="grow">
+    {#if payee}<Name of={payee} />{:else}{title}{/if}
+    {#if note}<small>{note}</small>{/if}
+  </span>
+  {#if end}<span class={['end', isIncome && 'income']}>{end}</span>{/if}
+  {@render children?.()}
+  {#if href && hasArrow}<span class="arrow"><Icon name="next" /></span>{/if}
+</svelte:element>
+
+<style>
+  .income { color: var(--jade); }
+  .arrow { --icon: 1rem; display: flex; margin-left: -0.3rem; color: var(--muted); }
+</style>

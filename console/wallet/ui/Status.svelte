@@ -1,0 +1,22 @@
+<script lang="ts">
+  import Icon from './Icon.svelte';
+
+  let { tone, title, text }: { tone: 'good' | 'bad' | 'warn' | 'busy'; title: string; text?: string } = $props();
+</script>
+
+<div>
+  <span class={tone}>{#if tone !== 'busy'}<Icon name={tone === 'good' ? 'check' : tone === 'bad' ? 'close' : 'alert'} />{/if}</span>
+  <h2>{title}</h2>
+  {#if text}<p class="note">{text}</p>{/if}
+</div>
+
+<style>
+  div { display: grid; justify-items: center; gap: 0.4rem; padding: 0.5rem 0; text-align: center; }
+  h2 { font-size: 1.15rem; }
+  span { --icon: 2rem; display: grid; place-items: center; width: 3.5rem; height: 3.5rem; border-radius: 50%; color: #fff; }
+  .good { background: var(--jade); }
+  .bad { background: var(--red); }
+  .warn { background: var(--amber); }
+  .busy { border: 4px solid var(--good-wash); border-top-color: var(--jade); animation: spin 0.9s linear infinite; }
+  @keyframes spin { to { rotate: 1turn; } }
+</style>
