@@ -10,6 +10,7 @@
   import Brand from './ui/Brand.svelte';
   import CallerMenu from './ui/CallerMenu.svelte';
   import Preferences from './ui/Preferences.svelte';
+  import SearchBox from './ui/SearchBox.svelte';
   import Unfinished from './ui/Unfinished.svelte';
 
   const MESSAGE_MS = 10_000;
@@ -17,6 +18,7 @@
 
   let { caller }: { caller: Caller } = $props();
   let main: HTMLElement;
+  let menu: HTMLElement;
 
   const pages = $derived(pagesOf(caller));
   const page = $derived(pages.find(({ path }) => path === route.page) ?? pages[0]);
@@ -27,6 +29,9 @@
   });
   $effect(() => {
     document.title = `${page?.title} · paycore`;
+    // On a phone the menu scrolls sideways.
+    const current = menu.querySelector<HTMLElement>('[aria-current]');
+    if (current) menu.scrollLeft = current.offsetLeft - (menu.clientWidth - current.offsetWidth) / 2;
   });
   $effect(() => {
     if (!dialog.message) return;
@@ -49,9 +54,9 @@
 <div class="shell">
   <header>
     <button class="skip" onclick={startOver}>{t('Skip to the content', '跳到正文')}</button>
-    <Brand />
-    <nav aria-label={t('Pages', '页面')}>
-      {#each pages as { path, title, icon } (path)}
+    <div class="top"><Brand /><SearchBox /></div>
+    <nav aria-label={t('Pages', '页面')} bind:this={menu}>
+      {#each pages.filter(({ icon }) => icon) as { path, title, icon } (path)}
         <a href={href(path)} aria-current={path === page?.path ? 'page' : undefined}>
           <svg viewBox="0 0 24 24" aria-hidden="true"><path d={icon} /></svg>{title}
         </a>
@@ -82,6 +87,7 @@
   header, footer { padding: 1rem; }
   header { display: grid; gap: 0.8rem; grid-template-columns: minmax(0, 1fr); align-content: start; padding-bottom: 0; }
   main { padding: 1rem; }
+  .top { display: grid; gap: 1rem; grid-template-columns: auto minmax(0, 1fr); align-items: center; }
   nav { display: flex; gap: 2px; padding: 4px; margin: -4px; overflow-x: auto; }
   nav a { display: flex; align-items: center; gap: 0.6rem; padding: 0.5rem 0.6rem; border-radius: 6px; font-weight: 500; text-decoration: none; white-space: nowrap; }
   nav a[aria-current] { background: var(--accent-wash); color: var(--accent); }
@@ -93,12 +99,13 @@
 
   @media (min-width: 56rem) {
     .shell { min-height: 100vh; padding-left: 14.5rem; }
-    header { position: fixed; inset: 0 auto 0 0; width: 14.5rem; gap: 1.4rem; padding-top: 1.6rem; border-right: 1px solid var(--rule); background: var(--surface); }
+    header { position: fixed; inset: 0 auto 0 0; width: 14.5rem; gap: 1rem; padding-top: 1.6rem; border-right: 1px solid var(--rule); background: var(--surface); }
+    .top { grid-template-columns: minmax(0, 1fr); }
     nav { flex-direction: column; }
     main { max-width: 78rem; margin: 0 auto; padding: 1.5rem 2rem 3rem; }
     footer { position: fixed; bottom: 0; left: 0; width: 14.5rem; }
   }
-  @media (min-width: 56rem) and (max-height: 34rem) {
+  @media (min-width: 56rem) and (max-height: 45rem) {
     footer { position: static; width: auto; padding: 0 2rem 1rem; }
     header { overflow-y: auto; }
   }

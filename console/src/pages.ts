@@ -8,22 +8,25 @@ import Faults from './pages/cluster/Faults.svelte';
 import Credit from './pages/credit/Credit.svelte';
 import Envelopes from './pages/envelopes/Envelopes.svelte';
 import Lending from './pages/lending/Lending.svelte';
+import Overview from './pages/overview/Overview.svelte';
 import Payments from './pages/payments/Payments.svelte';
 import Score from './pages/score/Score.svelte';
+import Search from './pages/search/Search.svelte';
 import Webhooks from './pages/webhooks/Webhooks.svelte';
 import { t } from './state/preferences.svelte';
 
 export interface PageEntry {
   path: string;
   title: string;
-  /** An outline on a 24 by 24 grid. */
-  icon: string;
+  /** An outline on a 24 by 24 grid. A page without one is not in the menu. */
+  icon?: string;
   component: Component<{ title: string; id: string }>;
 }
 
 export function pagesOf({ scope, is_demo }: Caller): PageEntry[] {
   const pages: (PageEntry | false)[] = [
     scope === 'admin' && { path: 'cluster', title: t('Cluster', '集群'), icon: 'M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01', component: Cluster },
+    { path: 'overview', title: t('Overview', '总览'), icon: 'M4 20h16M7 16v-5M12 16V5M17 16V9', component: Overview },
     { path: 'accounts', title: t('Accounts', '账户'), icon: 'M5 3h14v18H5zM9 3v18M12 8h4M12 12h4', component: Accounts },
     { path: 'payments', title: t('Transfers and charges', '转账与收款'), icon: 'M4 8h16l-4-4M20 16H4l4 4', component: Payments },
     { path: 'envelopes', title: t('Red envelopes', '红包'), icon: 'M5 3h14v18H5zM5 7l7 4 7-4M12 11v3', component: Envelopes },
@@ -32,6 +35,7 @@ export function pagesOf({ scope, is_demo }: Caller): PageEntry[] {
     { path: 'score', title: t('Pay Score', '支付分'), icon: 'M4.5 19a9 9 0 1 1 15 0M12 14l4-5', component: Score },
     { path: 'webhooks', title: t('Webhooks and keys', '回调与密钥'), icon: 'M11 13l9-9M16 8l3 3M12 16a4 4 0 1 1-8 0 4 4 0 0 1 8 0', component: Webhooks },
     scope === 'admin' && is_demo && { path: 'faults', title: t('Faults', '故障演练'), icon: 'M13 3L5 14h6l-1 7 9-11h-6z', component: Faults },
+    { path: 'search', title: t('Search', '搜索'), component: Search },
   ];
   return pages.filter((page) => page !== false);
 }

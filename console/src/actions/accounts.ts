@@ -28,6 +28,7 @@ const nameAccount = (account: string, wanted: string) =>
 export const openAccount = () =>
   action({
     title: t('Open an account', '开户'),
+    isPrivileged: session.isOperator,
     fields: {
       alias: { label: t('Alias, such as acc_chen', '别名，如 acc_chen'), isOptional: true },
       currency: { label: t('Currency', '币种'), value: 'CNY' },
@@ -54,6 +55,7 @@ export const freeze = ({ name }: Account) =>
   action({
     title: t('Freeze the account', '冻结账户'),
     hint: t('This replaces an earlier freeze by the same authority.', '将替换同一冻结方此前的冻结。'),
+    isPrivileged: true,
     fields: {
       scope: { label: t('Scope', '范围'), choices: [['debit', t('Debits only', '仅支出')], ['all', t('Debits and credits', '收支全部')]] },
       authority: { label: t('Authority', '冻结方'), choices: choicesOf(session.isOperator ? ['user', 'risk', 'judicial'] : ['user', 'risk']) },
@@ -65,6 +67,7 @@ export const freeze = ({ name }: Account) =>
 export const unfreeze = ({ name }: Account, { authority }: Freeze) =>
   action({
     title: t('Lift the freeze', '解除冻结'),
+    isPrivileged: true,
     fields: {},
     command: (_, key) => paycore('account unfreeze', [aliases.of(name)], { authority }, key),
     run: (_, key) => post(`${name}:unfreeze`, { authority }, key),

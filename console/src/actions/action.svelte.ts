@@ -19,11 +19,15 @@ export interface Field {
 export interface Outcome {
   message?: string;
   secrets?: [title: string, text: string][];
+  /** An address to offer beside the secrets. */
+  link?: [text: string, url: string];
 }
 
 export interface Action<Name extends string = string> {
   title: string;
   hint?: string;
+  /** Whether the audit log records it. By default it does if the operator acts for a tenant. */
+  isPrivileged?: boolean;
   fields: Record<Name, Field>;
   /** The command line and the request have the same idempotency key, so doing both does it once. */
   command(values: Record<Name, string>, key: string): string;

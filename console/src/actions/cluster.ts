@@ -12,6 +12,7 @@ export const moveLeader = (group: Group, candidates: number[]) =>
   action({
     title: t('Move leadership', '迁移主节点'),
     hint: t(`${groupName(group)} pauses for a moment. Its requests are retried.`, `${groupName(group)} 会短暂停顿，请求将自动重试。`),
+    isPrivileged: true,
     fields: { node: { label: t('New leader', '新的主节点'), choices: candidates.map((id) => [String(id), nodeName(id)]) } },
     command: ({ node }) => commandLine('cluster transfer-leader', [group.shard, node], { yes: true }),
     run: ({ node }) => post('cluster:transfer-leader', { shard: group.shard, node_id: Number(node) }),
@@ -24,6 +25,7 @@ export function setDrained({ node_id, is_drained }: ClusterNode) {
     hint: is_drained
       ? t('The node may lead again.', '该节点可以再次担任主节点。')
       : t('Its leaders move to other nodes. It keeps its replicas, and stays drained across restarts.', '其主节点角色将迁往其他节点。副本保留，重启后仍保持排空。'),
+    isPrivileged: true,
     fields: {},
     command: () => commandLine(`cluster ${verb}`, [node_id], { yes: true }),
     run: () => post(`cluster:${verb}`, { node_id }),

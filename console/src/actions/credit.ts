@@ -11,6 +11,7 @@ const ownerOf = (line: CreditLine) => aliases.of(line.name.split('/credit-lines/
 export const openLine = ({ name, posted: { currency } }: Account) =>
   action({
     title: t('Grant a credit line', '授予信用额度'),
+    isPrivileged: true,
     fields: {
       limit: { label: t('Limit', '额度'), kind: 'amount', value: '5000' },
       day: { label: t('Bill day', '账单日'), kind: 'number', value: '1' },
@@ -63,6 +64,7 @@ export const advanceClock = (clock: Clock) =>
   action({
     title: t('Advance the test clock', '拨快测试时钟'),
     hint: t('Everything that comes due happens, for all tenants. The clock cannot go back.', '期间到期的事项都会发生，影响所有租户。时钟无法回拨。'),
+    isPrivileged: true,
     fields: { day: { label: t('To the start of', '拨到该日零点'), kind: 'date', value: plusDays(date(clock.time), 31) } },
     // A target, unlike a duration, is safe to send twice.
     command: ({ day }) => commandLine('clock advance', [], { to: startOf(day) }),

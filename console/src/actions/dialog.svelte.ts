@@ -1,9 +1,9 @@
 // One idempotency key stands for one intent. While its outcome is open, the values are locked and the same key is sent again,
 // also after the dialog was closed. After a final error, the next attempt gets a new key.
 
-import { Problem } from '../api/http';
-import { session } from '../state/session.svelte';
-import { type Action, InputError, NextStep, type Outcome, Report, newKey } from './action.svelte';
+import { Problem, credentials } from '../api/http';
+import { changes } from '../state/changes.svelte';
+import { type Action, InputError, NextStep, type Outcome, Report, newKey, quote } from './action.svelte';
 
 /** The gateway gives these without asking the ledger, so they say nothing about an earlier attempt. */
 const INCONCLUSIVE = ['ALIAS_NOT_FOUND', 'LEVEL_TOO_LOW', 'NOT_CONFIGURED', 'PERMISSION_DENIED', 'RISK_CHALLENGED'];
@@ -15,6 +15,8 @@ export class Intent {
   action: Action;
   typed = $state<Record<string, string>>({});
   values = $derived(Object.fromEntries(Object.entries(this.typed).map(([name, value]) => [name, String(value ?? '').trim()])));
+  /** For the audit log. It stays the same through the steps. */
+  reason = $state('');
   key = $state(newKey());
   isSending = $state(false);
   /** Whether the request was sent and has no final outcome. */
@@ -28,6 +30,16 @@ export class Intent {
   constructor(action: Action) {
     this.action = $state.raw(action);
     this.typed = defaultsOf(action);
+  }
+
+  /** An action with a `reason` field of its own, such as a refund, gives that one to the audit log too. */
+  get asksReason() {
+    return (this.action.isPrivileged ?? Boolean(credentials.tenant)) && !('reason' in this.action.fields);
+  }
+
+  get command() {
+    const [line, reason] = [this.action.command(this.values, this.key), this.asksReason && this.reason.trim()];
+    return reason ? `${line} --reason=${quote(reason)}` : line;
   }
 
   async send() {
@@ -46,13 +58,14 @@ export class Intent {
       else throw error;
     } finally {
       this.isSending = false;
-      session.revision++;
+      changes.count++;
     }
   }
 
   async #runStep(): Promise<unknown> {
     if (!this.isOpen) await this.action.check?.(this.values);
     this.isOpen = true;
+    credentials.reason = this.values['reason'] ?? this.reason.trim();
     try {
       const result = await this.action.run(this.values, this.key, this.#mayBeApplied);
       this.#renewKey();
@@ -61,6 +74,8 @@ export class Intent {
       if (error instanceof Problem && error.isUnknown) this.#mayBeApplied = true;
       if (error instanceof InputError || (error instanceof Problem && this.#isFinal(error))) this.#renewKey();
       throw error;
+    } finally {
+      credentials.reason = '';
     }
   }
 

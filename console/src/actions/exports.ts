@@ -36,6 +36,7 @@ export const exportStatement = (account: string, today: string) =>
   action({
     title: t('Export the statement', '导出明细'),
     hint: t('A CSV file of up to 10,000 postings, newest first.', 'CSV 文件，最多 10,000 条，按时间倒序。'),
+    isPrivileged: false,
     fields: {
       from: { label: t('First day', '开始日期'), kind: 'date', value: `${today.slice(0, 7)}-01` },
       to: { label: t('Last day', '结束日期'), kind: 'date', value: today },
@@ -56,6 +57,7 @@ export const downloadBill = (account: string, today: string) =>
   action({
     title: t('Download a daily bill', '下载日账单'),
     hint: t('A bill exists once its day is over.', '当日结束后才会生成账单。'),
+    isPrivileged: false,
     fields: {
       day: { label: t('Day', '日期'), kind: 'date', value: plusDays(today, -1) },
       kind: { label: t('Kind', '类型'), choices: choicesOf(['funds', 'trade']) },

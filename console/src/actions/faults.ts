@@ -16,6 +16,7 @@ export const startRush = () =>
   action({
     title: t('Start the rush', '开始除夕高峰'),
     hint: t('24 new wallets send each other transfers and red envelopes.', '24 个新钱包互相转账、发红包。'),
+    isPrivileged: false,
     fields: {
       rate: { label: t('Requests a second', '每秒请求数'), kind: 'number', value: '2000' },
       seconds: { label: t('Seconds', '持续秒数'), kind: 'number', value: '120' },
@@ -28,6 +29,7 @@ export const stopRush = () =>
   action({
     title: t('End the rush', '结束高峰'),
     hint: t('Open requests get their outcomes, and the invariants are checked once more.', '等待未决请求得到结果后，再检查一次不变量。'),
+    isPrivileged: false,
     fields: {},
     command: () => curl('faults:stop-rush', {}),
     run: () => post('faults:stop-rush', {}),
@@ -37,6 +39,7 @@ export const startScaling = (shards: number) =>
   action({
     title: t('Scale', '扩缩容'),
     hint: t('Groups split or merge while payments go on, as with paycore cluster scale.', '在支付不中断的情况下拆分或合并分组，与 paycore cluster scale 相同。'),
+    isPrivileged: false,
     fields: {
       groups: { label: t('Number of groups', '分组数'), choices: Array.from({ length: shards }, (_, index) => [`${shards - index}`, `${shards - index}`]) },
     },
@@ -60,6 +63,7 @@ export function setCondition(node_id: number, condition: Condition) {
   return action({
     title,
     hint,
+    isPrivileged: false,
     fields: {},
     command: () => curl('faults:set-node', { node_id, condition }),
     run: () => post('faults:set-node', { node_id, condition }),

@@ -23,6 +23,7 @@ async function create(api_key: ApiKey, mayBeApplied: boolean) {
 export const createKey = () =>
   action({
     title: t('Create an API key', '创建 API 密钥'),
+    isPrivileged: true,
     fields: {
       name: { label: t('Name', '名称') },
       tenant: { label: t('Tenant', '租户'), kind: 'number', value: '1' },
@@ -36,6 +37,7 @@ export const rotateKey = ({ name: old, tenant, scope, expire_time }: ApiKey) =>
   action({
     title: t('Rotate the key', '轮换密钥'),
     hint: t(`This creates a key with the same rights and expiry. Deploy it, and then revoke ${old}.`, `将创建权限和有效期相同的新密钥。部署后再吊销 ${old}。`),
+    isPrivileged: true,
     fields: { name: { label: t('New name', '新名称'), value: `${old}-next` } },
     command: ({ name }) => commandLine('keys new', [], { name, tenant, scope, expires: expire_time }),
     run: ({ name }, _, mayBeApplied) => create({ name, tenant, scope, expire_time }, mayBeApplied),
@@ -45,6 +47,7 @@ export const revokeKey = ({ name }: ApiKey) =>
   action({
     title: t(`Revoke ${name}`, `吊销 ${name}`),
     hint: t('Every gateway refuses it within two seconds. This cannot be undone.', '所有网关将在两秒内拒绝该密钥，此操作无法撤销。'),
+    isPrivileged: true,
     fields: {},
     command: (_, key) => commandLine('keys revoke', [name], { 'idempotency-key': key }),
     run: (_, key) => post(`${nameOf('api-keys', name)}:revoke`, {}, key),

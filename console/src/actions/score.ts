@@ -52,9 +52,9 @@ export const completeOrder = ({ name, out_order_no, risk_fund: { currency } }: S
 export const cancelOrder = ({ name, out_order_no }: ServiceOrder) =>
   action({
     title: t(`Cancel order ${out_order_no}`, `取消订单 ${out_order_no}`),
-    fields: {},
-    command: (_, key) => paycore('service-order cancel', [idOf(name)], {}, key),
-    run: (_, key) => post(`${name}:cancel`, {}, key),
+    fields: { reason: { label: t('Reason', '原因'), isOptional: true } },
+    command: (values, key) => paycore('service-order cancel', [idOf(name)], values, key),
+    run: (values, key) => post(`${name}:cancel`, values, key),
   });
 
 export const complain = (account: string) =>
@@ -77,6 +77,7 @@ export const appeal = (account: string, { name }: Incident) =>
 export const decide = (account: string, { name }: Incident) =>
   action({
     title: t('Decide the appeal', '裁定申诉'),
+    isPrivileged: true,
     fields: {
       verdict: { label: t('Decision', '裁定'), choices: [['uphold', t('Uphold', '申诉成立')], ['reject', t('Reject', '驳回')]] },
       decision: { label: t('Decision id', '裁定编号') },

@@ -53,6 +53,7 @@ async function secret(account: string) {
 export const showSecret = (account: string, hint?: string) =>
   action({
     title: t('Show the keys', '查看密钥'),
+    isPrivileged: false,
     hint,
     fields: {},
     command: () => command(account, 'secret'),

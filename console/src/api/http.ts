@@ -35,8 +35,8 @@ export class Problem extends Error {
   }
 }
 
-/** Who calls. The session sets these. */
-export const credentials = { apiKey: '', tenant: '', onRefused: () => {} };
+/** Who calls, which the session sets, and why, which an action sets while it runs. */
+export const credentials = { apiKey: '', tenant: '', reason: '', onRefused: (() => {}) as (apiKey: string) => void };
 
 const unreachable = (detail: string) => new Problem({ code: 'UNREACHABLE', detail, outcome: 'unknown' });
 
@@ -44,8 +44,10 @@ const unreachable = (detail: string) => new Problem({ code: 'UNREACHABLE', detai
 const WAIT_MS = 70_000;
 
 async function call(path: string, init: RequestInit, headers: Record<string, string> = {}, currency?: string): Promise<string> {
-  if (credentials.apiKey) headers['Authorization'] = `Bearer ${credentials.apiKey}`;
+  const { apiKey } = credentials;
+  if (apiKey) headers['Authorization'] = `Bearer ${apiKey}`;
   if (credentials.tenant) headers['Paycore-Tenant'] = credentials.tenant;
+  if (credentials.reason && init.method === 'POST') headers['Paycore-Reason'] = encodeURIComponent(credentials.reason);
   let response: Response;
   let text: string;
   try {
@@ -56,7 +58,7 @@ async function call(path: string, init: RequestInit, headers: Record<string, str
   }
   if (response.ok) return text;
   if (!response.headers.get('Content-Type')?.includes('problem+json')) throw unreachable(`HTTP ${response.status}`);
-  if (response.status === 401) credentials.onRefused();
+  if (response.status === 401) credentials.onRefused(apiKey);
   throw new Problem(JSON.parse(text), currency);
 }
 

@@ -24,7 +24,11 @@ export interface Traffic {
   uptime_ms: number; posted: number; rejected: number; failed: number; latency: { max_micros: number; calls: number }[];
 }
 export interface Cluster { nodes: ClusterNode[]; shards: Shard[]; traffic: Traffic }
-export interface Audit { parts: unknown[]; discrepancies: { detail: string }[] }
+export interface AuditSum {
+  currency_code: string; customers_minor: bigint; orders_minor: bigint; under_way_minor: bigint; suspense_minor: bigint;
+  income?: { collected_minor: bigint; payable_minor: bigint };
+}
+export interface Audit { parts: unknown[]; sums: AuditSum[]; discrepancies: { detail: string }[] }
 
 export type Condition = 'running' | 'stopped' | 'cut_off';
 export interface Rush {
@@ -51,6 +55,10 @@ export interface Security {
   service_authorizations?: { service: string; day_max?: Money; expire_time?: string }[]; has_more_service_authorizations?: boolean;
   credit_autopays?: { line: string; autopay: string }[];
 }
+
+export interface Payee { display_name: string; return_url?: string }
+export interface Credential { name: string; kind: string; label: string; create_time: string; expire_time?: string }
+export interface IssuedCredential { secret: string; wallet_url?: string }
 
 export interface Leg { debit_account: string; credit_account: string; amount: Money; state?: string }
 export interface Transfer extends Annotated {

@@ -7,8 +7,6 @@ class Session {
   caller = $state<Caller>();
   /** Why there is no caller, once the gateway has been asked. */
   problem = $state<Problem>();
-  /** Counts the changes made in this tab. Every query reloads when it grows. */
-  revision = $state(0);
 
   isOperator = $derived(this.caller?.scope === 'admin');
   canLend = $derived(this.isOperator || this.caller?.scope === 'lender');

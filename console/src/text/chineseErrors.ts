@@ -106,4 +106,5 @@ export const FIELDS: Record<string, string> = {
   decision_id: '决策编号', out_order_no: '商户订单号', case_id: '工单编号', statement: '申诉理由', url: '回调地址', value: '请求头的值',
   after: '事件', tenant: '租户', date: '日期', to_time: '日期', since_time: '日期', since: '开始日期', until: '结束日期',
   expire_time: '有效期', requests_per_second: '每秒请求数', duration_ms: '持续时间（毫秒）',
+  'Paycore-Reason': '操作原因', display_name: '收款名称', return_url: '返回地址',
 };

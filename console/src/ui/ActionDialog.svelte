@@ -9,7 +9,7 @@
   // svelte-ignore state_referenced_locally (each intent gets a dialog of its own)
   const { intent } = props;
   const { title } = intent.action;
-  const { action, typed, values, key, isSending, isOpen, isPartlyDone, problem, outcome } = $derived(intent);
+  const { action, typed, isSending, isOpen, isPartlyDone, problem, outcome } = $derived(intent);
   const isLocked = $derived(isSending || isOpen);
 
   let element: HTMLDialogElement;
@@ -41,6 +41,7 @@
     {#if outcome?.secrets}
       <p role="alert">{outcome.message}</p>
       {#each outcome.secrets as [title, text] (title)}<Copyable {title} {text} />{/each}
+      {#if outcome.link}<p><a href={outcome.link[1]} target="_blank" rel="noreferrer">{outcome.link[0]}</a></p>{/if}
     {:else}
       {#each Object.entries(action.fields).filter(([, field]) => !field.isHidden) as [name, { label, kind, choices, isOptional }] (name)}
         <label>
@@ -64,7 +65,13 @@
           {/if}
         </label>
       {/each}
-      <Copyable title={t('Command line', '命令行')} text={action.command(values, key)} />
+      {#if intent.asksReason}
+        <label>
+          {t('Reason for the audit log (optional)', '操作原因，记入审计日志（选填）')}
+          <input name="reason" readonly={isLocked} autocomplete="off" bind:value={intent.reason} />
+        </label>
+      {/if}
+      <Copyable title={t('Command line', '命令行')} text={intent.command} />
       <ProblemNote {problem} />
       {#if problem && isOpen}
         <p class="note">{t('There is no final outcome yet. Retry sends the same request again.', '尚无最终结果。重试会再次发送同一请求。')}</p>

@@ -9,7 +9,7 @@
 </dl>
 
 <style>
-  dl { display: grid; grid-template-columns: repeat(auto-fit, minmax(7.5rem, 1fr)); gap: 0.8rem 1.5rem; }
-  div { padding-left: 0.8rem; border-left: 2px solid var(--rule); }
-  dd { font-variant-numeric: tabular-nums; overflow-wrap: anywhere; }
+  dl { display: flex; flex-wrap: wrap; gap: 0.8rem 1.5rem; }
+  div { flex: 1 1 7.5rem; padding-left: 0.8rem; border-left: 2px solid var(--rule); }
+  dd { font-variant-numeric: tabular-nums; }
 </style>

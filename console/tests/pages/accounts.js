@@ -33,7 +33,7 @@ test('Accounts: open, transfer, freeze, export and search', () =>
     assert(rows[1].includes(',transfer,8.88,,491.12,CNY,') && rows[1].endsWith(`"'=${MARKUP}"`), rows[1]);
 
     await user.follow('← Accounts');
-    await user.page.getByRole('searchbox').fill('wang');
+    await user.page.getByLabel('metadata as key=value').fill('wang');
     await user.button('Search').click();
     await user.row('acc_chen', '+¥8.88').waitFor();
   }));

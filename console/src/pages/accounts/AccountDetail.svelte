@@ -16,7 +16,9 @@
   import Paged from '../../ui/Paged.svelte';
   import Panel from '../../ui/Panel.svelte';
   import Stats from '../../ui/Stats.svelte';
+  import Credentials from './Credentials.svelte';
   import Month from './Month.svelte';
+  import Payee from './Payee.svelte';
   import Security from './Security.svelte';
 
   let { id, back }: { id: string; back: string } = $props();
@@ -66,6 +68,8 @@
         {/snippet}
       </Paged>
     </Panel>
+    <Payee {account} />
+    <Credentials {account} />
   {/snippet}
 </Loaded>
 

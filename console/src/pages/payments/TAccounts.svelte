@@ -38,4 +38,8 @@
   table tr { border: 0; }
   table :is(th, td) { width: 50%; padding: 0.25rem 0.7rem; font-variant-numeric: tabular-nums; }
   table :is(th, td):first-child { border-right: 2px solid var(--ink); text-align: right; }
+  @media (max-width: 40rem) {
+    table { flex-grow: 1; font-size: 0.8rem; }
+    table :is(th, td) { padding-inline: 0.3rem; }
+  }
 </style>

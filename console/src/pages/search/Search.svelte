@@ -1,0 +1,65 @@
+<script lang="ts">
+  import { search } from '../../api/search';
+  import { aliases } from '../../state/aliases.svelte';
+  import { t } from '../../state/preferences.svelte';
+  import { Query } from '../../state/query.svelte';
+  import { route, searchHref } from '../../state/route.svelte';
+  import Heading from '../../ui/Heading.svelte';
+  import Loaded from '../../ui/Loaded.svelte';
+  import Name from '../../ui/Name.svelte';
+  import Panel from '../../ui/Panel.svelte';
+  import Result from './Result.svelte';
+
+  const SIMILAR_MAX = 12;
+
+  let { title }: { title: string; id: string } = $props();
+  const { q: term = '', merchant = '' } = $derived(route.parameters);
+  let typed = $derived(merchant);
+
+  const findings = new Query(() => term && searchHref(term, merchant), () => search(term, merchant));
+  const similar = $derived(
+    aliases.all.filter(({ alias }) => alias.toLowerCase().includes(term.toLowerCase()) && ![term, `acc_${term}`].includes(alias)).slice(0, SIMILAR_MAX),
+  );
+
+  function submit(event: SubmitEvent) {
+    event.preventDefault();
+    location.hash = searchHref(term, typed.trim());
+  }
+</script>
+
+<Heading title={term ? t(`${title}: ${term}`, `${title}：${term}`) : title} />
+{#if term}
+  <Loaded query={findings}>
+    {#snippet children({ found })}
+      {#each found as resource (resource.name)}
+        <Result {resource} />
+      {:else}
+        <p class="box empty">{t('No id, alias or order number matches exactly.', '没有完全匹配的 ID、别名或订单号。')}</p>
+      {/each}
+    {/snippet}
+  </Loaded>
+  {#if findings.data?.isCut || merchant}
+    <form class="box filters" onsubmit={submit}>
+      <p class="muted">
+        {t(
+          'Without a merchant, the search shows 20 matches among the newest 5,000 charges, refunds and service orders. With one, it finds an order of any age.',
+          '不指定商户时，仅在最新的各 5,000 笔收款单、退款和服务订单中查找，最多显示 20 项。指定商户后可查找任意时间的订单。',
+        )}
+      </p>
+      <label>{t('Merchant', '商户账户')}<input list="accounts" autocomplete="off" autocapitalize="off" bind:value={typed} /></label>
+      <button>{t('Search again', '重新搜索')}</button>
+    </form>
+  {/if}
+  {#if similar.length}
+    <Panel title={t('Similar aliases', '相似的别名')}>
+      <ul class="row">{#each similar as { alias, account } (alias)}<li><Name name={account} /></li>{/each}</ul>
+    </Panel>
+  {/if}
+{:else}
+  <p class="box empty">{t('Type an id, an alias or an order number into the search box.', '请在搜索框中输入 ID、别名或订单号。')}</p>
+{/if}
+
+<style>
+  form p { flex-basis: 100%; }
+  ul { column-gap: 1.2rem; }
+</style>
