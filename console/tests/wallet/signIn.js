@@ -16,10 +16,11 @@ test('Wallet size: the first screen loads under 150 kB', async (context) =>
   }));
 
 test('Wallet demo: a visitor picks a customer, and stays on the route', () =>
-  onPhone(`${demo.origin}/wallet#/me`, { refusals: [/\/payee$/] }, async (phone) => {
+  onPhone(`${demo.origin}/wallet#/me`, {}, async (phone) => {
     await phone.sees('246810');
+    assert.equal(await phone.main.getByRole('button').count(), 4);
     await phone.audit('demo');
-    await phone.page.getByRole('button', { name: 'acc_mei' }).click();
-    await phone.sees((await demo.api('accounts/acc_mei')).name.split('/')[1]);
+    await phone.page.getByRole('button', { name: 'acc_lan' }).click();
+    await phone.sees((await demo.api('accounts/acc_lan')).name.split('/')[1]);
     await phone.control('Sign out').waitFor();
   }));

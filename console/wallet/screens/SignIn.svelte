@@ -12,7 +12,7 @@
   import Icon from '../ui/Icon.svelte';
   import Loaded from '../ui/Loaded.svelte';
 
-  const DEMO_CUSTOMERS = ['acc_lin', 'acc_chen', 'acc_zhou', 'acc_mei'];
+  const DEMO_CUSTOMERS = ['acc_lan', 'acc_jun', 'acc_zhou', 'acc_mei'];
   const DEMO_PASSWORD = '246810';
   /** The longest that a session lasts, because a demo's test clock is often advanced. */
   const DEMO_TTL_MS = 86_400_000;
