@@ -67,6 +67,7 @@ NESTED_IDS = {
     "authorization",
     "bill",
     "card",
+    "credential",
     "credit_application",
     "credit_line",
     "plan",

@@ -1,7 +1,7 @@
 //! The `Charges` service.
 
 use tonic::{Request, Response, Status};
-use wire::convert::{charge_by_number, new_charge, refund_id};
+use wire::convert::{charge_by_number, charge_id, charge_name, new_charge, refund_id};
 use wire::proto::v1;
 use wire::proto::v1::charges_server::Charges;
 
@@ -23,6 +23,12 @@ impl Api {
     }
 }
 
+/// Names the charge in an outcome, so that HTTP returns it too.
+fn naming(name: &str, mut posted: Response<v1::Posted>) -> Response<v1::Posted> {
+    posted.get_mut().resource = charge_id("name", name).map(charge_name).unwrap_or_default();
+    posted
+}
+
 #[tonic::async_trait]
 impl Charges for Api {
     async fn create_charge(
@@ -37,7 +43,8 @@ impl Charges for Api {
         &self,
         call: Request<v1::PayChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await
+        let name = call.get_ref().name.clone();
+        Ok(naming(&name, self.one(call).await?))
     }
 
     async fn collect_charge(
@@ -81,7 +88,8 @@ impl Charges for Api {
         &self,
         call: Request<v1::SettleChargeRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await
+        let name = call.get_ref().name.clone();
+        Ok(naming(&name, self.one(call).await?))
     }
 
     async fn submit_payroll(

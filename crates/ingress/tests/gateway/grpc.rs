@@ -307,19 +307,22 @@ async fn a_stranger_can_ask_what_there_is() {
     );
     assert!(!told.contains("paycore.cluster"), "what is inside stays inside: {told}");
 
-    let symbol = "paycore.v1.Payments.Transfer".to_owned();
-    let find = v1alpha::server_reflection_request::MessageRequest::FileContainingSymbol(symbol);
-    let ask = v1alpha::ServerReflectionRequest { host: String::new(), message_request: Some(find) };
     let mut client = v1alpha::server_reflection_client::ServerReflectionClient::new(channel);
-    let asked = futures::stream::iter([ask]);
-    let mut told = client.server_reflection_info(asked).await.unwrap().into_inner();
-    let told = told.message().await.unwrap().unwrap();
-    let Some(v1alpha::server_reflection_response::MessageResponse::FileDescriptorResponse(found)) =
-        told.message_response
-    else {
-        panic!("{told:?}");
-    };
-    assert!(!found.file_descriptor_proto.is_empty());
+    for symbol in ["paycore.v1.Payments.Transfer", "google.rpc.ErrorInfo"].map(str::to_owned) {
+        let find = v1alpha::server_reflection_request::MessageRequest::FileContainingSymbol(symbol);
+        let ask =
+            v1alpha::ServerReflectionRequest { host: String::new(), message_request: Some(find) };
+        let asked = futures::stream::iter([ask]);
+        let mut told = client.server_reflection_info(asked).await.unwrap().into_inner();
+        let told = told.message().await.unwrap().unwrap();
+        let Some(v1alpha::server_reflection_response::MessageResponse::FileDescriptorResponse(
+            found,
+        )) = told.message_response
+        else {
+            panic!("{told:?}");
+        };
+        assert!(!found.file_descriptor_proto.is_empty());
+    }
 }
 
 #[tokio::test]

@@ -31,6 +31,7 @@ const PAGES: &[&str] = &[
     "docs/audit-log.md",
     "docs/books.md",
     "docs/tenants.md",
+    "docs/sessions.md",
     "examples/README.md",
 ];
 
