@@ -164,9 +164,17 @@ class AsyncOperations:
         """Creates a charge."""
         return await self._transport.json(Request("POST", "/v1/charges", "keyed", body=body), options)
 
+    async def create_customer_session(self, id: str, body: m.CreateCustomerSession | None = None, **options: Unpack[WriteOptions]) -> m.IssuedCredential:
+        """Creates a session for a protected wallet whose owner the tenant has signed in."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/sessions", "keyed", [id], body=body or {}), options)
+
     async def create_envelope(self, body: m.CreateEnvelope, **options: Unpack[WriteOptions]) -> m.Posted:
         """Creates an envelope and funds it from the sender's account."""
         return await self._transport.json(Request("POST", "/v1/envelopes", "keyed", body=body), options)
+
+    async def create_merchant_key(self, id: str, body: m.CreateMerchantKey | None = None, **options: Unpack[WriteOptions]) -> m.IssuedCredential:
+        """Creates a key for one merchant's charges, refunds, service orders, bills and webhook."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/merchant-keys", "keyed", [id], body=body or {}), options)
 
     async def create_offer(self, body: m.CreateOffer, **options: Unpack[WriteOptions]) -> m.Posted:
         """Creates an offer and funds it from the sender's account."""
@@ -300,9 +308,17 @@ class AsyncOperations:
         """Fetches a card's current bill from its bank."""
         return await self._transport.json(Request("GET", "/v1/accounts/{id}/cards/{card}/bill", "read", [id, card]), options)
 
+    async def get_card_fee(self, id: str, query: m.GetCardFeeQuery, **options: Unpack[Options]) -> m.CardFee:
+        """Quotes the fee of a withdrawal, or of a repayment that another card funds, with the month's free quota."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/card-fee", "read", [id], query=query), options)
+
     async def get_charge(self, id: str, query: m.GetChargeQuery | None = None, **options: Unpack[Options]) -> m.Charge:
         """Reads a charge."""
         return await self._transport.json(Request("GET", "/v1/charges/{id}", "read", [id], query=query), options)
+
+    async def get_checkout(self, id: str, **options: Unpack[Options]) -> m.Checkout:
+        """Reads what payers see of a charge."""
+        return await self._transport.json(Request("GET", "/v1/charges/{id}/checkout", "read", [id]), options)
 
     async def get_clock(self, **options: Unpack[Options]) -> m.ClockReading:
         """Reads the clock."""
@@ -383,6 +399,10 @@ class AsyncOperations:
     async def get_offer(self, id: str, query: m.GetOfferQuery | None = None, **options: Unpack[Options]) -> m.Offer:
         """Reads an offer."""
         return await self._transport.json(Request("GET", "/v1/offers/{id}", "read", [id], query=query), options)
+
+    async def get_payee(self, id: str, **options: Unpack[Options]) -> m.Payee:
+        """Reads what payers see of an account."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/payee", "read", [id]), options)
 
     async def get_pending_balance(self, id: str, query: m.GetPendingBalanceQuery | None = None, **options: Unpack[Options]) -> m.PendingBalance:
         """Reads the total of a merchant's paid but unsettled charges."""
@@ -507,6 +527,10 @@ class AsyncOperations:
     def iter_charges(self, query: m.ListChargesQuery | None = None, **options: Unpack[Options]) -> AsyncIterator[m.Charge]:
         """Every row of `list_charges`, page after page."""
         return self._transport.rows(Request("GET", "/v1/charges", "read", query=query), options)
+
+    async def list_credentials(self, id: str, **options: Unpack[Options]) -> m.ListCredentialsResponse:
+        """Lists an account's valid sessions and merchant keys, without their secrets."""
+        return await self._transport.json(Request("GET", "/v1/accounts/{id}/credentials", "read", [id]), options)
 
     async def list_credit_activities(self, id: str, credit_line: str = "", query: m.ListCreditActivitiesQuery | None = None, **options: Unpack[Options]) -> m.ListCreditActivitiesResponse:
         """Lists a line's statement."""
@@ -884,6 +908,10 @@ class AsyncOperations:
         """Ends a bound or standing authorization."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/authorizations/{authorization}:revoke", "keyed", [id, authorization], body=body or {}), options)
 
+    async def revoke_credential(self, id: str, credential: str = "", body: m.RevokeCredential | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Ends a session or a merchant key, on every gateway at once."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/credentials/{credential}:revoke", "keyed", [id, credential], body=body or {}), options)
+
     async def rotate_endpoint_secret(self, id: str, body: m.RotateEndpointSecret | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Rotates an endpoint's keys."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/endpoint:rotate", "keyed", [id], body=body or {}), options)
@@ -963,6 +991,10 @@ class AsyncOperations:
     async def set_password(self, id: str, body: m.SetPassword | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets, changes or removes the payment password."""
         return await self._transport.json(Request("POST", "/v1/accounts/{id}/password:set", "keyed", [id], body=body or {}), options)
+
+    async def set_payee(self, id: str, body: m.SetPayee | None = None, **options: Unpack[WriteOptions]) -> m.Posted:
+        """Sets the name that payers see for an account, or the address to which its checkout returns."""
+        return await self._transport.json(Request("POST", "/v1/accounts/{id}/payee:set", "keyed", [id], body=body or {}), options)
 
     async def set_repayment_plan(self, id: str, card: str, body: m.SetRepaymentPlan, **options: Unpack[WriteOptions]) -> m.Posted:
         """Sets a card's plan of dated repayments."""

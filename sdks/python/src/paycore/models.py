@@ -414,19 +414,6 @@ The state of a circuit breaker.
 """
 
 
-class CallerInfo(TypedDict):
-    """The caller, as the gateway sees it."""
-
-    is_demo: bool
-    """Whether this is the gateway of `paycore demo`, which also serves the fault routes."""
-    key_name: str
-    """The key's name. Empty on a gateway without keys."""
-    scope: ApiKeyScope
-    """The key's scope. On a gateway without keys, every caller has the scope `admin`."""
-    tenant: int
-    """The tenant that the call acts for. 0 is the operator."""
-
-
 class CancelClosure(TypedDict):
     """Withdraws a notice."""
 
@@ -460,6 +447,17 @@ class CardBill(TypedDict):
     The date on which the bank would credit a repayment made now, such as `2026-12-31`. If it is after `due_date`, the
     repayment is late.
     """
+
+
+class CardFee(TypedDict):
+    """What a repayment or a withdrawal would cost now."""
+
+    fee: Balance
+    """The fee, which is debited on top of the amount."""
+    free_left: Balance
+    """What is left of that before this payment, across all accounts of the same owner."""
+    free_quota: Balance
+    """What can be moved in a month without a fee. Withdrawals have no quota."""
 
 
 class CardVerification(TypedDict):
@@ -734,11 +732,39 @@ class CreateAsset(TypedDict):
     """Digits after the decimal point: 0 to 2, or up to 9 if the code begins with X. Defaults to 0."""
 
 
+class CreateCustomerSession(TypedDict):
+    """Creates a customer session."""
+
+    label: NotRequired[str]
+    """A name that the customer will recognize, such as the device's. At most 64 bytes."""
+    ttl_ms: NotRequired[int]
+    """How long it is valid: at most 24 hours. Default: 30 minutes."""
+
+
+class CreateMerchantKey(TypedDict):
+    """Creates a merchant key."""
+
+    label: NotRequired[str]
+    """What it is for. At most 64 bytes."""
+    ttl_ms: NotRequired[int]
+    """How long it is valid: at most 3,660 days. Default: until it is revoked."""
+
+
 class CreatePaymentCode(TypedDict):
     """Creates a payment code."""
 
     credit_product: NotRequired[str]
     """Pay with the account's credit line of this product, such as `pay-later`, instead of its balance."""
+
+
+CredentialKind: TypeAlias = Literal["unspecified", "customer_session", "merchant_key"]
+"""
+The kind of a credential.
+
+- `unspecified`: Not set.
+- `customer_session`: A customer session. Its secret starts with `pcs_`.
+- `merchant_key`: A merchant key. Its secret starts with `pmk_`.
+"""
 
 
 CreditActivityKind: TypeAlias = Literal[
@@ -2422,6 +2448,19 @@ class PayWithCredit(TypedDict):
     """A charge, a merchant's account, or a scanned `paycore:` code."""
 
 
+class Payee(TypedDict):
+    """What payers see of an account."""
+
+    account: str
+    """The account: `accounts/acc_…`, with its id and never an alias."""
+    currency_code: str
+    """Its currency."""
+    display_name: str
+    """Its name. Empty if the tenant has set none."""
+    return_url: NotRequired[str]
+    """The address to which its checkout returns."""
+
+
 class PaymentCode(TypedDict):
     """A single-use code that a merchant scans from the payer's phone."""
 
@@ -2900,6 +2939,10 @@ class RevokeApiKey(TypedDict):
 
 class RevokeAuthorization(TypedDict):
     """Ends an authorization."""
+
+
+class RevokeCredential(TypedDict):
+    """Ends a credential."""
 
 
 class RiskDecision(TypedDict):
@@ -3431,6 +3474,15 @@ class SetPassword(TypedDict):
     """The new password, 6 to 64 bytes. Empty removes the password."""
     old_password: NotRequired[str]
     """The current password. Empty if none is set or the caller is an operator."""
+
+
+class SetPayee(TypedDict):
+    """Changes a payee. A field that is left out stays as it is, and an empty one is cleared."""
+
+    display_name: NotRequired[str]
+    """The name, at most 64 bytes. Every customer of the tenant can read it, so mask a person's legal name."""
+    return_url: NotRequired[str]
+    """An `https` address of at most 512 bytes, or an `http` one on loopback."""
 
 
 class SetReminder(TypedDict):
@@ -4284,6 +4336,13 @@ class Charge(TypedDict):
 
     amount: Balance
     """The amount charged."""
+    checkout_url: NotRequired[str]
+    """
+    While it is unpaid: the page on which a customer pays it. It is a path alone, unless the gateway has a `public_url`.
+    Whoever has it can read the charge's `Checkout`. Empty on a gateway without a password secret.
+    """
+    code_url: NotRequired[str]
+    """While it is unpaid: the content of a QR code that the wallet can scan, `paycore:charges/chg_…`."""
     create_time: NotRequired[str]
     """When it was created, in log time."""
     expire_time: str
@@ -4347,6 +4406,32 @@ class CheckTransactionResponse(TypedDict):
 
     legs: list[TransactionLegDetails]
     """The legs that would be posted."""
+
+
+class Checkout(TypedDict):
+    """What payers see of a charge."""
+
+    amount: Balance
+    """The amount to pay."""
+    charge: str
+    """The charge: `charges/chg_…`."""
+    expire_time: str
+    """The payment deadline in log time, exclusive."""
+    is_paid_by_caller: bool
+    """Whether the caller is a session of the wallet that paid."""
+    memo: NotRequired[str]
+    """The charge's memo."""
+    merchant: Payee
+    """The merchant."""
+    out_trade_no: NotRequired[str]
+    """The merchant order number."""
+    return_url: NotRequired[str]
+    """
+    Where the payer goes afterwards: the merchant's address, with the parameters `charge` and `out_trade_no`. Anyone can
+    visit it, so only the webhook or a read of the charge proves a payment.
+    """
+    state: ChargeState
+    """Unpaid, closed or paid. A settled charge is shown as paid."""
 
 
 class ClaimBalance(TypedDict):
@@ -4604,6 +4689,23 @@ class CreateTransaction(TypedDict):
     """If set, the transaction is held for this long, at most 400 days, and expires unless it is posted or voided."""
     value_date: NotRequired[str]
     """The day on which it counts, as `YYYY-MM-DD` in UTC+8: today or earlier."""
+
+
+class Credential(TypedDict):
+    """A customer session or a merchant key."""
+
+    account: str
+    """The account that it is bound to."""
+    create_time: str
+    """When it was created, in log time."""
+    expire_time: NotRequired[str]
+    """When it expires, in log time. Absent for a key that does not."""
+    kind: CredentialKind
+    """Its kind."""
+    label: str
+    """Its label."""
+    name: str
+    """`accounts/acc_…/credentials/cred_…`."""
 
 
 class CreditActivity(TypedDict):
@@ -5079,6 +5181,13 @@ class GatewayTraffic(TypedDict):
     """The time since the gateway started."""
 
 
+class GetCardFeeQuery(TypedDict):
+    kind: RepaymentKind
+    """A repayment or a withdrawal."""
+    amount_minor: NotRequired[int]
+    """The amount, in minor units. 0 asks only for the quota."""
+
+
 class GetCreditQuoteQuery(TypedDict):
     operation: QuotedOperation
     """The operation."""
@@ -5231,6 +5340,19 @@ class ImportLoan(TypedDict):
     """Check the loan and return the result, but change nothing."""
 
 
+class IssuedCredential(TypedDict):
+    """A new credential, with its secret."""
+
+    credential: Credential
+    """The credential."""
+    replayed: NotRequired[bool]
+    """Whether this is the result of an earlier request with the same key. It may have been revoked since."""
+    secret: str
+    """The bearer token. Only a retry with the same idempotency key shows it again."""
+    wallet_url: NotRequired[str]
+    """For a session: the address that opens the wallet with it. It is a path alone, unless the gateway has a `public_url`."""
+
+
 class ItemizedCreditBill(TypedDict):
     """A bill with its items."""
 
@@ -5313,6 +5435,13 @@ class ListChargesResponse(TypedDict):
     """Whether another page follows."""
     next_cursor: str | None
     """Token for the next page; empty on the last page. An empty value is `null`."""
+
+
+class ListCredentialsResponse(TypedDict):
+    """An account's credentials."""
+
+    credentials: list[Credential]
+    """At most 32, the oldest first."""
 
 
 class ListCreditActivitiesResponse(TypedDict):
@@ -6254,6 +6383,21 @@ class Batch(TypedDict):
 
     requests: list[Request]
     """1 to 8,192 requests, at most 4 MiB in total."""
+
+
+class CallerInfo(TypedDict):
+    """The caller, as the gateway sees it."""
+
+    credential: NotRequired[Credential]
+    """The customer session or merchant key, if the caller sent one."""
+    is_demo: bool
+    """Whether this is the gateway of `paycore demo`, which also serves the fault routes."""
+    key_name: str
+    """The key's name. Empty on a gateway without keys."""
+    scope: ApiKeyScope
+    """The key's scope. On a gateway without keys, every caller has the scope `admin`."""
+    tenant: int
+    """The tenant that the call acts for. 0 is the operator."""
 
 
 class Card(TypedDict):

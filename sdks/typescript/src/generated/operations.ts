@@ -197,9 +197,19 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/charges", safety: "keyed", body }, options);
   }
 
+  /** Creates a session for a protected wallet whose owner the tenant has signed in. */
+  createCustomerSession(id: string, body: Input<Schemas["CreateCustomerSession"]> = {}, options?: WriteOptions): Promise<Schemas["IssuedCredential"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/sessions", safety: "keyed", ids: [id], body }, options);
+  }
+
   /** Creates an envelope and funds it from the sender's account. */
   createEnvelope(body: Input<Schemas["CreateEnvelope"]>, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/envelopes", safety: "keyed", body }, options);
+  }
+
+  /** Creates a key for one merchant's charges, refunds, service orders, bills and webhook. */
+  createMerchantKey(id: string, body: Input<Schemas["CreateMerchantKey"]> = {}, options?: WriteOptions): Promise<Schemas["IssuedCredential"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/merchant-keys", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Creates an offer and funds it from the sender's account. */
@@ -367,9 +377,19 @@ export class Operations {
     return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/cards/{card}/bill", safety: "read", ids: [id, card] }, options);
   }
 
+  /** Quotes the fee of a withdrawal, or of a repayment that another card funds, with the month's free quota. */
+  getCardFee(id: string, query: Input<Schemas["GetCardFeeQuery"]>, options?: Options): Promise<Schemas["CardFee"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/card-fee", safety: "read", ids: [id], query }, options);
+  }
+
   /** Reads a charge. */
   getCharge(id: string, query: Input<Schemas["GetChargeQuery"]> = {}, options?: Options): Promise<Schemas["Charge"]> {
     return this.#transport.json({ method: "GET", route: "/v1/charges/{id}", safety: "read", ids: [id], query }, options);
+  }
+
+  /** Reads what payers see of a charge. */
+  getCheckout(id: string, options?: Options): Promise<Schemas["Checkout"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/charges/{id}/checkout", safety: "read", ids: [id] }, options);
   }
 
   /** Reads the clock. */
@@ -470,6 +490,11 @@ export class Operations {
   /** Reads an offer. */
   getOffer(id: string, query: Input<Schemas["GetOfferQuery"]> = {}, options?: Options): Promise<Schemas["Offer"]> {
     return this.#transport.json({ method: "GET", route: "/v1/offers/{id}", safety: "read", ids: [id], query }, options);
+  }
+
+  /** Reads what payers see of an account. */
+  getPayee(id: string, options?: Options): Promise<Schemas["Payee"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/payee", safety: "read", ids: [id] }, options);
   }
 
   /** Reads the total of a merchant's paid but unsettled charges. */
@@ -625,6 +650,11 @@ export class Operations {
   /** Every row of `listCharges`, page after page. */
   iterCharges(query: Input<Schemas["ListChargesQuery"]> = {}, options?: Options): AsyncGenerator<Schemas["Charge"], void> {
     return this.#transport.rows({ method: "GET", route: "/v1/charges", safety: "read", query }, options);
+  }
+
+  /** Lists an account's valid sessions and merchant keys, without their secrets. */
+  listCredentials(id: string, options?: Options): Promise<Schemas["ListCredentialsResponse"]> {
+    return this.#transport.json({ method: "GET", route: "/v1/accounts/{id}/credentials", safety: "read", ids: [id] }, options);
   }
 
   /** Lists a line's statement. */
@@ -1097,6 +1127,11 @@ export class Operations {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/authorizations/{authorization}:revoke", safety: "keyed", ids: [id, authorization], body }, options);
   }
 
+  /** Ends a session or a merchant key, on every gateway at once. */
+  revokeCredential(id: string, credential = "", body: Input<Schemas["RevokeCredential"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/credentials/{credential}:revoke", safety: "keyed", ids: [id, credential], body }, options);
+  }
+
   /** Rotates an endpoint's keys. */
   rotateEndpointSecret(id: string, body: Input<Schemas["RotateEndpointSecret"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/endpoint:rotate", safety: "keyed", ids: [id], body }, options);
@@ -1195,6 +1230,11 @@ export class Operations {
   /** Sets, changes or removes the payment password. */
   setPassword(id: string, body: Input<Schemas["SetPassword"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
     return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/password:set", safety: "keyed", ids: [id], body }, options);
+  }
+
+  /** Sets the name that payers see for an account, or the address to which its checkout returns. */
+  setPayee(id: string, body: Input<Schemas["SetPayee"]> = {}, options?: WriteOptions): Promise<Schemas["Posted"]> {
+    return this.#transport.json({ method: "POST", route: "/v1/accounts/{id}/payee:set", safety: "keyed", ids: [id], body }, options);
   }
 
   /** Sets a card's plan of dated repayments. */

@@ -567,6 +567,8 @@ export interface Schemas {
   };
   /** The caller, as the gateway sees it. */
   CallerInfo: {
+    /** The customer session or merchant key, if the caller sent one. */
+    credential?: Schemas["Credential"];
     /** Whether this is the gateway of `paycore demo`, which also serves the fault routes. */
     is_demo: boolean;
     /** The key's name. Empty on a gateway without keys. */
@@ -640,6 +642,15 @@ export interface Schemas {
      */
     value_date: string;
   };
+  /** What a repayment or a withdrawal would cost now. */
+  CardFee: {
+    /** The fee, which is debited on top of the amount. */
+    fee: Schemas["Balance"];
+    /** What is left of that before this payment, across all accounts of the same owner. */
+    free_left: Schemas["Balance"];
+    /** What can be moved in a month without a fee. Withdrawals have no quota. */
+    free_quota: Schemas["Balance"];
+  };
   /** A card that waits for its one-time code. */
   CardVerification: {
     /** How many more codes may be tried. */
@@ -657,6 +668,13 @@ export interface Schemas {
   Charge: {
     /** The amount charged. */
     amount: Schemas["Balance"];
+    /**
+     * While it is unpaid: the page on which a customer pays it. It is a path alone, unless the gateway has a `public_url`.
+     *   Whoever has it can read the charge's `Checkout`. Empty on a gateway without a password secret.
+     */
+    checkout_url?: string;
+    /** While it is unpaid: the content of a QR code that the wallet can scan, `paycore:charges/chg_…`. */
+    code_url?: string;
     /** When it was created, in log time. */
     create_time?: string;
     /** The payment deadline in log time, exclusive. */
@@ -731,6 +749,30 @@ export interface Schemas {
   CheckTransactionResponse: {
     /** The legs that would be posted. */
     legs: Schemas["TransactionLegDetails"][];
+  };
+  /** What payers see of a charge. */
+  Checkout: {
+    /** The amount to pay. */
+    amount: Schemas["Balance"];
+    /** The charge: `charges/chg_…`. */
+    charge: string;
+    /** The payment deadline in log time, exclusive. */
+    expire_time: string;
+    /** Whether the caller is a session of the wallet that paid. */
+    is_paid_by_caller: boolean;
+    /** The charge's memo. */
+    memo?: string;
+    /** The merchant. */
+    merchant: Schemas["Payee"];
+    /** The merchant order number. */
+    out_trade_no?: string;
+    /**
+     * Where the payer goes afterwards: the merchant's address, with the parameters `charge` and `out_trade_no`. Anyone can
+     *   visit it, so only the webhook or a read of the charge proves a payment.
+     */
+    return_url?: string;
+    /** Unpaid, closed or paid. A settled charge is shown as paid. */
+    state: Schemas["ChargeState"];
   };
   /** A service's circuit breaker. */
   CircuitBreaker: {
@@ -1096,6 +1138,13 @@ export interface Schemas {
     /** How long the charge can be paid: 1 ms to 30 days. Default: 7 days. Needs feature level 2. */
     ttl_ms?: bigint;
   };
+  /** Creates a customer session. */
+  CreateCustomerSession: {
+    /** A name that the customer will recognize, such as the device's. At most 64 bytes. */
+    label?: string;
+    /** How long it is valid: at most 24 hours. Default: 30 minutes. */
+    ttl_ms?: bigint;
+  };
   /** Creates an envelope. */
   CreateEnvelope: {
     /** The total: 1 to 20,000 minor units per share. */
@@ -1128,6 +1177,13 @@ export interface Schemas {
      * How long the envelope stays open once funded, in log time: 1 ms to 24 hours, in whole milliseconds. Defaults to 24
      *   hours.
      */
+    ttl_ms?: bigint;
+  };
+  /** Creates a merchant key. */
+  CreateMerchantKey: {
+    /** What it is for. At most 64 bytes. */
+    label?: string;
+    /** How long it is valid: at most 3,660 days. Default: until it is revoked. */
     ttl_ms?: bigint;
   };
   /** Creates an offer. */
@@ -1270,6 +1326,29 @@ export interface Schemas {
     /** The day on which the reversal counts, as `YYYY-MM-DD` in UTC+8: from the original's value date to today. */
     value_date?: string;
   };
+  /** A customer session or a merchant key. */
+  Credential: {
+    /** The account that it is bound to. */
+    account: string;
+    /** When it was created, in log time. */
+    create_time: string;
+    /** When it expires, in log time. Absent for a key that does not. */
+    expire_time?: string;
+    /** Its kind. */
+    kind: Schemas["CredentialKind"];
+    /** Its label. */
+    label: string;
+    /** `accounts/acc_…/credentials/cred_…`. */
+    name: string;
+  };
+  /**
+   * The kind of a credential.
+   *
+   *   - `unspecified`: Not set.
+   *   - `customer_session`: A customer session. Its secret starts with `pcs_`.
+   *   - `merchant_key`: A merchant key. Its secret starts with `pmk_`.
+   */
+  CredentialKind: "unspecified" | "customer_session" | "merchant_key";
   /** One line of a credit statement. */
   CreditActivity: {
     /** The amount. */
@@ -2324,6 +2403,12 @@ export interface Schemas {
     /** The log time, inclusive to the millisecond. An absent or future time returns the current balance. */
     at?: string;
   };
+  GetCardFeeQuery: {
+    /** A repayment or a withdrawal. */
+    kind: Schemas["RepaymentKind"];
+    /** The amount, in minor units. 0 asks only for the quota. */
+    amount_minor?: bigint;
+  };
   GetChargeQuery: {
     /** Allow a stale read. By default the response reflects every write acknowledged before the request. */
     stale_ok?: boolean;
@@ -2645,6 +2730,17 @@ export interface Schemas {
      */
     rate_ppm?: bigint;
   };
+  /** A new credential, with its secret. */
+  IssuedCredential: {
+    /** The credential. */
+    credential: Schemas["Credential"];
+    /** Whether this is the result of an earlier request with the same key. It may have been revoked since. */
+    replayed?: boolean;
+    /** The bearer token. Only a retry with the same idempotency key shows it again. */
+    secret: string;
+    /** For a session: the address that opens the wallet with it. It is a path alone, unless the gateway has a `public_url`. */
+    wallet_url?: string;
+  };
   /** A bill with its items. */
   ItemizedCreditBill: {
     /** The purchases, draws, refunds, repayments and corrections since the previous bill, oldest first. At most the last 1,000. */
@@ -2881,6 +2977,11 @@ export interface Schemas {
     has_more: boolean;
     /** Token for the next page; empty on the last page. An empty value is `null`. */
     next_cursor: string | null;
+  };
+  /** An account's credentials. */
+  ListCredentialsResponse: {
+    /** At most 32, the oldest first. */
+    credentials: Schemas["Credential"][];
   };
   ListCreditActivitiesQuery: {
     /**
@@ -3739,6 +3840,17 @@ export interface Schemas {
     /** A charge, a merchant's account, or a scanned `paycore:` code. */
     payee: string;
   };
+  /** What payers see of an account. */
+  Payee: {
+    /** The account: `accounts/acc_…`, with its id and never an alias. */
+    account: string;
+    /** Its currency. */
+    currency_code: string;
+    /** Its name. Empty if the tenant has set none. */
+    display_name: string;
+    /** The address to which its checkout returns. */
+    return_url?: string;
+  };
   /** A single-use code that a merchant scans from the payer's phone. */
   PaymentCode: {
     /** The QR code's content: `paycore:payers/…`. */
@@ -4428,6 +4540,8 @@ export interface Schemas {
   RevokeApiKey: Record<string, never>;
   /** Ends an authorization. */
   RevokeAuthorization: Record<string, never>;
+  /** Ends a credential. */
+  RevokeCredential: Record<string, never>;
   /** A decision of the risk engine. */
   RiskDecision: {
     /** The amount of a challenged or held payment. */
@@ -5088,6 +5202,13 @@ export interface Schemas {
     new_password?: string;
     /** The current password. Empty if none is set or the caller is an operator. */
     old_password?: string;
+  };
+  /** Changes a payee. A field that is left out stays as it is, and an empty one is cleared. */
+  SetPayee: {
+    /** The name, at most 64 bytes. Every customer of the tenant can read it, so mask a person's legal name. */
+    display_name?: string;
+    /** An `https` address of at most 512 bytes, or an `http` one on loopback. */
+    return_url?: string;
   };
   /** Sets or removes a card's reminder. */
   SetReminder: {
