@@ -2,12 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { createHmac, randomUUID } from 'node:crypto';
+import { createHmac } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { browser } from '../support/browser.js';
+import { WAIT_MS, browser } from '../support/browser.js';
 import { api, fen, open, origin } from '../support/demo.js';
+import { Phone } from '../support/phone.js';
 
 const PASSWORD = '246810';
 
@@ -26,28 +27,24 @@ test('Shop: an order is paid by the webhook, and not by the return or a forgery'
   const shop = await startShop(context, (await api(`${merchant}/merchant-keys`, {})).secret);
   const { resource: customer } = await api('accounts', { currency_code: 'CNY', opening_balance: fen(10_000), is_protected: true });
   await api(`${customer}/password:set`, { new_password: PASSWORD });
-  const { secret: session } = await api(`${customer}/sessions`, {});
-  const asCustomer = async (path, body) => {
-    const headers = { Authorization: `Bearer ${session}`, 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID() };
-    const response = await fetch(`${origin}/v1/${path}`, { headers, ...(body && { method: 'POST', body: JSON.stringify(body) }) });
-    assert(response.ok, await response.clone().text());
-    return response.json();
-  };
+  const { wallet_url } = await api(`${customer}/sessions`, {});
   // The webhook is held back, so that the customer returns first.
   const { url } = await api(`${merchant}/endpoint`);
   await api(`${merchant}/endpoint:stop`, {});
 
   const page = await browser.newPage({ viewport: { width: 375, height: 740 }, locale: 'en-US' });
   context.after(() => page.close());
+  page.setDefaultTimeout(WAIT_MS);
+  const phone = new Phone(page);
+  await page.goto(new URL(wallet_url, origin).href);
+  await phone.sees('¥100.00');
   await page.goto(shop);
-  await page.getByRole('button', { name: 'Buy for ¥88.00' }).click();
-  await page.waitForURL(`${origin}/wallet#/checkout/**`);
-  const charge = `charges/${/chg_\w+/.exec(page.url())[0]}`;
-  const { amount, return_url } = await asCustomer(`${charge}/checkout`);
-  await asCustomer(`${customer}/authorizations`, { password: PASSWORD, payments: [{ payee: charge, amount }] });
-  await asCustomer(`${customer}:pay`, { payee: charge, amount });
-  await page.goto(return_url);
+  await phone.tap('Buy for ¥88.00', 'Pay ¥88.00');
+  await phone.type(/¥88\.00 .* From Balance/, PASSWORD);
+  await phone.submit();
+  await phone.closeReceipt();
   await page.getByRole('heading', { name: 'Waiting for the payment' }).waitFor();
+  const charge = `charges/${new URL(page.url()).searchParams.get('charge')}`;
   assert.equal((await api(charge)).state, 'paid');
 
   const body = JSON.stringify({ type: 'paycore.charge.paid.v1', subject: charge });
@@ -61,5 +58,5 @@ test('Shop: an order is paid by the webhook, and not by the return or a forgery'
   assert.match(await (await fetch(page.url())).text(), /Waiting for the payment/);
 
   await api(`${merchant}/endpoint:set`, { url, without_postings: true });
-  await page.getByRole('heading', { name: 'Paid' }).waitFor();
+  await page.getByRole('heading', { name: 'Paid', exact: true }).waitFor();
 });

@@ -41,7 +41,7 @@ test('Support: one search finds any id, alias or order number', async () => {
     const find = async (term) => {
       await user.page.getByLabel('Id, alias, order no.').fill(` ${term} `);
       await user.button('Find').click();
-      await user.sees(`Search: ${term}`);
+      await user.sees(`Results for ${term}`);
     };
     for (const [term, kind, text] of searches) {
       await find(term);

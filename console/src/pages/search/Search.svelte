@@ -27,8 +27,9 @@
   }
 </script>
 
-<Heading title={term ? t(`${title}: ${term}`, `${title}：${term}`) : title} />
+<Heading {title} />
 {#if term}
+  <p class="note term">{t(`Results for ${term}`, `${term} 的搜索结果`)}</p>
   <Loaded query={findings}>
     {#snippet children({ found })}
       {#each found as resource (resource.name)}
@@ -60,6 +61,7 @@
 {/if}
 
 <style>
+  .term { margin-top: -0.7rem; overflow-wrap: anywhere; }
   form p { flex-basis: 100%; }
   ul { column-gap: 1.2rem; }
 </style>
