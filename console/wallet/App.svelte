@@ -52,7 +52,7 @@
         {#if session.state === 'ended'}
           <Status tone="warn" title={t('You are signed out', '你已退出登录')} text={t('The session has expired or was ended. A new password ends every session.', '登录已过期或已被终止。修改密码后，所有设备都需重新登录。')} />
         {:else}
-          <div class="welcome"><h2>{t('Pay, borrow and send red envelopes.', '付款、借款、发红包，一个钱包就够了。')}</h2></div>
+          <div class="welcome"><h2>{t('Pay, borrow and send red envelopes.', '付款、借款、发红包')}</h2></div>
         {/if}
       </div>
       <SignIn />

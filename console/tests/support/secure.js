@@ -57,7 +57,7 @@ await start(['node', '--id', '1', '--data', 'secure/n1', '--threads', '1'], 'std
 await startGateway();
 const quota = fileURLToPath(new URL('../../../examples/cards-quota.json', import.meta.url));
 await shell(`paycore tables publish cards --effective 1970-01-01T00:00:00Z --file '${quota}' --timeout 60s`, env);
-await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /127\.0\.0\.1/, env);
+export const { child: bankProcess } = await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /127\.0\.0\.1/, env);
 
 /** Calls the gateway as the operator, for the tenant. A call with a body is a POST. */
 export async function api(path, body) {

@@ -11,7 +11,7 @@ test('Wallet cards: bind, label, repay with and without a fee, and set autopay',
     await phone.fill({ 'Card number': '4111 1111 1111 1111', 'Holder’s name': 'Test Holder', Label: MARKUP });
     await phone.audit('add-card');
     await phone.tap('Continue');
-    await phone.approve(/···· 1111/);
+    await phone.approve(/Card \*+ 1111/);
     await phone.fill({ Code: '0000' });
     await phone.tap('Add the card');
     await phone.sees('Wrong code. Attempts left: 2.');
@@ -24,21 +24,21 @@ test('Wallet cards: bind, label, repay with and without a fee, and set autopay',
     await phone.fill({ Label: 'Travel' });
     await phone.tap('Save the label');
     await phone.sees('Travel');
-    await phone.sees('¥5,000.00 of this month’s ¥5,000.00 is still free');
+    await phone.sees(/^¥5,000\.00 left\s*of ¥5,000\.00 a month/);
     await phone.tap('Repay', 'The minimum');
     const minimum = await phone.main.getByLabel('Amount').inputValue();
     await phone.audit('repay-card');
     await phone.tap('Continue');
-    await phone.pay(/To Travel ···· 1111 From Balance Fee Free/);
+    await phone.pay(/To Travel \(1111\) From Balance Fee Free/);
     assert.equal(await balanceOf(me), 1_000_000 - Number(minimum.replace('.', '')));
 
     await phone.tap('Repay');
     await phone.fill({ Amount: '6000' });
     await phone.choose('Salary');
     await phone.tap('Continue');
-    await phone.pay(/¥6,000\.00 To Travel ···· 1111 From Salary ···· 0005 Fee ¥1\.00 ¥6,001\.00 in all/);
+    await phone.pay(/¥6,000\.00 To Travel \(1111\) From Salary \(0005\) Fee ¥1\.00 ¥6,001\.00 in all/);
     assert.deepEqual((await api(`${me}/repayments`)).data.map(({ state, fee }) => [state, fee.amount]), [['done', 0], ['done', 100]]);
-    await phone.sees('¥0.00 of this month’s ¥5,000.00 is still free');
+    await phone.sees(/^¥0\.00 left/);
 
     await phone.tap('Autopay');
     await phone.fill({ 'Day of the month': '8' });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { MARKUP } from '../support/browser.js';
 import { fen } from '../support/demo.js';
 import { Phone, onPhone, signedIn } from '../support/phone.js';
-import { SIGN_IN_URL, api, balanceOf, customer, grantCredit, merchant } from '../support/secure.js';
+import { SIGN_IN_URL, api, balanceOf, bankProcess, customer, grantCredit, merchant } from '../support/secure.js';
 
 const shop = 'https://shop.example/thanks';
 
@@ -52,7 +52,17 @@ test('Wallet checkout: a scanned code, a card, and charges that cannot be paid',
     await phone.goTo(byCard.route);
     await phone.choose('Salary');
     await phone.tap('Pay ¥300.00');
-    await phone.pay(/From Salary ···· 0005 Fee Free/);
+    await phone.type(/From Salary \(0005\) Fee Free/);
+    bankProcess.kill('SIGSTOP');
+    try {
+      await phone.submit();
+      await phone.sees('In progress', phone.sheet);
+      await phone.tap('Done');
+      await phone.page.reload();
+      await phone.sees('Waiting for your bank');
+    } finally {
+      bankProcess.kill('SIGCONT');
+    }
     await phone.sees(/^Paid$/);
 
     await phone.goTo(taken.route);

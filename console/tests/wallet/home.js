@@ -18,7 +18,7 @@ test('Wallet home: top up, withdraw, transfer, and read the notices and the mont
     await phone.fill({ Amount: '500' });
     await phone.audit('top-up');
     await phone.tap('Continue');
-    await phone.type(/¥500\.00 To Your balance From Salary ···· 0005 Fee Free/, '000000');
+    await phone.type(/¥500\.00 To Your balance From Salary \(0005\) Fee Free/, '000000');
     await phone.submit();
     await phone.sees('Wrong password. Attempts left: 4.', phone.sheet);
     for (const digit of '246810') await phone.control(digit, phone.sheet).tap();
@@ -32,7 +32,7 @@ test('Wallet home: top up, withdraw, transfer, and read the notices and the mont
     await phone.fill({ Amount: '200' });
     await phone.audit('withdraw');
     await phone.tap('Continue');
-    await phone.pay(/¥200\.00 To Salary ···· 0005 From Balance Fee ¥0\.20 ¥200\.20 in all/);
+    await phone.pay(/¥200\.00 To Salary \(0005\) From Balance Fee ¥0\.20 ¥200\.20 in all/);
 
     await phone.tap('Transfer');
     await phone.fill({ 'Payee’s account': idOf(friend) });

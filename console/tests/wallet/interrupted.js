@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fen } from '../support/demo.js';
 import { Phone, onPhone, signedIn } from '../support/phone.js';
 import { PASSWORD, api, balanceOf, customer, killGateway, merchant, startGateway } from '../support/secure.js';
 
@@ -28,7 +29,7 @@ test('Wallet interrupted: a double tap, a reload, a second tab, a new session an
     }
     // A second payment would be covered too, so only the wallet can prevent it.
     await api(`${me}/standing-authorizations`, {
-      scope: 'account', payee: shop, payment_max: { amount: 1000, currency: 'CNY' }, day_max: { amount: 10_000, currency: 'CNY' }, password: PASSWORD,
+      scope: 'account', payee: shop, payment_max: fen(1000), day_max: fen(10_000), password: PASSWORD,
     });
 
     await prepare('1');

@@ -71,7 +71,7 @@ test('Wallet security: signing out ends the session, and closing pays the balanc
     await phone.choose('Salary');
     await phone.audit('close');
     await phone.tap('Close it for good');
-    await phone.approve(/¥10,000\.00 To Salary ···· 0005 From Balance Fee Free/);
+    await phone.approve(/¥10,000\.00 To Salary \(0005\) From Balance Fee Free/);
     await phone.sees('This wallet is closed.');
     assert.match((await api(`${me}/closure`)).payout, /^repayments\//);
   });

@@ -37,7 +37,7 @@
       {:else if sheet.stage === 'checking'}
         <Status tone="busy" title={t('Checking the result…', '正在查询结果…')} text={t('It will not be made twice.', '不会重复扣款。')} />
       {:else if sheet.stage === 'unknown'}
-        <Status tone="warn" title={t('The result is not known yet', '暂未查到结果')} text={t('It may have gone through. Do not pay in another way.', '交易可能已成功，请勿重复支付。')} />
+        <Status tone="warn" title={t('The result is not known yet', '暂未查到结果')} text={t('It may have gone through. Do not pay again.', '交易可能已成功，请勿重复支付。')} />
         <button class="primary" onclick={() => sheet.checkAgain()}>{t('Check again', '再次查询')}</button>
       {:else if sheet.stage === 'failed'}
         <Status tone="bad" title={t('Not completed', '未完成')} text={sheet.error} />

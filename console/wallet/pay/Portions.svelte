@@ -6,7 +6,8 @@
   import Amount from '../ui/Amount.svelte';
 
   let { full, minimum, typed = $bindable() }: { full?: Money; minimum?: Money; typed: string } = $props();
-  const portions = $derived(Object.entries({ full, minimum }).flatMap(([portion, amount]) => (amount?.amount ? [{ portion, amount }] : [])));
+  const distinct = $derived(minimum?.amount === full?.amount ? { full } : { full, minimum });
+  const portions = $derived(Object.entries(distinct).flatMap(([portion, amount]) => (amount?.amount ? [{ portion, amount }] : [])));
 </script>
 
 <Amount bind:value={typed} />

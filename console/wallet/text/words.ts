@@ -7,7 +7,7 @@ import type { Card } from '../api/resources';
 
 const WORDS: Record<string, [english: string, chinese: string]> = {
   // Credit products and activities.
-  'pay-later': ['Pay Later', '先用后付'], 'cash-loan': ['Cash Loan', '借款'],
+  'pay-later': ['Pay Later', '先用后付'], 'cash-loan': ['Cash Loan', '现金借款'],
   purchase: ['Purchase', '消费'], draw: ['Borrowed', '借款'], cancellation: ['Loan returned', '撤销借款'], conversion: ['Instalments', '转分期'],
   correction: ['Correction', '调整'], failed: ['Failed', '失败'], bounced: ['Bounced', '已退票'], disputed: ['Disputed', '争议中'],
   // Applications.
@@ -47,7 +47,7 @@ const WORDS: Record<string, [english: string, chinese: string]> = {
 
 export const word = (value: string) => (WORDS[value] ? t(...WORDS[value]) : label(value));
 
-export const cardName = (card: Card) => `${card.label || word(card.brand)} ···· ${card.last_four}`;
+export const cardName = (card: Card) => `${card.label || word(card.brand)} (${card.last_four})`;
 
 export const productName = (line: string) => word(idOf(line));
 

@@ -18,4 +18,5 @@
   span { display: flex; align-items: baseline; gap: 0.4rem; border-bottom: 2px solid var(--rule); color: var(--ink); font-size: 1.6rem; white-space: nowrap; }
   span:focus-within { border-color: var(--jade); }
   input { padding: 0; border: 0; outline: 0; background: none; font-size: 2.25rem; font-weight: 700; }
+  input::placeholder { color: #8a9691; font-weight: 400; }
 </style>

@@ -13,24 +13,26 @@
     isIncome?: boolean;
     icon?: IconName;
     href?: string;
-    hasArrow?: boolean;
+    /** For long lists: no arrow, and texts are cut to one line. */
+    isDense?: boolean;
     children?: Snippet;
   }
-  let { title, payee, note, end, isIncome, icon, href, hasArrow = true, children }: Props = $props();
+  let { title, payee, note, end, isIncome, icon, href, isDense, children }: Props = $props();
 </script>
 
 <svelte:element this={href ? 'a' : 'div'} class="row" href={href && `#${href}`}>
   {#if icon}<span class={['disc', icon === 'envelope' && 'red']}><Icon name={icon} /></span>{/if}
-  <span class="grow">
+  <span class={['grow', isDense && 'dense']}>
     {#if payee}<Name of={payee} />{:else}{title}{/if}
     {#if note}<small>{note}</small>{/if}
   </span>
   {#if end}<span class={['end', isIncome && 'income']}>{end}</span>{/if}
   {@render children?.()}
-  {#if href && hasArrow}<span class="arrow"><Icon name="next" /></span>{/if}
+  {#if href && !isDense}<span class="arrow"><Icon name="next" /></span>{/if}
 </svelte:element>
 
 <style>
+  .dense, .dense small { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
   .income { color: var(--jade); }
   .arrow { --icon: 1rem; display: flex; margin-left: -0.3rem; color: var(--muted); }
 </style>

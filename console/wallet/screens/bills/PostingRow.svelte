@@ -26,5 +26,5 @@
 
 <Row
   icon={ICONS[kind] ?? 'transfer'} title={word(kind)} {payee} {note} end="{isIncome ? '+' : '−'}{money(posting.amount)}" {isIncome}
-  href={screen && `/${screen}/${idOf(other)}`} hasArrow={false}
+  href={screen && `/${screen}/${idOf(other)}`} isDense
 />

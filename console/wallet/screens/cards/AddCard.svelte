@@ -26,7 +26,7 @@
     isStartingOver = false;
     sheet.open({
       title: t('Add a card', '添加银行卡'),
-      facts: [[t('Card', '卡号'), `···· ${body.number.replace(/\D/g, '').slice(-4)}`], [t('Holder', '持卡人'), body.holder_name]],
+      facts: [[t('Card', '卡号'), `**** ${body.number.replace(/\D/g, '').slice(-4)}`], [t('Holder', '持卡人'), body.holder_name]],
       path: `${session.account}/cards:verify`, body: { ...body, number: body.number.trim() }, password: 'check',
     });
   }
@@ -41,7 +41,7 @@
   {#if waiting}
     <Form verb={t('Add the card', '完成添加')} run={() => confirm(waiting.card)}>
       <div class="card stack">
-        <p>{t(`The bank has sent a code to the holder of card ···· ${waiting.last_four}.`, `银行已向尾号 ${waiting.last_four} 的持卡人发送验证码。`)}</p>
+        <p>{t(`The bank has sent a code to the holder of the card ending in ${waiting.last_four}.`, `银行已向尾号 ${waiting.last_four} 的持卡人发送验证码。`)}</p>
         <label>{t('Code', '验证码')}<input bind:value={code} autocomplete="one-time-code" maxlength="10" required /></label>
         {#if session.isDemo}
           <p class="note">{t('The demo’s bank shows it at the “Card codes” address that the demo printed.', '演示银行的验证码见演示程序输出的“Card codes”地址。')}</p>

@@ -9,13 +9,12 @@
   import { replace } from '../../state/route.svelte';
   import { session } from '../../state/session.svelte';
   import { word } from '../../text/words';
-  import Facts from '../../ui/Facts.svelte';
   import Form from '../../ui/Form.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
+  import Bill from './Bill.svelte';
   import Face from './Face.svelte';
-  import Quota from './Quota.svelte';
 
   let { id }: { id: string } = $props();
   const [PAGES_MAX, SHOWN_MAX] = [20, 10];
@@ -39,16 +38,7 @@
       {const { autopay } = $derived(current)}
       <Face card={current} />
       <section class="card stack" aria-label={t('Bill', '账单')}>
-        <Loaded query={bill}>
-          {#snippet children({ amount, minimum, due_date })}
-            <div>
-              <p class="note">{t('Amount due', '本期应还')}</p>
-              <p class="figure">{money(amount)}</p>
-              <Facts facts={[[t('Minimum', '最低还款'), money(minimum)], [t('Due on', '还款日'), due_date]]} />
-            </div>
-          {/snippet}
-        </Loaded>
-        {#if bill.data}<Quota amount={bill.data.amount} />{/if}
+        <Loaded query={bill}>{#snippet children(due)}<Bill bill={due} />{/snippet}</Loaded>
         <a class="button primary" href="#/repay-card/{id}">{t('Repay', '立即还款')}</a>
       </section>
       <div class="list">
