@@ -161,8 +161,11 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         if has_wallet {
             Box::pin(services::open(gateway_address(&topology))).await?;
         }
-        let customers =
-            Box::pin(Customers::open(gateway_address(&topology), &around.screen)).await?;
+        // A bench has no use for them, and their loans would be in its audit.
+        let customers = match args.bench {
+            None => Box::pin(Customers::open(gateway_address(&topology), &around.screen)).await?,
+            Some(_) => None,
+        };
         show_pages(&around.screen, &topology, customers.as_ref())?;
         show(args, around, &topology, &statuses, &groups, has_wallet)?;
         let mut listener = None;

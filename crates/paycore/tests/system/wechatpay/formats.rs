@@ -15,7 +15,7 @@ fn orders_refunds_and_bills_follow_the_format() {
     let url = format!("http://{}/", receiver.address);
     std::thread::scope(|scope| {
         // The checks run in turn. Each has a thread, so that one failure does not hide the next.
-        let checks: [fn(&Site, &str); 7] = [
+        let checks: [fn(&Site, &str); 8] = [
             cancellation,
             expiry,
             late_repetition,
@@ -23,11 +23,12 @@ fn orders_refunds_and_bills_follow_the_format() {
             refund_number,
             refund_reason,
             fund_bills,
+            code_url_in_a_wallet,
         ];
         let (site, url) = (&site, url.as_str());
         assert_eq!(
             checks.map(|check| scope.spawn(move || check(site, url)).join().is_ok()),
-            [true; 7]
+            [true; 8]
         );
     });
 }
@@ -143,6 +144,21 @@ fn fund_bills(site: &Site, url: &str) {
     }
     let fees = bill(site, SHOP, "tradebill", &[15, 22]);
     assert_eq!(fees[2..6], ["F-1 -0.01", "F-2 0.00", "F-3 -0.59", "R@1 -0.01"]);
+}
+
+fn code_url_in_a_wallet(site: &Site, url: &str) {
+    let cli = |words: &str| site.cluster.json(words);
+    let (_, answer) = site.call(SHOP, NATIVE, &order("W-1", url));
+    let payment = format!("acc_mei {} 100.00 --currency CNY", answer["code_url"].as_str().unwrap());
+    cli("account open --currency CNY --opening 100.00 --protected --alias acc_mei");
+    let typed = site.cluster.home.path().join("password");
+    std::fs::write(&typed, "246810\n").unwrap();
+    let mut set = site.cluster.command("password set acc_mei");
+    assert!(set.stdin(std::fs::File::open(typed).unwrap()).output().unwrap().status.success());
+    cli(&format!("wallet authorize {payment} --method face"));
+    let session = cli("session create acc_mei");
+    cli(&format!("pay {payment} --api-key {}", session["secret"].as_str().unwrap()));
+    assert_eq!(cli("charge find acc_shop W-1")["state"], "paid");
 }
 
 /// Some columns of each row in a bill of the first day.

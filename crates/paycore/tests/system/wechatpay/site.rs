@@ -51,7 +51,9 @@ pub(super) struct Site {
 
 impl Site {
     pub(super) fn start(nodes: u64) -> Self {
-        let cluster = Cluster::builder().nodes(nodes).shards(2).webhooks().config(CLOCK).start();
+        let builder = Cluster::builder().nodes(nodes).shards(2).webhooks().config(CLOCK);
+        let passwords = "[passwords]\nsecret = \"passwords.secret\"\n";
+        let cluster = builder.secret("passwords.secret").config(passwords).start();
         cluster.introduced();
         for alias in [SHOP, "acc_rival --buckets 8", "acc_empty", "acc_payer --opening 1000.00"] {
             cluster.json(&format!("account open --currency CNY --alias {alias}"));
