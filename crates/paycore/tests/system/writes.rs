@@ -8,7 +8,7 @@
 )]
 
 mod case;
-mod connection;
+pub(crate) mod connection;
 mod table;
 
 use std::collections::BTreeSet;

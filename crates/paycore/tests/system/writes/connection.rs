@@ -13,7 +13,7 @@ use wire::status::Said;
 
 use crate::support::{ask, get, until};
 
-pub(super) fn methods() -> &'static [MethodDescriptor] {
+pub(crate) fn methods() -> &'static [MethodDescriptor] {
     static METHODS: LazyLock<Vec<MethodDescriptor>> = LazyLock::new(|| {
         let pool = DescriptorPool::decode(wire::proto::DESCRIPTORS).unwrap();
         pool.services().flat_map(|service| service.methods().collect::<Vec<_>>()).collect()
@@ -22,12 +22,12 @@ pub(super) fn methods() -> &'static [MethodDescriptor] {
 }
 
 #[derive(Clone)]
-pub(super) struct Gateway {
-    pub(super) grpc: String,
-    pub(super) http: String,
-    pub(super) bank: String,
+pub(crate) struct Gateway {
+    pub(crate) grpc: String,
+    pub(crate) http: String,
+    pub(crate) bank: String,
     /// The operator's API key.
-    pub(super) operator: String,
+    pub(crate) operator: String,
 }
 
 /// What a call sends beside its request.
@@ -40,14 +40,14 @@ pub(super) struct Headers<'a> {
     pub(super) idempotency_key: &'a str,
 }
 
-pub(super) struct Connection {
+pub(crate) struct Connection {
     gateway: Gateway,
     channel: Channel,
     runtime: tokio::runtime::Runtime,
 }
 
 impl Connection {
-    pub(super) fn new(gateway: &Gateway) -> Self {
+    pub(crate) fn new(gateway: &Gateway) -> Self {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let endpoint = Channel::from_shared(format!("http://{}", gateway.grpc)).unwrap();
         let channel = runtime.block_on(async { endpoint.connect_lazy() });
@@ -113,22 +113,32 @@ impl Connection {
         {
             key.push_str(headers.idempotency_key);
         }
-        let path = format!("/{}/{name}", method.parent_service().full_name());
         until(name, || {
-            let mut request = tonic::Request::new(message.clone());
-            for (name, value) in self.metadata(headers) {
-                request.metadata_mut().insert(name, value.parse().unwrap());
-            }
-            let mut client = tonic::client::Grpc::new(self.channel.clone());
-            self.runtime.block_on(client.ready()).ok()?;
-            let call = client.unary(request, path.parse().unwrap(), Dynamic(method.output()));
-            let status = match self.runtime.block_on(call) {
-                Ok(response) => return Some(Ok(response.into_inner())),
+            let status = match self.send(method, message.clone(), &self.metadata(headers)) {
+                Ok(response) => return Some(Ok(response)),
                 Err(status) => status,
             };
             let Said::Coded { entry, message, .. } = Said::read(&status) else { return None };
             (!entry.retryable).then(|| Err(format!("{}: {message}", entry.code)))
         })
+    }
+
+    /// Makes one attempt. Of a stream it gives the first message.
+    pub(crate) fn send(
+        &self,
+        method: &MethodDescriptor,
+        message: DynamicMessage,
+        metadata: &[(&'static str, String)],
+    ) -> Result<DynamicMessage, Status> {
+        let mut request = tonic::Request::new(message);
+        for (name, value) in metadata {
+            request.metadata_mut().insert(*name, value.parse().unwrap());
+        }
+        let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
+        let mut client = tonic::client::Grpc::new(self.channel.clone());
+        self.runtime.block_on(client.ready()).map_err(|why| Status::unknown(why.to_string()))?;
+        let call = client.unary(request, path.parse().unwrap(), Dynamic(method.output()));
+        self.runtime.block_on(call).map(tonic::Response::into_inner)
     }
 }
 

@@ -1,0 +1,153 @@
+//! How credentials begin and end, what they show, and the gateway's settings for them. Most of it is in `lifecycle.txt`.
+
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
+
+use super::{Site, table};
+use crate::script::{Request, Script, Step, lines};
+use crate::support::{Cluster, free, until};
+
+const ORIGIN: &str = "https://app.example.com";
+
+#[test]
+fn credentials_keep_their_promises() {
+    let site =
+        Site::start(&["--public-url", "https://pay.example.com", "--allowed-origins", ORIGIN]);
+    let quota = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/cards-quota.json");
+    let publish = "tables publish cards --effective 1970-01-01T00:00:00Z";
+    site.cluster.json(&format!("{publish} --file {quota} --api-key {}", site.keys[0]));
+    let (table, mut shared) = (table("lifecycle.txt"), site.script(1));
+    shared.set("$other_tenant", &site.keys[2]);
+    shared.run(&table, "once").unwrap();
+    let fresh = || {
+        let mut script = shared.clone();
+        script.run(&table, "each").unwrap();
+        script
+    };
+    let mut failures = Vec::new();
+    for story in table.split("\n\n") {
+        if let Some(name) = lines(story, "story").next() {
+            failures.extend(fresh().run(story, "do").err().map(|why| format!("{name}: {why}")));
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    a_retry_gives_the_same_secret(&fresh());
+    an_account_has_16_of_each_kind(fresh());
+    a_session_is_rate_limited(fresh());
+    let second = second_gateway(&site);
+    a_revocation_holds_on_another_gateway(fresh(), &second);
+    only_allowed_origins_may_call(&site.cluster, &second);
+    for log in [site.cluster.log_of("gateway"), site.cluster.log_of("n1"), second.log_of("gateway")]
+    {
+        assert!(!["pcs_", "pmk_", "pcl_"].iter().any(|prefix| log.contains(prefix)), "{log}");
+    }
+}
+
+fn a_retry_gives_the_same_secret(script: &Script) {
+    for request in ["$me/sessions {}", "$shop/merchant-keys {}"] {
+        let request = script.request(&Step::parse(request));
+        let [first, retry] = [(); 2].map(|()| request.send(&script.http).unwrap());
+        assert_eq!(retry["replayed"], true);
+        assert_eq!(retry["secret"], first["secret"]);
+        assert_eq!(retry["credential"], first["credential"]);
+        let other = Request { idempotency_key: client::new_key(), ..request };
+        assert_ne!(other.send(&script.http).unwrap()["secret"], first["secret"]);
+    }
+}
+
+fn an_account_has_16_of_each_kind(mut script: Script) {
+    let mut step = |step| script.step(step).unwrap();
+    step("$second = $me/sessions {}");
+    step("$name/credential/name = $shop/merchant-keys {}");
+    for _ in 3..=16 {
+        step("$me/sessions {}");
+        step("$shop/merchant-keys {}");
+    }
+    step("as $session $me");
+    step("$me/sessions {}");
+    step("as $session !UNAUTHENTICATED $me");
+    step("as $second $me");
+    step("!TOO_MANY_MERCHANT_KEYS $shop/merchant-keys {}");
+    step("as $merchant $shop");
+    step("$name:revoke {}");
+    step("$shop/merchant-keys {}");
+}
+
+fn a_session_is_rate_limited(mut script: Script) {
+    // The call is closed, so the gateway does little for it, but it counts.
+    let request = script.request(&Step::parse("as $session accounts"));
+    let (http, began) = (script.http.as_str(), Instant::now());
+    let is_limited = AtomicBool::new(false);
+    let burst = || {
+        let mut served = 0_u128;
+        while !is_limited.load(Relaxed) {
+            assert!(served < 200, "the session is not limited");
+            if request.send(http).unwrap_err()["code"] == "RATE_LIMITED" {
+                is_limited.store(true, Relaxed);
+            } else {
+                served += 1;
+            }
+        }
+        served
+    };
+    // Many at once, to outrun the 20 a second on a busy machine.
+    let served: u128 = std::thread::scope(|scope| {
+        [(); 16].map(|()| scope.spawn(burst)).into_iter().map(|it| it.join().unwrap()).sum()
+    });
+    assert!((100..=101 + began.elapsed().as_millis() / 50).contains(&served), "{served}");
+    script.step("$second = $me/sessions {}").unwrap();
+    script.step("as $second $me").unwrap();
+    script.step("as $session $me ~> $me").unwrap();
+}
+
+/// A gateway of the same cluster without browser settings, which logs all that it can.
+fn second_gateway(site: &Site) -> Cluster {
+    let (grpc, http) = (free(), free());
+    let keys = std::fs::read_to_string(site.cluster.home.path().join("keys.toml")).unwrap();
+    let flags = ["--number", "2", "--listen", &grpc, "--http", &http];
+    let builder = Site::builder(&site.bank, &flags).env(&[("PAYCORE__LOG__LEVEL", "trace")]);
+    let mut second = builder.file("keys.toml", &keys).build();
+    (second.endpoint, second.http) = (grpc, http);
+    second.start_gateway_with(site.cluster.topology());
+    second
+}
+
+fn a_revocation_holds_on_another_gateway(mut script: Script, second: &Cluster) {
+    script.step(r#"$charge = charges {"merchant_account": "$shop", "amount": ¥1}"#).unwrap();
+    let mut there = script.clone();
+    there.http.clone_from(&second.http);
+    until("the second gateway serves", || there.step("$me").ok());
+    // Without a public address, a link is a path.
+    there.step(r#"$me/sessions {} -> "wallet_url":"/wallet#/?session=pcs_"#).unwrap();
+    there.step(r#"$link/checkout_url = $charge -> "checkout_url":"/wallet#/checkout/"#).unwrap();
+    there.step("as $link $charge/checkout").unwrap();
+    for (caller, account) in [("$session", "$me"), ("$merchant", "$shop")] {
+        there.step(&format!("as {caller} {account}")).unwrap();
+        script.step(&format!("$name/credential/name = as {caller} caller")).unwrap();
+        script.step("$name:revoke {}").unwrap();
+        there.step(&format!("as {caller} !UNAUTHENTICATED {account}")).unwrap();
+    }
+}
+
+fn only_allowed_origins_may_call(cluster: &Cluster, second: &Cluster) {
+    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let other = "https://app.example.com.example.net";
+    for (gateway, origin, is_allowed) in
+        [(cluster, ORIGIN, true), (cluster, other, false), (second, ORIGIN, false)]
+    {
+        let url = format!("http://{}/v1/caller", gateway.http);
+        let preflight = client
+            .request(reqwest::Method::OPTIONS, &url)
+            .header("access-control-request-method", "POST")
+            .header("access-control-request-headers", "authorization,idempotency-key");
+        // The second is an error, which the page must be able to read too.
+        for request in [preflight, client.get(&url)] {
+            let sent = async { request.header("origin", origin).send().await };
+            let response = cluster.runtime.block_on(sent).unwrap();
+            let allowed = response.headers().get("access-control-allow-origin");
+            assert_eq!(allowed.map(|it| it.to_str().unwrap()), is_allowed.then_some(origin));
+            assert!(!response.headers().contains_key("access-control-allow-credentials"));
+        }
+    }
+}
