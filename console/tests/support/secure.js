@@ -13,32 +13,11 @@ export const PASSWORD = '246810';
 export const SIGN_IN_URL = 'https://tenant.example/sign-in';
 const TENANT = '7';
 
-const [node, grpc, http, bank] = [await freeAddress(), await freeAddress(), await freeAddress(), await freeAddress()];
 const folder = join(home, 'secure');
-mkdirSync(folder);
-for (const name of ['bank', 'passwords']) writeFileSync(join(folder, `${name}.secret`), randomBytes(32).toString('hex'), { mode: 0o600 });
-writeFileSync(join(folder, 'cluster.toml'), `
-name = "secure"
-shards = 2
-groups = 1
-replicas = 1
-nodes = [{ id = 1, grpc = "${node}" }]
-gateways = [{ grpc = "${grpc}", http = "${http}" }]
-banks = [{ name = "sim", number = 1, address = "${bank}", secret = "bank.secret", plaintext = true }]
-tls = { ca = "certs/ca.pem", cert = "certs/{id}.pem", key = "certs/{id}.key" }
-passwords = { secret = "passwords.secret" }
-test_clock = { start = "2027-01-15T10:00:00+08:00" }
-`);
-
-export const origin = `https://${http}`;
-const env = {
-  PAYCORE__CLUSTER__TOPOLOGY: join(folder, 'cluster.toml'), PAYCORE__CLIENT__ENDPOINT: `https://${grpc}`, PAYCORE__CLIENT__CA: join(folder, 'certs/ca.pem'),
-};
-await shell('paycore config certs --out secure/certs --topology secure/cluster.toml', env);
-env.PAYCORE_API_KEY = await shell('paycore keys new --tenant 0 --scope admin --name root --file secure/keys.toml', env);
-const ca = readFileSync(env.PAYCORE__CLIENT__CA);
-
+const env = { PAYCORE__CLUSTER__TOPOLOGY: join(folder, 'cluster.toml'), PAYCORE__CLIENT__CA: join(folder, 'certs/ca.pem') };
 const gateways = [];
+let [started, origin, bank] = [];
+export let bankProcess;
 
 export async function startGateway() {
   const flags = ['--keys', 'secure/keys.toml', '--public-url', origin, '--sign-in-url', SIGN_IN_URL, '--threads', '1'];
@@ -53,14 +32,36 @@ export async function killGateway() {
 
 export const gatewayLog = () => gateways.map(({ output }) => output()).join('');
 
-await start(['node', '--id', '1', '--data', 'secure/n1', '--threads', '1'], 'stderr', /"opened"/, env);
-await startGateway();
-const quota = fileURLToPath(new URL('../../../examples/cards-quota.json', import.meta.url));
-await shell(`paycore tables publish cards --effective 1970-01-01T00:00:00Z --file '${quota}' --timeout 60s`, env);
-export const { child: bankProcess } = await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /127\.0\.0\.1/, env);
+async function startCluster() {
+  const [node, grpc, http] = [await freeAddress(), await freeAddress(), await freeAddress()];
+  [origin, bank, env.PAYCORE__CLIENT__ENDPOINT] = [`https://${http}`, await freeAddress(), `https://${grpc}`];
+  mkdirSync(folder);
+  for (const name of ['bank', 'passwords']) writeFileSync(join(folder, `${name}.secret`), randomBytes(32).toString('hex'), { mode: 0o600 });
+  writeFileSync(env.PAYCORE__CLUSTER__TOPOLOGY, `
+    name = "secure"
+    shards = 2
+    groups = 1
+    replicas = 1
+    nodes = [{ id = 1, grpc = "${node}" }]
+    gateways = [{ grpc = "${grpc}", http = "${http}" }]
+    banks = [{ name = "sim", number = 1, address = "${bank}", secret = "bank.secret", plaintext = true }]
+    tls = { ca = "certs/ca.pem", cert = "certs/{id}.pem", key = "certs/{id}.key" }
+    passwords = { secret = "passwords.secret" }
+    test_clock = { start = "2027-01-15T10:00:00+08:00" }
+  `);
+  await shell('paycore config certs --out secure/certs --topology secure/cluster.toml', env);
+  env.PAYCORE_API_KEY = await shell('paycore keys new --tenant 0 --scope admin --name root --file secure/keys.toml', env);
+  await start(['node', '--id', '1', '--data', 'secure/n1', '--threads', '1'], 'stderr', /"opened"/, env);
+  await startGateway();
+  const quota = fileURLToPath(new URL('../../../examples/cards-quota.json', import.meta.url));
+  await shell(`paycore tables publish cards --effective 1970-01-01T00:00:00Z --file '${quota}' --timeout 60s`, env);
+  bankProcess = (await start(['bank-sim', '--listen', bank, '--secret', 'secure/bank.secret', '--test-clock'], 'stderr', /127\.0\.0\.1/, env)).child;
+}
 
-/** Calls the gateway as the operator, for the tenant. A call with a body is a POST. */
+/** Calls the gateway as the operator, for the tenant. A call with a body is a POST. The first call starts the cluster. */
 export async function api(path, body) {
+  await (started ??= startCluster());
+  const ca = readFileSync(env.PAYCORE__CLIENT__CA);
   const headers = {
     Authorization: `Bearer ${env.PAYCORE_API_KEY}`, 'Paycore-Tenant': TENANT, 'Content-Type': 'application/json', 'Idempotency-Key': randomUUID(), 'Grpc-Timeout': '60S',
   };
