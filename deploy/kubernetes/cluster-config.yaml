@@ -8,8 +8,10 @@ metadata:
 data:
   cluster.toml: |
     name = "kubernetes"
-    # Fixed when the cluster is created.
-    shards = 4
+    # Fixed when the cluster is created. It is the most groups that the cluster can have.
+    shards = 16
+    # Read only at the first start. Later, use `paycore cluster scale`.
+    groups = 1
 
     [[nodes]]
     id = 1

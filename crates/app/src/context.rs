@@ -1,4 +1,4 @@
-//! What a person's commands remember between them: the endpoint, the API key, and names for accounts.
+//! What a person's commands remember between them: the endpoint, its CA, the API key, and names for accounts.
 //!
 //! An alias (`acc_lin`) is a name for an account. The cluster keeps aliases, and the context file gets only those that the
 //! cluster did not take. Earlier releases also left copies of the cluster's there, so `meaning` checks every name with the
@@ -6,6 +6,7 @@
 
 mod labels;
 mod meaning;
+mod named;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use self::labels::Label;
 pub use self::meaning::Meaning;
+pub use self::named::{Contexts, DEFAULT};
 use crate::config::settings::Secret;
 use crate::config::{Problem, nearest};
 use crate::exit::Failure;
@@ -33,14 +35,17 @@ pub fn bare(text: &str) -> &str {
     text.strip_prefix("accounts/").unwrap_or(text)
 }
 
-/// The file: `$PAYCORE_CONTEXT`, else `context.toml` beside the user's settings.
+/// The file that `$PAYCORE_CONTEXT` names.
+pub fn path_in_environment() -> Option<PathBuf> {
+    std::env::var_os("PAYCORE_CONTEXT").filter(|value| !value.is_empty()).map(PathBuf::from)
+}
+
+/// The file, unless a named context is selected: `$PAYCORE_CONTEXT`, else `context.toml` beside the user's settings.
 ///
 /// # Errors
 /// When the environment names neither, nor a home directory.
 pub fn path() -> Result<PathBuf, Failure> {
-    let named = std::env::var_os("PAYCORE_CONTEXT").filter(|value| !value.is_empty());
-    named
-        .map(PathBuf::from)
+    path_in_environment()
         .or_else(|| crate::config::config_home().map(|home| home.join("context.toml")))
         .ok_or_else(|| {
             Failure::config("cannot locate the context file: no home directory")
@@ -58,8 +63,38 @@ struct Kept {
     /// The API key that commands show; likewise.
     #[serde(skip_serializing_if = "Option::is_none")]
     api_key: Option<Secret>,
+    /// The CA of the endpoint. Paths are relative to the file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ca: Option<PathBuf>,
+    /// The topology, for `paycore cluster`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    topology: Option<PathBuf>,
     /// Names of accounts.
     aliases: BTreeMap<String, String>,
+}
+
+/// The cluster that a new context points at. Paths are relative to the context file.
+#[derive(Clone, Debug)]
+pub struct Target {
+    /// The gRPC URL of a gateway.
+    pub endpoint: String,
+    /// The gateway's CA, unless the system trusts it.
+    pub ca: Option<PathBuf>,
+    /// The API key.
+    pub api_key: Option<Secret>,
+    /// The topology.
+    pub topology: Option<PathBuf>,
+}
+
+impl Target {
+    /// Writes a context file that only its owner can read.
+    ///
+    /// # Errors
+    /// When it cannot be written.
+    pub fn write(&self, path: &Path) -> Result<(), Failure> {
+        let Self { endpoint, ca, api_key, topology } = self.clone();
+        write(path, &Kept { endpoint: Some(endpoint), api_key, ca, topology, ..Kept::default() })
+    }
 }
 
 /// Names of accounts, and the file they are kept in.
@@ -85,7 +120,21 @@ impl Aliases {
         let endpoint = self.kept.endpoint.iter().map(|url| ("client.endpoint", url.clone()));
         let secret = self.kept.api_key.iter();
         let api_key = secret.map(|key| ("client.api_key", key.reveal().to_owned()));
-        endpoint.chain(api_key).collect()
+        let ca = self.kept.ca.as_deref().map(|file| self.resolve(file));
+        let files = [("client.ca", ca), ("cluster.topology", self.topology())].into_iter();
+        let files = files.filter_map(|(key, file)| Some((key, file?.display().to_string())));
+        endpoint.chain(api_key).chain(files).collect()
+    }
+
+    /// The topology that the context names.
+    pub fn topology(&self) -> Option<PathBuf> {
+        self.kept.topology.as_deref().map(|file| self.resolve(file))
+    }
+
+    /// A path starts beside the file itself, not beside a link to it.
+    fn resolve(&self, file: &Path) -> PathBuf {
+        let own = self.path.canonicalize().unwrap_or_else(|_| self.path.clone());
+        own.parent().unwrap_or(&own).join(file)
     }
 
     /// The endpoint that the context file has for an API key.

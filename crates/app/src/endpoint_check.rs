@@ -44,7 +44,7 @@ pub(crate) async fn check(settings: &Client) -> Result<(), Failure> {
     let mismatch = match &answer {
         Ok(TLS_ALERT) => Some((
             "expects TLS",
-            "begin the endpoint with https://, and set client.ca or PAYCORE__CLIENT__CA if its CA is private",
+            "begin the endpoint with https://, and pass --ca or set client.ca if its CA is private",
         )),
         Ok(b'H') => Some(NOT_GRPC),
         Ok(_) => None,
@@ -58,12 +58,15 @@ pub(crate) async fn check(settings: &Client) -> Result<(), Failure> {
 
 fn explain(error: &Error) -> Option<Mismatch> {
     Some(match error {
-        Error::InvalidMessage(_) => ("does not use TLS", "begin the endpoint with http://"),
+        Error::InvalidMessage(_) => (
+            "does not use TLS",
+            "begin the endpoint with http://, or select another context with --context",
+        ),
         Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
         ) => (
             "has a certificate from an untrusted CA",
-            "set client.ca or PAYCORE__CLIENT__CA to the PEM file of the gateway's CA",
+            "pass the PEM file of the gateway's CA with --ca, or set client.ca",
         ),
         Error::InvalidCertificate(_) => (
             "has an unusable certificate",

@@ -1,10 +1,11 @@
 //! What surrounds one invocation: the screen, and the settings that hold.
 
 use std::future::poll_fn;
+use std::path::PathBuf;
 use std::pin::pin;
 
 use crate::config::{Flag, Layers, Problem, Settings};
-use crate::context::{self, Aliases};
+use crate::context::{self, Aliases, Contexts};
 use crate::exit::Failure;
 use crate::options::Global;
 use crate::output::{Color, Format, Screen, Streams};
@@ -18,6 +19,8 @@ pub struct Invocation {
     pub settings: Settings,
     /// Where they came from.
     pub layers: Layers,
+    /// The value of `--context`.
+    context: Option<String>,
 }
 
 impl Invocation {
@@ -35,7 +38,7 @@ impl Invocation {
             global.quiet,
             Streams::of_process(),
         );
-        Ok(Self { screen, settings, layers })
+        Ok(Self { screen, settings, layers, context: global.context.clone() })
     }
 
     /// The names that this person gave to accounts.
@@ -43,7 +46,26 @@ impl Invocation {
     /// # Errors
     /// When the context file is there and cannot be read.
     pub fn aliases(&self) -> Result<Aliases, Failure> {
-        Aliases::open(context::path()?)
+        Aliases::open(named_context(self.context.as_deref())?.map_or_else(context::path, Ok)?)
+    }
+
+    /// The topology for a cluster command without `--topology`: that of the environment, the context or the settings.
+    ///
+    /// # Errors
+    /// When a named context has none. The machine's topology may be that of another cluster.
+    pub fn topology(&self) -> Result<PathBuf, Failure> {
+        let setting = self.settings.cluster.topology.clone();
+        if self.layers.is_from_variable("cluster.topology") {
+            return Ok(setting);
+        }
+        match Contexts::selected(self.context.as_deref())?.filter(|name| name != context::DEFAULT) {
+            Some(name) => self.aliases()?.topology().ok_or_else(|| {
+                Failure::config(format!("the context `{name}` has no topology"))
+                    .with_hint("pass --topology FILE, or select another context with --context")
+            }),
+            // Cluster commands run as a service user too, who may be unable to read any context.
+            None => Ok(self.aliases().ok().and_then(|file| file.topology()).unwrap_or(setting)),
+        }
     }
 }
 
@@ -66,9 +88,17 @@ pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T
     result.expect("the future has ended")
 }
 
+/// The file of the selected named context, if there is one.
+fn named_context(flag: Option<&str>) -> Result<Option<PathBuf>, Failure> {
+    Contexts::selected(flag)?.map(|name| Contexts::of_user()?.find(&name)).transpose()
+}
+
 fn layers(global: &Global, reach: Option<Vec<Flag>>) -> Result<Layers, Failure> {
     // Without a home there is no context, which only those miss who name aliases.
-    let path = reach.as_ref().and_then(|_| context::path().ok());
+    let path = match reach {
+        Some(_) => named_context(global.context.as_deref())?.or_else(|| context::path().ok()),
+        None => None,
+    };
     let context = path.map(Aliases::open).transpose()?;
     let named = context.as_ref().map(|context| (context.path(), context.settings()));
     let flags = global.flags().into_iter().chain(reach.unwrap_or_default()).collect();

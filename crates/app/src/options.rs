@@ -25,6 +25,9 @@ pub struct Global {
     /// Settings file to use instead of ~/.config/paycore/config.toml
     #[arg(long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
+    /// Named context to use instead of the current one; see `paycore context`
+    #[arg(long, value_name = "NAME", global = true)]
+    pub context: Option<String>,
 }
 
 /// How a command reaches the cluster.
@@ -46,6 +49,9 @@ pub struct Connection {
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Cluster")]
 pub struct Credentials {
+    /// PEM file of the CA to trust for an https:// endpoint [default: the client.ca setting]
+    #[arg(long, value_name = "FILE")]
+    pub ca: Option<String>,
     /// API key. Prefer PAYCORE_API_KEY, which stays out of process listings [default: the client.api_key setting]
     #[arg(long, value_name = "KEY")]
     pub api_key: Option<Secret>,
@@ -108,7 +114,8 @@ impl Credentials {
             self.tenant.iter().map(|tenant| Flag::new("--tenant", "client.tenant", *tenant));
         let reason =
             self.reason.iter().map(|text| Flag::new("--reason", "client.reason", text.as_str()));
-        api_key.chain(tenant).chain(reason).collect()
+        let ca = self.ca.iter().map(|file| Flag::new("--ca", "client.ca", file.as_str()));
+        api_key.chain(tenant).chain(reason).chain(ca).collect()
     }
 }
 
@@ -118,6 +125,6 @@ pub fn reach(flag: &'static str, endpoint: &str) -> Flag {
 }
 
 /// `localhost:7100` is what people write when they mean `http://localhost:7100`.
-fn with_scheme(endpoint: &str) -> String {
+pub fn with_scheme(endpoint: &str) -> String {
     if endpoint.contains("://") { endpoint.to_owned() } else { format!("http://{endpoint}") }
 }

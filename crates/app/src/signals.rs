@@ -1,5 +1,8 @@
 //! How a process is asked to stop.
 
+use std::io;
+
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::Failure;
@@ -20,4 +23,14 @@ pub async fn asked_to_stop() -> Result<(), Failure> {
         _ = interrupt.recv() => {}
     }
     Ok(())
+}
+
+/// Sends SIGTERM to one other process.
+///
+/// # Errors
+/// When there is no such process, or it is another user's.
+pub fn terminate(pid: i32) -> io::Result<()> {
+    // Zero and negative numbers address groups of processes.
+    let pid = Pid::from_raw(pid.max(0)).ok_or(io::ErrorKind::InvalidInput)?;
+    Ok(kill_process(pid, Signal::TERM)?)
 }

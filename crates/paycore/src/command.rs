@@ -14,10 +14,10 @@ use app::options::Global;
 use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, asset, audit, balance, bill, card, charge, clock, closure, cluster, code,
-    config, credential, credit, directory, envelope, event, feed, get_transfer, hold, import, keys,
-    list, log, lookup, multi_transfer, offer, password, pay, payee, payroll, period, read_all,
-    refund, repayment, reverse, score, service, service_order, statement, tables, tenants,
-    transaction, transfer, treasury, unclaimed, wallet, webhook,
+    config, credential, credit, directory, envelope, event, feed, get_transfer, hold, import, init,
+    keys, list, local, log, lookup, multi_transfer, named_context, offer, password, pay, payee,
+    payroll, period, read_all, refund, repayment, reverse, score, service, service_order,
+    statement, tables, tenants, transaction, transfer, treasury, unclaimed, wallet, webhook,
 };
 
 /// The release, and the feature levels whose data it opens.
@@ -56,6 +56,7 @@ pub(crate) enum Command {
     Code(code::Args),
     Completions(crate::completions::Args),
     Config(config::Args),
+    Context(named_context::Args),
     Credential(credential::Args),
     Credit(credit::Args),
     Customer(card::customer::Args),
@@ -68,8 +69,10 @@ pub(crate) enum Command {
     GetTransfer(get_transfer::Args),
     Hold(hold::Args),
     Import(import::Args),
+    Init(init::Args),
     Keys(keys::Args),
     List(list::Args),
+    Local(local::Args),
     Log(log::Args),
     Lookup(lookup::Args),
     Man(crate::man::Args),
@@ -165,6 +168,9 @@ impl Command {
             Self::BankSim(args) => args.flags(),
             Self::Cluster(_)
             | Self::Completions(_)
+            | Self::Context(_)
+            | Self::Init(_)
+            | Self::Local(_)
             | Self::Man(_)
             | Self::Reference(_)
             | Self::Log(_)
@@ -219,6 +225,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::Code(args) => code::run(args, around),
         Command::Completions(args) => crate::completions::run(args, Cli::command(), &around.screen),
         Command::Config(args) => config::run(args, around),
+        Command::Context(args) => named_context::run(args, around),
         Command::Customer(args) => card::customer::run(args, around),
         Command::Demo(args) => crate::demo::run(args, around),
         Command::Directory(args) => directory::run(args, around),
@@ -229,9 +236,11 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
         Command::GetTransfer(args) => get_transfer::run(args, around),
         Command::Hold(args) => hold::run(args, around),
         Command::Import(args) => import::run(args, around),
+        Command::Init(args) => init::run(args, around),
         Command::Keys(args) => keys::run(args, around),
         Command::Credit(args) => credit::run(args, around),
         Command::List(args) => list::run(args, around),
+        Command::Local(args) => local::run(args, around),
         Command::Log(args) => log::run(args, around),
         Command::Lookup(args) => lookup::run(args, around),
         Command::Man(args) => crate::man::run(args, Cli::command(), &around.screen),

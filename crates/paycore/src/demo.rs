@@ -37,7 +37,7 @@ use wire::status::Said;
 
 use app::Invocation;
 use app::config::{Topology, Trace};
-use app::context::{self, Aliases};
+use app::context::{self, Aliases, Contexts};
 use app::exit::Failure;
 use app::output::Screen;
 use bank::{self, Secret};
@@ -566,11 +566,14 @@ fn show(
 fn show_commands(screen: &Screen, topology: &Topology, has_wallet: bool) -> Result<(), Failure> {
     screen.line("Try in a second terminal:\n")?;
     let program = program();
-    let endpoint_flag = if gateway_address(topology) == "127.0.0.1:7100" {
+    let mut endpoint_flag = if gateway_address(topology) == "127.0.0.1:7100" {
         String::new()
     } else {
         format!(" --endpoint http://{}", gateway_address(topology))
     };
+    if Contexts::selected(None)?.is_some() {
+        endpoint_flag.push_str(" --context default");
+    }
     for line in COMMANDS {
         screen.line(&format!("  {program} {line}{endpoint_flag}"))?;
     }

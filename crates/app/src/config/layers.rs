@@ -133,6 +133,11 @@ impl Layers {
         found
     }
 
+    /// Whether a variable of the environment sets a setting.
+    pub(crate) fn is_from_variable(&self, key: &str) -> bool {
+        matches!(self.origin(key), Origin::Variable(_))
+    }
+
     /// Where a setting's value came from.
     fn origin(&self, key: &str) -> Origin {
         let Some(metadata) = self.figment.find_metadata(key) else {

@@ -29,7 +29,7 @@ use super::tls::Tls;
 use crate::exit::Failure;
 
 /// Every node keeps connections to every other one, and hears its clock.
-const NODES_MAX: usize = 128;
+pub const NODES_MAX: usize = 128;
 
 /// Past nine voters every write waits for more than five of them, and gains no safety worth it.
 const REPLICAS_MAX: usize = 9;
@@ -236,7 +236,10 @@ impl Topology {
     }
 
     /// Reads and checks a text that came from `path`.
-    fn read(path: &Path, text: &str) -> Result<Self, Vec<Problem>> {
+    ///
+    /// # Errors
+    /// With everything that is wrong with it.
+    pub fn read(path: &Path, text: &str) -> Result<Self, Vec<Problem>> {
         let place = path.display();
         check_toml(path, text).map_err(|problem| vec![problem])?;
         let mut read: Self = Figment::from(Toml::string(text)).extract().map_err(|error| {

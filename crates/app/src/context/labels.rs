@@ -34,7 +34,7 @@ impl Label {
     }
 }
 
-fn path(context: &Path) -> PathBuf {
+pub(super) fn path(context: &Path) -> PathBuf {
     context.with_added_extension("labels")
 }
 

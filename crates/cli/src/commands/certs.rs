@@ -25,6 +25,16 @@ use app::output::{Paint, Show};
 /// How long development certificates are good: long enough to forget them, short enough that nobody builds on them.
 const GOOD_FOR_DAYS: u16 = 397;
 
+/// Replacing a production CA touches every process and client, so it outlasts many certificates.
+const PRODUCTION_CA_DAYS: u16 = 3_650;
+
+/// What a new CA is for.
+#[derive(Clone, Copy)]
+pub(super) enum Purpose {
+    Development,
+    Production,
+}
+
 /// Generate a development CA and certificates for a topology's nodes and gateways
 #[derive(Debug, clap::Args)]
 #[command(
@@ -42,7 +52,7 @@ pub(super) struct Args {
 pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let topology = Topology::load(&args.topology).map_err(|wrong| Failure::of_problems(&wrong))?;
     std::fs::create_dir_all(&args.out).map_err(|why| Failure::io(args.out.display(), &why))?;
-    let files = make(&topology, &args.out)?;
+    let files = make(&topology, &args.out, Purpose::Development)?;
     around.screen.show(&Made { directory: args.out.display().to_string(), files })?;
     around.screen.say(format_args!("for development: keep ca.key away from a real cluster"));
     Ok(())
@@ -72,8 +82,13 @@ struct Holder {
     hosts: Vec<String>,
 }
 
-fn make(topology: &Topology, out: &Path) -> Result<Vec<String>, Failure> {
-    let authority = authority(&topology.name).map_err(broken)?;
+/// Writes a new CA and everybody's certificates, and returns the names of the files.
+pub(super) fn make(
+    topology: &Topology,
+    out: &Path,
+    purpose: Purpose,
+) -> Result<Vec<String>, Failure> {
+    let authority = authority(&topology.name, purpose).map_err(broken)?;
     let mut files = vec!["ca.pem".to_owned(), "ca.key".to_owned()];
     write(&out.join("ca.pem"), &authority.pem(), 0o644)?;
     write(&out.join("ca.key"), &authority.key().serialize_pem(), 0o600)?;
@@ -121,9 +136,15 @@ fn host(address: &str) -> String {
     host.trim_matches(['[', ']']).to_owned()
 }
 
-fn authority(cluster: &str) -> Result<CertifiedIssuer<'static, KeyPair>, rcgen::Error> {
-    let mut params =
-        begun(&format!("paycore {cluster} development authority"), Vec::new(), GOOD_FOR_DAYS)?;
+fn authority(
+    cluster: &str,
+    purpose: Purpose,
+) -> Result<CertifiedIssuer<'static, KeyPair>, rcgen::Error> {
+    let (kind, days) = match purpose {
+        Purpose::Development => ("development authority", GOOD_FOR_DAYS),
+        Purpose::Production => ("authority", PRODUCTION_CA_DAYS),
+    };
+    let mut params = begun(&format!("paycore {cluster} {kind}"), Vec::new(), days)?;
     // No authority below it: what it signs are ends.
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
@@ -174,7 +195,7 @@ fn broken(why: rcgen::Error) -> Failure {
 }
 
 /// Writes a new file: what is there is somebody's, and a new authority beside old certificates would be a riddle.
-fn write(path: &Path, text: &str, mode: u32) -> Result<(), Failure> {
+pub(super) fn write(path: &Path, text: &str, mode: u32) -> Result<(), Failure> {
     let new = File::options().write(true).create_new(true).mode(mode).open(path);
     new.and_then(|mut file| file.write_all(text.as_bytes()))
         .map_err(|why| Failure::io(path.display(), &why))

@@ -478,8 +478,8 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
 }
 
 fn load(topology: Option<&PathBuf>, invocation: &Invocation) -> Result<Topology, Failure> {
-    let topology = topology.unwrap_or(&invocation.settings.cluster.topology);
-    Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))
+    let topology = topology.cloned().map_or_else(|| invocation.topology(), Ok)?;
+    Topology::load(&topology).map_err(|wrong| Failure::of_problems(&wrong))
 }
 
 /// What needs no cluster.

@@ -52,7 +52,7 @@ impl<'a> CliContext<'a> {
             && own.trim_end_matches('/') != client.endpoint.trim_end_matches('/')
         {
             around.screen.warn(format_args!(
-                "the API key that {} keeps for {own} is sent to {}; set PAYCORE_CONTEXT for another cluster",
+                "the API key that {} keeps for {own} is sent to {}; pass --context or set PAYCORE_CONTEXT for another cluster",
                 aliases.path().display(),
                 client.endpoint
             ));

@@ -5,7 +5,10 @@ use std::fmt::Write as _;
 use clap::Command;
 
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Getting started", &["demo", "config", "completions", "man", "reference"]),
+    (
+        "Getting started",
+        &["demo", "init", "local", "context", "config", "completions", "man", "reference"],
+    ),
     ("Accounts", &["account", "alias", "asset", "balance", "statement", "period", "bill", "list"]),
     (
         "Transfers",

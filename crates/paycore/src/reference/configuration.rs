@@ -25,8 +25,8 @@ Each source overrides the ones before it. `paycore config show --origin` prints 
 1. The defaults below.
 2. `/etc/paycore/config.toml`.
 3. The file named by `--config`, or else `~/.config/paycore/config.toml`. `XDG_CONFIG_HOME` replaces `~/.config`.
-4. For client commands, the context file: `PAYCORE_CONTEXT`, or else `~/.config/paycore/context.toml`. It holds `endpoint`,
-   `api_key` and the local account `[aliases]`.
+4. For client commands, the [context](../contexts.md): `--context`, the file in `PAYCORE_CONTEXT`, the current context, or else
+   `~/.config/paycore/context.toml`. It holds `endpoint`, `ca`, `api_key`, `topology` and the local account `[aliases]`.
 5. `PAYCORE_API_KEY`.
 6. Variables of the form `PAYCORE__SECTION__KEY`, such as `PAYCORE__CLIENT__ENDPOINT`.
 7. Command-line flags.";

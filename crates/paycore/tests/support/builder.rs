@@ -178,7 +178,8 @@ impl Builder {
             self.template.unwrap_or(if self.nodes < 3 { "dev-1.toml" } else { "dev-3.toml" });
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../cluster-config").join(file);
         let text = std::fs::read_to_string(path).unwrap();
-        let mut text = text.replace("shards = 1\n", &format!("shards = {}\n", self.shards));
+        let mut text =
+            text.replace("shards = 16\ngroups = 1\n", &format!("shards = {}\n", self.shards));
         if let Some(groups) = self.groups {
             text.insert_str(0, &format!("groups = {groups}\n"));
         }

@@ -30,6 +30,7 @@ mod files;
 mod first_contact;
 mod gateway_threads;
 mod http;
+mod init;
 mod listeners;
 mod lists;
 mod majority;

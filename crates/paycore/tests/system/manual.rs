@@ -13,6 +13,8 @@ mod links;
 mod page;
 mod runbooks;
 mod sdk_example;
+mod shell;
+mod tutorial;
 mod webhook_example;
 mod wechatpay_example;
 mod wording;

@@ -27,7 +27,7 @@ fn every_shipped_topology_loads() {
         let topology = Topology::load(&shipped(&format!("{name}.toml"))).unwrap();
         assert_eq!(topology.name, name);
         assert_eq!((topology.nodes.len(), topology.gateways.len()), (nodes, gateways), "{name}");
-        assert_eq!(topology.shards().count(), 1);
+        assert_eq!((topology.shards().count(), topology.groups), (16, Some(1)));
         assert_eq!(topology.store.kind, StoreKind::Sled);
         assert_eq!(topology.peers().len(), nodes);
         assert!(topology.gateways.iter().all(|gateway| gateway.http.is_some()), "{name}");
@@ -36,7 +36,7 @@ fn every_shipped_topology_loads() {
         assert_eq!(topology.node(99), None);
     }
     let sharded = Topology::load(&shipped("prod-5-sharded.toml")).unwrap();
-    assert_eq!((sharded.shards().count(), sharded.nodes.len(), sharded.spare_nodes()), (10, 5, 1));
+    assert_eq!((sharded.shards().count(), sharded.nodes.len(), sharded.spare_nodes()), (20, 5, 1));
     let shipped = std::fs::read_dir(shipped("")).unwrap().count();
     assert_eq!(shipped, 4, "a topology that no test loads");
 }

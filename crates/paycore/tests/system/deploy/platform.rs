@@ -1,11 +1,27 @@
 //! Translates a Compose service, a Kubernetes workload or a systemd unit into the process that it would run.
 
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::process::Command;
+use std::sync::LazyLock;
 
 use serde_json::Value;
 
 use super::runbook::{blocks, commands, split};
-use super::{node_set, object, root, text, words, yaml};
+use super::{node_set, object, text, words, yaml};
+use crate::support::BINARY;
+
+/// The files that the `paycore init` of deployment.md writes.
+static INIT: LazyLock<BTreeMap<String, Vec<u8>>> = LazyLock::new(|| {
+    let home = tempfile::tempdir().unwrap();
+    let script = blocks("deployment.md").concat();
+    let words = script.lines().find_map(|line| line.strip_prefix("paycore init ")).unwrap();
+    let mut shell = Command::new("bash");
+    shell.env_clear().env("HOME", home.path()).current_dir(home.path());
+    let output = shell.args(["-c", &format!("'{BINARY}' init {words}")]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    crate::init::files(&home.path().join("prod"))
+});
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Platform {
@@ -42,9 +58,7 @@ impl Platform {
     pub(super) fn topology(self) -> String {
         match self {
             Self::Compose => text("compose/cluster.toml"),
-            Self::Systemd => {
-                std::fs::read_to_string(root().join("cluster-config/prod-5-sharded.toml")).unwrap()
-            }
+            Self::Systemd => String::from_utf8(INIT["cluster.toml"].clone()).unwrap(),
             Self::Kubernetes => {
                 let text = string(&object("ConfigMap", "paycore-cluster")["data"]["cluster.toml"]);
                 let (before, bank) = text.split_once("# [[banks]]").unwrap();
@@ -141,29 +155,31 @@ fn pod(workload: &Value, node: u64) -> Host {
 fn machine(unit: &str, number: u64) -> Host {
     let file = text(&format!("systemd/paycore-{unit}.service")).replace("%i", &number.to_string());
     let value = |key: &str| file.lines().find_map(|line| line.strip_prefix(key));
-    let enable = format!("enable --now paycore-{unit}");
-    let setup = blocks("deployment.md").into_iter().find(|block| block.contains(&enable)).unwrap();
+    let role = unit.trim_end_matches('@');
+    let folder = format!("hosts/{role}-1.paycore.internal/");
 
-    // The environment file, if the docs write one for this unit, overrides the unit's default.
-    let script = setup.clone() + &blocks("cluster-operations.md").concat();
-    let written = commands(&script, "echo ", number);
+    // The environment file, if the docs or `init` write one for this unit, overrides the unit's default.
     let path = value("EnvironmentFile=-").unwrap();
-    let written = written.iter().find(|words| words.last().unwrap() == path);
-    let variable = written.map_or(value("Environment=").unwrap(), |words| words[0].as_str());
-    let (name, setting) = variable.split_once('=').unwrap();
+    let echoed = commands(&blocks("cluster-operations.md").concat(), "echo ", number);
+    let echoed = echoed.iter().find(|words| words.last().unwrap() == path);
+    let written = INIT.get(&path.replace("/etc/paycore/", &folder));
+    let written = written.map(|bytes| str::from_utf8(bytes).unwrap().trim());
+    let variable = echoed.map(|words| words[0].as_str()).or(written);
+    let (name, setting) = variable.or(value("Environment=")).unwrap().split_once('=').unwrap();
     let start = value("ExecStart=/usr/bin/paycore ").unwrap().replace(&format!("${name}"), setting);
 
-    let mut files = Vec::new();
-    for words in commands(&setup, "sudo install -g paycore -m 640 ", number) {
-        let (directory, sources) = words.split_last().unwrap();
-        files.extend(sources.iter().map(|source| copied_to(directory, source)));
-    }
+    // Only the names count: the site has its own files, with certificates for loopback.
+    let files = INIT.keys().filter_map(|file| file.strip_prefix(&folder));
+    let files = files.filter(|file| !["install", "gateway.env"].contains(file)).map(|file| {
+        let file = file.replace("node-1", &format!("node-{number}"));
+        (file.clone(), format!("/etc/paycore/{file}"))
+    });
     let state = value("StateDirectory=").map(|state| format!("/var/lib/{state}"));
     Host {
-        name: format!("{}-{number}.paycore.internal", unit.trim_end_matches('@')),
+        name: format!("{role}-{number}.paycore.internal"),
         args: split(&start),
         environment: Vec::new(),
-        files,
+        files: files.collect(),
         volumes: state.into_iter().chain(["/backup".to_owned()]).collect(),
         ports: vec![7100, 7200, 7400],
         launcher: "sudo -u paycore paycore".to_owned(),

@@ -36,7 +36,7 @@ const PAGES: &[&str] = &[
 ];
 
 /// Makes an HTTP error fail its example.
-const STRICT_CURL: &str = "curl() { command curl --fail-with-body \"$@\"; }";
+pub(super) const STRICT_CURL: &str = "curl() { command curl --fail-with-body \"$@\"; }";
 
 #[test]
 fn the_shell_examples_run() {

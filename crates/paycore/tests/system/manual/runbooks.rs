@@ -2,24 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::process::CommandExt as _;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
-
-use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::examples::checked;
 use super::page::{Page, root};
-use crate::support::{BINARY, free, until};
-
-/// A shell, which is killed with the servers that it has started.
-struct Shell(Child);
-
-impl Drop for Shell {
-    fn drop(&mut self) {
-        let _ = kill_process_group(Pid::from_child(&self.0), Signal::KILL);
-    }
-}
+use super::shell;
+use crate::support::free;
 
 fn run(name: &str) {
     let mut page = Page::read(name);
@@ -38,18 +25,8 @@ fn run(name: &str) {
         let text = addresses.iter().fold(text, |text, (old, new)| text.replace(old, new));
         fs::write(home.path().join(file), text).unwrap();
     }
-    let log = fs::File::create(home.path().join("shell.log")).unwrap();
-    let programs = Path::new(BINARY).parent().unwrap().display();
-    let mut shell = Command::new("bash");
-    shell.env_clear().env("HOME", home.path()).env("TMPDIR", home.path()).current_dir(home.path());
-    shell.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
-    shell.env("PAYCORE__CLIENT__ENDPOINT", format!("http://{}", addresses["127.0.0.1:7100"]));
-    shell.env("PAYCORE__CLIENT__TIMEOUT_MS", "60000");
-    shell.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log).process_group(0);
-    let mut shell =
-        Shell(shell.args(["-euxo", "pipefail", "-c", &script.join("\n")]).spawn().unwrap());
-    let status = until(name, || shell.0.try_wait().unwrap());
-    assert!(status.success(), "{}", fs::read_to_string(home.path().join("shell.log")).unwrap());
+    let endpoint = format!("http://{}", addresses["127.0.0.1:7100"]);
+    shell::run(name, &script.join("\n"), home.path(), &[("PAYCORE__CLIENT__ENDPOINT", &endpoint)]);
 }
 
 #[test]

@@ -1,0 +1,121 @@
+//! `paycore init`: everything that a new cluster needs, in one folder.
+//!
+//! The folder is written under a temporary name and then renamed, so it is either whole or absent.
+
+mod folder;
+mod plan;
+mod report;
+
+use std::path::{Path, PathBuf};
+
+use ledger::SHARDS_MAX;
+
+pub(super) use self::folder::{KEYS, TOPOLOGY};
+use self::plan::{NodeHost, Plan};
+use self::report::Report;
+use app::Invocation;
+use app::config::{Topology, settings};
+use app::context::{self, Aliases, Contexts};
+use app::exit::Failure;
+
+/// The name and the folder of a cluster on this machine, unless others are given.
+pub(super) const LOCAL: &str = "local";
+
+/// Create the files of a new cluster, with TLS and API keys
+///
+/// Writes the topology, a CA and certificates, the secrets, the operator's API key and a folder for each host, and adds a
+/// context for the CLI. It starts nothing, overwrites nothing, and prints the next commands.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:\n  paycore init 10.0.0.1 10.0.0.2 10.0.0.3 --name prod")]
+pub struct Args {
+    /// Host name or IP address of each node. Write HOST=ZONE to name its data centre or rack
+    #[arg(value_name = "HOST", required_unless_present = "local", value_parser = NodeHost::parse)]
+    nodes: Vec<NodeHost>,
+    /// Put three nodes and a gateway on this machine's loopback, for `paycore local start`
+    #[arg(long, conflicts_with_all = ["nodes", "gateways"])]
+    local: bool,
+    /// Hosts of the gateways, separated by commas [default: the hosts of the first three nodes]
+    #[arg(long, value_name = "HOSTS", value_delimiter = ',', value_parser = plan::parse_host)]
+    gateways: Vec<String>,
+    /// Name of the cluster and of its context [default: prod, or local with --local]
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+    /// Folder to create [default: the name]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Number of shards, 1 to 64: the most Raft groups that the cluster can ever have
+    #[arg(long, value_name = "N", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=i64::from(SHARDS_MAX)))]
+    shards: u16,
+    /// Copies of each shard, 1 to 9, and at most one for each node
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
+    replicas: u8,
+    /// First gRPC port on each host. Further processes there take the next ports; HTTP is at PORT+100, and each admin
+    /// port is its gRPC port plus 300
+    #[arg(long, value_name = "PORT", default_value_t = 7_100, value_parser = clap::value_parser!(u16).range(1..=65_000))]
+    base_port: u16,
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let plan = Plan::new(args)?;
+    let text = plan.topology();
+    let topology = Topology::read(Path::new("the new topology"), &text)
+        .map_err(|wrong| Failure::usage(Failure::of_problems(&wrong).message()))?;
+    let out = args.out.clone().unwrap_or_else(|| PathBuf::from(&plan.name));
+    let (parent, destination) = locate(&out)?;
+    let contexts = Contexts::of_user()?;
+    let may_switch = is_unconfigured(&contexts, &plan.name, around)?;
+
+    app::private_files::restrict_new();
+    let failed = |why| Failure::io(out.display(), &why);
+    let draft = tempfile::Builder::new().prefix(".paycore-init-").tempdir_in(parent);
+    let mut draft = draft.map_err(failed)?;
+    folder::write(draft.path(), &plan, &topology)?;
+    let is_new_context = contexts.link(&plan.name, &destination.join(folder::CONTEXT))?;
+    // If another process has filled the destination meanwhile, this fails.
+    if let Err(why) = std::fs::rename(draft.path(), &destination) {
+        if is_new_context {
+            drop(contexts.remove(&plan.name));
+        }
+        return Err(failed(why));
+    }
+    draft.disable_cleanup(true);
+
+    // If the choice cannot be stored, the report lists it among the next commands.
+    let is_current = may_switch && contexts.switch_to(&plan.name).is_ok();
+    around.screen.show(&Report::new(&plan, &topology, &out, is_current))?;
+    if topology.spare_nodes() == 0 {
+        around.screen.warn(format_args!("with fewer than 3 replicas, no node may fail"));
+    }
+    if std::env::var_os("PAYCORE_API_KEY").is_some_and(|key| !key.is_empty()) {
+        around.screen.warn(format_args!("PAYCORE_API_KEY overrides the new key; unset it"));
+    }
+    Ok(())
+}
+
+/// The absolute paths of a new folder's parent and of the folder.
+fn locate(out: &Path) -> Result<(PathBuf, PathBuf), Failure> {
+    let Some(name) = out.file_name().filter(|_| out.symlink_metadata().is_err()) else {
+        return Err(Failure::usage(format!(
+            "{} already exists; nothing was written",
+            out.display()
+        ))
+        .with_hint("name a new folder with --out, or another cluster with --name"));
+    };
+    let parent = out.parent().filter(|parent| !parent.as_os_str().is_empty());
+    let parent = parent.unwrap_or(Path::new("."));
+    let parent = parent.canonicalize().map_err(|why| Failure::io(parent.display(), &why))?;
+    let destination = parent.join(name);
+    Ok((parent, destination))
+}
+
+/// Whether the CLI points at no other cluster. If it does, switching would redirect the user's scripts.
+fn is_unconfigured(contexts: &Contexts, name: &str, around: &Invocation) -> Result<bool, Failure> {
+    if let Some(current) = contexts.current()? {
+        return Ok(current == name);
+    }
+    let client = &around.settings.client;
+    Ok(client.endpoint == settings::Client::default().endpoint
+        && client.api_key.is_none()
+        && Aliases::open(context::path()?).is_ok_and(|file| file.settings().is_empty()))
+}

@@ -1,0 +1,194 @@
+//! Where each process of a new cluster runs, and the topology that says so.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use super::folder::{CALLBACKS_SECRET, CERTS, PASSWORDS_SECRET};
+use super::{Args, LOCAL};
+use app::exit::Failure;
+
+/// The nodes of a local cluster, and the most gateways that share the nodes' hosts by default.
+const DEFAULT_COUNT: usize = 3;
+
+/// How far the HTTP port and the admin port are above a process's gRPC port.
+const HTTP_ABOVE: u16 = 100;
+const ADMIN_ABOVE: u16 = 300;
+
+/// As in DNS.
+const HOST_BYTES_MAX: usize = 253;
+const LABEL_BYTES_MAX: usize = 63;
+
+/// A node's host, as it is given on the command line.
+#[derive(Clone, Debug)]
+pub(super) struct NodeHost {
+    host: String,
+    zone: Option<String>,
+}
+
+impl NodeHost {
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let (host, zone) = text.split_once('=').map_or((text, None), |(a, b)| (a, Some(b)));
+        Ok(Self { host: parse_host(host)?, zone: zone.map(str::to_owned) })
+    }
+}
+
+/// A host in its one spelling. It is safe as a folder's name and as a word of a shell command.
+pub(super) fn parse_host(text: &str) -> Result<String, String> {
+    let is_label = |label: &str| {
+        (1..=LABEL_BYTES_MAX).contains(&label.len())
+            && label.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-')
+            && !label.starts_with('-')
+            && !label.ends_with('-')
+    };
+    let ends_in_number = text.rsplit('.').next().is_some_and(|last| last.parse::<u64>().is_ok());
+    match text.trim_matches(['[', ']']).parse::<IpAddr>() {
+        Ok(ip) if ip.is_unspecified() => Err("write the address that other hosts dial".to_owned()),
+        Ok(ip) => Ok(ip.to_string()),
+        Err(_)
+            if text.len() <= HOST_BYTES_MAX && text.split('.').all(is_label) && !ends_in_number =>
+        {
+            Ok(text.to_ascii_lowercase())
+        }
+        Err(_) => Err("write one host name or IP address, without a scheme or a port".to_owned()),
+    }
+}
+
+/// A host as it stands before a colon.
+pub(super) fn bracketed(host: &str) -> String {
+    if host.contains(':') { format!("[{host}]") } else { host.to_owned() }
+}
+
+/// A node or a gateway.
+pub(super) struct Process {
+    /// The node's id, or the gateway's position.
+    pub(super) number: usize,
+    host: String,
+    zone: Option<String>,
+    port: u16,
+}
+
+impl Process {
+    fn address(&self, above: u16) -> String {
+        format!("{}:{}", bracketed(&self.host), self.port.saturating_add(above))
+    }
+}
+
+/// What runs on one host of a production cluster.
+#[derive(Default)]
+pub(super) struct Host {
+    pub(super) node: Option<usize>,
+    pub(super) gateway: Option<usize>,
+}
+
+/// A new cluster.
+pub(super) struct Plan {
+    pub(super) name: String,
+    pub(super) is_local: bool,
+    shards: u16,
+    replicas: u8,
+    nodes: Vec<Process>,
+    gateways: Vec<Process>,
+}
+
+impl Plan {
+    pub(super) fn new(args: &Args) -> Result<Self, Failure> {
+        let loopback = NodeHost { host: "127.0.0.1".to_owned(), zone: None };
+        let nodes = if args.local { vec![loopback; DEFAULT_COUNT] } else { args.nodes.clone() };
+        let mut gateways = args.gateways.clone();
+        check_distinct("nodes", args.nodes.iter().map(|node| &node.host))?;
+        check_distinct("gateways", &gateways)?;
+        if gateways.is_empty() {
+            let count = if args.local { 1 } else { DEFAULT_COUNT };
+            gateways.extend(nodes.iter().take(count).map(|node| node.host.clone()));
+        }
+        let mut next_ports: BTreeMap<String, u16> = BTreeMap::new();
+        let mut place = |(NodeHost { host, zone }, number): (NodeHost, usize)| {
+            let next = next_ports.entry(host.clone()).or_insert(args.base_port);
+            let port = *next;
+            *next = port.saturating_add(1);
+            Process { number, host, zone, port }
+        };
+        // Gateways come first, so that clients find the same port on every host.
+        let gateways = gateways.into_iter().map(|host| NodeHost { host, zone: None });
+        let gateways = gateways.zip(1..).map(&mut place).collect();
+        let nodes = nodes.into_iter().zip(1..).map(&mut place).collect();
+        let name = args.name.as_deref().unwrap_or(if args.local { LOCAL } else { "prod" }).into();
+        let (is_local, shards, replicas) = (args.local, args.shards, args.replicas);
+        Ok(Self { name, is_local, shards, replicas, nodes, gateways })
+    }
+
+    /// The hosts that get a folder. A local cluster runs from the operator's own.
+    pub(super) fn hosts(&self) -> BTreeMap<&str, Host> {
+        let mut hosts: BTreeMap<&str, Host> = BTreeMap::new();
+        if self.is_local {
+            return hosts;
+        }
+        for node in &self.nodes {
+            hosts.entry(&node.host).or_default().node = Some(node.number);
+        }
+        for gateway in &self.gateways {
+            hosts.entry(&gateway.host).or_default().gateway = Some(gateway.number);
+        }
+        hosts
+    }
+
+    /// The URLs of the first gateway's gRPC and HTTP APIs.
+    pub(super) fn urls(&self) -> [String; 2] {
+        let gateway = self.gateways.first().expect("there is a node, and so a gateway");
+        [0, HTTP_ABOVE].map(|above| format!("https://{}", gateway.address(above)))
+    }
+
+    /// The text of the topology. Its paths are relative, so that one file serves the operator and every host.
+    pub(super) fn topology(&self) -> String {
+        let Self { shards, replicas, .. } = self;
+        let name = toml::Value::from(self.name.as_str());
+        let nodes = self.nodes.iter().map(|node| {
+            let (id, grpc, admin) = (node.number, node.address(0), node.address(ADMIN_ABOVE));
+            let zone = node.zone.as_deref().map(toml::Value::from);
+            let zone = zone.map(|zone| format!("zone = {zone}\n")).unwrap_or_default();
+            format!("[[nodes]]\nid = {id}\ngrpc = \"{grpc}\"\nadmin = \"{admin}\"\n{zone}\n")
+        });
+        let gateways = self.gateways.iter().map(|gateway| {
+            let [grpc, http, admin] = [0, HTTP_ABOVE, ADMIN_ABOVE].map(|by| gateway.address(by));
+            format!("[[gateways]]\ngrpc = \"{grpc}\"\nhttp = \"{http}\"\nadmin = \"{admin}\"\n\n")
+        });
+        let processes: String = nodes.chain(gateways).collect();
+        let private = "# Allows receivers on this machine, and without TLS.\nprivate = true\n";
+        let private = if self.is_local { private } else { "" };
+        format!(
+            r#"# The same file is on every host. The `admin` ports have no TLS and no authentication: firewall them.
+name = {name}
+# Fixed for the life of the cluster. It is the most groups that the cluster can have.
+shards = {shards}
+# Read only at the first start. Later, use `paycore cluster scale`.
+groups = 1
+replicas = {replicas}
+
+{processes}[tls]
+ca = "{CERTS}/ca.pem"
+cert = "{CERTS}/{{id}}.pem"
+key = "{CERTS}/{{id}}.key"
+
+# The keys of webhooks are derived from this secret.
+[callbacks]
+secret = "{CALLBACKS_SECRET}"
+{private}
+# For payment passwords, payment codes and card fingerprints. Only gateways have the file.
+[passwords]
+secret = "{PASSWORDS_SECRET}"
+"#
+        )
+    }
+}
+
+fn check_distinct<'a>(
+    role: &str,
+    hosts: impl IntoIterator<Item = &'a String>,
+) -> Result<(), Failure> {
+    let mut seen = BTreeSet::new();
+    match hosts.into_iter().find(|host| !seen.insert(*host)) {
+        Some(host) => Err(Failure::usage(format!("{host} is listed twice among the {role}"))
+            .with_hint("list each host once; for a cluster on one machine, use --local")),
+        None => Ok(()),
+    }
+}

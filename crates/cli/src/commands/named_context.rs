@@ -1,0 +1,165 @@
+//! `paycore context`: names for the clusters that the CLI works with.
+
+use std::path::{Path, PathBuf};
+
+use clap::Subcommand;
+use serde::Serialize;
+
+use app::Invocation;
+use app::config::settings::Secret;
+use app::context::{Aliases, Contexts, DEFAULT, Target};
+use app::exit::Failure;
+use app::options::with_scheme;
+use app::output::{Paint, Show};
+
+/// Name several clusters, and switch between them
+///
+/// A context holds a cluster's endpoint, CA, API key and topology. Commands use the one named by --context, or else the
+/// file in PAYCORE_CONTEXT, or else the current one. Other variables and flags override a context's values.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// List the contexts, and mark the current one
+    #[command(after_help = "Example:\n  paycore context list")]
+    List,
+    /// Make a context the current one
+    #[command(after_help = "Example:\n  paycore context use staging")]
+    Use {
+        /// Name of the context; `default` is ~/.config/paycore/context.toml
+        #[arg(value_name = "NAME")]
+        name: String,
+    },
+    /// Add a context for an existing cluster
+    #[command(
+        after_help = "Example:\n  paycore context add staging --endpoint https://pay.internal:7100 --ca ca.pem"
+    )]
+    Add(Add),
+    /// Remove a context
+    ///
+    /// Its API key is deleted with it, unless `paycore init` made the context: that key stays in the cluster's folder.
+    #[command(after_help = "Example:\n  paycore context remove staging")]
+    Remove {
+        /// Name of the context
+        #[arg(value_name = "NAME")]
+        name: String,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+struct Add {
+    /// Name of the context
+    #[arg(value_name = "NAME")]
+    name: String,
+    /// gRPC address of a gateway
+    #[arg(short, long, value_name = "URL")]
+    endpoint: String,
+    /// PEM file of the gateway's CA [default: the system's CAs]
+    #[arg(long, value_name = "FILE")]
+    ca: Option<PathBuf>,
+    /// API key to store. Prefer PAYCORE_API_KEY, which stays out of process listings
+    #[arg(long, value_name = "KEY", env = "PAYCORE_API_KEY", hide_env = true)]
+    api_key: Option<Secret>,
+    /// Topology file, for `paycore cluster`
+    #[arg(long, value_name = "FILE")]
+    topology: Option<PathBuf>,
+}
+
+/// Runs the command.
+pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+    let contexts = Contexts::of_user()?;
+    match &args.command {
+        Command::List => {}
+        Command::Use { name } => contexts.switch_to(name)?,
+        Command::Add(add) => contexts.add(&add.name, &add.target()?)?,
+        Command::Remove { name } => contexts.remove(name)?,
+    }
+    around.screen.show(&Listing::read(&contexts)?)?;
+    if let Some(file) = app::context::path_in_environment() {
+        around.screen.warn(format_args!(
+            "PAYCORE_CONTEXT is set, so commands use {} and not the current context",
+            file.display()
+        ));
+    }
+    Ok(())
+}
+
+impl Add {
+    fn target(&self) -> Result<Target, Failure> {
+        let endpoint = with_scheme(&self.endpoint);
+        let url = url::Url::parse(&endpoint).ok();
+        let schemes: &[&str] = if self.ca.is_some() { &["https"] } else { &["https", "http"] };
+        if !url.is_some_and(|url| schemes.contains(&url.scheme())) {
+            return Err(Failure::usage(format!("--endpoint: `{}` cannot be used", self.endpoint))
+                .with_hint("write https://HOST:PORT, or http://HOST:PORT without --ca"));
+        }
+        Ok(Target {
+            endpoint,
+            ca: self.ca.as_deref().map(absolute).transpose()?,
+            api_key: self.api_key.clone().filter(|key| !key.reveal().is_empty()),
+            topology: self.topology.as_deref().map(absolute).transpose()?,
+        })
+    }
+}
+
+/// The path of an existing file. Links stay, because a mounted secret is replaced behind one.
+fn absolute(file: &Path) -> Result<PathBuf, Failure> {
+    let path = file.metadata().and_then(|_| std::path::absolute(file));
+    path.map_err(|why| Failure::io(file.display(), &why))
+}
+
+#[derive(Serialize)]
+struct Listing {
+    contexts: Vec<Entry>,
+}
+
+#[derive(Serialize)]
+struct Entry {
+    name: String,
+    is_current: bool,
+    endpoint: Option<String>,
+    has_api_key: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    problem: Option<String>,
+}
+
+impl Listing {
+    fn read(contexts: &Contexts) -> Result<Self, Failure> {
+        let current = contexts.current()?;
+        let entry = |name: String| {
+            let file = contexts.find(&name).and_then(Aliases::open);
+            let settings = file.as_ref().map(Aliases::settings).unwrap_or_default();
+            let setting = |wanted: &str| settings.iter().find(|(key, _)| *key == wanted);
+            Entry {
+                is_current: name == current.as_deref().unwrap_or(DEFAULT),
+                endpoint: setting("client.endpoint").map(|(_, url)| url.clone()),
+                has_api_key: setting("client.api_key").is_some(),
+                problem: file.err().map(|failure| failure.to_string()),
+                name,
+            }
+        };
+        Ok(Self { contexts: contexts.names()?.into_iter().map(entry).collect() })
+    }
+}
+
+impl Show for Listing {
+    fn text(&self, paint: Paint) -> String {
+        let width = self.contexts.iter().map(|entry| entry.name.len()).max().unwrap_or(0);
+        let line = |Entry { name, is_current, endpoint, has_api_key, problem }: &Entry| {
+            let mark = if *is_current { '*' } else { ' ' };
+            let about = problem.as_ref().or(endpoint.as_ref()).cloned();
+            let about = about.unwrap_or_else(|| paint.dim("the client.endpoint setting"));
+            let key = if *has_api_key { ", with an API key" } else { "" };
+            format!("{mark} {name:width$}  {about}{key}")
+        };
+        self.contexts.iter().map(line).collect::<Vec<_>>().join("\n")
+    }
+
+    fn lines(&self) -> serde_json::Result<Vec<String>> {
+        self.contexts.iter().map(serde_json::to_string).collect()
+    }
+}

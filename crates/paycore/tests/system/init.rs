@@ -1,0 +1,172 @@
+//! `paycore init` and named contexts. `manual::tutorial` and `deploy::lifecycle` start what it writes.
+
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::Command;
+
+use crate::cli::Shell;
+
+/// The content of every file below a folder, by its relative path.
+pub(crate) fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+    let mut found = BTreeMap::new();
+    for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
+        let name = entry.file_name().into_string().unwrap();
+        if entry.path().is_dir() {
+            let below = files(&entry.path()).into_iter();
+            found.extend(below.map(|(file, bytes)| (format!("{name}/{file}"), bytes)));
+        } else {
+            found.insert(name, fs::read(entry.path()).unwrap());
+        }
+    }
+    found
+}
+
+#[track_caller]
+fn succeeds(shell: &Shell, words: &str) -> String {
+    let (code, out, err) = shell.run(words);
+    assert_eq!(code, 0, "{words}: {err}");
+    out
+}
+
+#[track_caller]
+fn fails(shell: &Shell, words: &str, expected: (i32, &str)) {
+    let (code, _, err) = shell.run(words);
+    assert!(code == expected.0 && err.contains(expected.1), "{words}: {code}: {err}");
+}
+
+#[test]
+fn each_host_gets_only_its_own_secrets() {
+    let shell = Shell::new();
+    let out =
+        succeeds(&shell, "init a.test=x B.test=y fd00::3=z --gateways g.test,a.test --shards 64");
+    assert!(out.contains("to 64 groups on 128 nodes") && !out.contains("pk_"), "{out}");
+    assert!(out.contains("enable --now paycore-node@1 paycore-gateway'"), "{out}");
+    let names = |host: &str| {
+        let names: Vec<_> = files(&shell.path("prod/hosts").join(host)).into_keys().collect();
+        names.join(" ")
+    };
+    assert_eq!(
+        names("b.test"),
+        "certs/ca.pem certs/node-2.key certs/node-2.pem cluster.toml install secrets/callbacks.secret"
+    );
+    assert_eq!(
+        names("g.test"),
+        "certs/ca.pem certs/gateway-1.key certs/gateway-1.pem cluster.toml gateway.env install \
+         keys.toml secrets/callbacks.secret secrets/passwords.secret"
+    );
+    for file in files(&shell.path("prod")).into_keys().chain([String::new()]) {
+        let mode = shell.path("prod").join(&file).metadata().unwrap().permissions().mode() & 0o777;
+        let is_executable = file.is_empty() || file.ends_with("/install");
+        assert_eq!(mode, if is_executable { 0o700 } else { 0o600 }, "{file}");
+    }
+    let topology = fs::read_to_string(shell.path("prod/hosts/a.test/cluster.toml")).unwrap();
+    for text in ["groups = 1", "a.test:7100", "a.test:7101", "[fd00::3]:7100", "zone = \"z\""] {
+        assert!(topology.contains(text), "{text}: {topology}");
+    }
+    assert!(!topology.contains("private"), "{topology}");
+    fails(&shell, "local start prod", (64, "outside loopback"));
+}
+
+#[test]
+fn a_refused_init_changes_nothing() {
+    let shell = Shell::new();
+    succeeds(&shell, "init --local");
+    let before = files(&shell.path(""));
+    for (words, expected) in [
+        ("--local", (64, "local already exists")),
+        ("--local --out .", (64, "already exists")),
+        ("--local --out other", (64, "the context `local` already exists")),
+        ("--local --name default", (64, "the context `default` already exists")),
+        ("--local --name Shop", (64, "`name` is `Shop`")),
+        ("--local --name b --out no/such", (74, "no: No such file")),
+        ("--local --shards 65", (64, "--shards")),
+        ("--local a.test", (64, "cannot be used with")),
+        ("a.test A.test", (64, "a.test is listed twice")),
+        ("a.test:7100", (64, "without a scheme or a port")),
+        ("../a", (64, "host name")),
+        ("10.0.0.256", (64, "host name")),
+        ("0.0.0.0", (64, "other hosts dial")),
+        ("a.test=x b.test=x c.test=y", (64, "too few zones")),
+    ] {
+        fails(&shell, &format!("init {words}"), expected);
+        assert!(files(&shell.path("")) == before, "{words}");
+    }
+}
+
+#[test]
+fn a_hosts_script_installs_its_files_and_overwrites_none() {
+    let shell = Shell::new();
+    succeeds(&shell, "init a.test");
+    let install = || {
+        // The group is missing here, so its option is dropped.
+        let script = r#"install() { shift 3; command install -D "$@"; }; . "$0""#;
+        let mut command = Command::new("sh");
+        command.args(["-c", script]).arg(shell.path("prod/hosts/a.test/install"));
+        command.env("DESTDIR", shell.path("root")).output().unwrap().status.code()
+    };
+    assert_eq!((install(), install()), (Some(0), Some(0)));
+    let mut expected = files(&shell.path("prod/hosts/a.test"));
+    expected.remove("install");
+    assert!(files(&shell.path("root/etc/paycore")) == expected);
+
+    let keys = shell.file("root/etc/paycore/keys.toml", "another cluster's");
+    fs::remove_file(shell.path("root/etc/paycore/cluster.toml")).unwrap();
+    assert_eq!(install(), Some(73));
+    assert_eq!(fs::read_to_string(keys).unwrap(), "another cluster's");
+    assert!(!shell.path("root/etc/paycore/cluster.toml").exists());
+}
+
+#[test]
+fn a_context_is_selected_by_flag_variable_or_choice() {
+    let shell = Shell::new();
+    let uses = |flags: &str, port: &str| {
+        let settings = succeeds(&shell, &format!("config show {flags}"));
+        assert!(settings.contains(&format!("127.0.0.1:{port}\n")), "{flags}: {settings}");
+    };
+    succeeds(&shell, "init --local --base-port 1000");
+    let second = succeeds(&shell, "init --local --name two --base-port 2000");
+    assert!(second.contains("paycore context use two"), "{second}");
+    uses("", "1000");
+    uses("--context two", "2000");
+    uses("--context default", "7100");
+    let mut by_file = shell.paycore("config show");
+    let by_file = by_file.env("PAYCORE_CONTEXT", "two/context.toml").output().unwrap().stdout;
+    assert!(String::from_utf8(by_file).unwrap().contains("/two/certs/ca.pem"));
+
+    let add = "context add three -e https://127.0.0.1:3000 --ca two/certs/ca.pem --api-key pk_x";
+    succeeds(&shell, add);
+    fails(&shell, add, (64, "already exists"));
+    let listed = succeeds(&shell, "context use three");
+    assert!(listed.contains("* three") && !listed.contains("pk_"), "{listed}");
+    uses("", "3000");
+    fails(&shell, "cluster status", (78, "`three` has no topology"));
+    fails(&shell, "config show --context tree", (78, "no context `tree`"));
+    fails(&shell, "context use ../two", (64, "not a valid context name"));
+    succeeds(&shell, "context remove three");
+    uses("", "7100");
+
+    succeeds(&shell, "context use local");
+    fs::remove_dir_all(shell.path("local")).unwrap();
+    fails(&shell, "config show", (78, "is gone"));
+    succeeds(&shell, "init --local --base-port 4000");
+    uses("", "4000");
+    succeeds(&shell, "context remove local");
+    assert!(shell.path("local/context.toml").exists());
+}
+
+#[test]
+fn init_does_not_redirect_a_configured_cli() {
+    for (file, text) in [("config", "[client]\nendpoint"), ("context", "endpoint")] {
+        let shell = Shell::new();
+        shell.file(
+            &format!(".config/paycore/{file}.toml"),
+            &format!("{text} = 'http://127.0.0.1:1'"),
+        );
+        assert!(succeeds(&shell, "init --local").contains("paycore context use local"));
+        assert!(succeeds(&shell, "config show").contains("http://127.0.0.1:1\n"));
+    }
+}
