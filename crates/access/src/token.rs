@@ -25,7 +25,7 @@ pub enum TokenKind {
     Session,
     /// One merchant.
     MerchantKey,
-    /// Whoever has a charge's checkout address.
+    /// Anyone who has a charge's checkout address.
     CheckoutLink,
 }
 

@@ -1,7 +1,7 @@
 //! What the proto files let a restricted credential send and see.
 
 use prost_reflect::{DynamicMessage, MethodDescriptor, ReflectMessage, Value};
-use wire::proto::v1::{AccessRule, FieldRule};
+use wire::proto::v1::AccessRule;
 
 use crate::descriptors::POOL;
 use crate::field::fields;
@@ -38,17 +38,10 @@ impl Audience {
         }
     }
 
-    const fn hides(self, rule: &FieldRule) -> bool {
-        match self {
-            Self::Customer | Self::CheckoutLink => rule.hidden_from_customers,
-            Self::Merchant => rule.hidden_from_merchants,
-        }
-    }
-
     /// Clears the fields of a response, at any depth, that this audience may not see.
     pub fn redact(self, message: &mut DynamicMessage) {
         for field in fields(&message.descriptor()) {
-            if self.hides(&field.rule) {
+            if field.rule.hidden_from_customers && self != Self::Merchant {
                 message.clear_field(&field.descriptor);
             } else if message.has_field(&field.descriptor) {
                 match message.get_field_mut(&field.descriptor) {

@@ -29,7 +29,20 @@ impl Payments for Api {
         &self,
         call: Request<v1::FreezeAccountRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        self.one(call).await
+        let (grant, caller) = self.authorize_write(&call)?;
+        let asked = call.get_ref();
+        // A freeze replaces its authority's earlier one, and a session must not narrow that.
+        if grant.token_kind().is_some() && asked.scope() != v1::FreezeScope::All {
+            let own = v1::GetAccountRequest { name: asked.name.clone(), stale_ok: false };
+            let account = self.reads.account(grant.context(), &own, caller.deadline).await?;
+            let is_wider = |freeze: &v1::Freeze| {
+                freeze.authority == asked.authority && freeze.scope() == v1::FreezeScope::All
+            };
+            if account.freezes.iter().any(is_wider) {
+                return Err(wire::status::rejection(&ledger::Rejection::AccountFrozen, false));
+            }
+        }
+        self.carry_out(grant.read(asked), caller).await.map(Response::new)
     }
 
     async fn unfreeze_account(
