@@ -427,6 +427,7 @@ mod tests {
             is_debit: side == Side::Debit,
         };
         Done {
+            checkout_url: None,
             transfer: "tr_0-1042-3".to_owned(),
             post_time: "2026-02-16T16:00:00.123Z".to_owned(),
             replayed,
