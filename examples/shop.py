@@ -1,8 +1,9 @@
 """A shop that takes payment through paycore's hosted checkout, with a merchant key alone. See docs/checkout.md.
 
-Usage: MERCHANT_KEY=pmk_... [PAYCORE_URL=http://127.0.0.1:7200] python3 shop.py [PORT]
+Set MERCHANT_KEY to the key (pmk_...), and PAYCORE_URL to the gateway unless that is http://127.0.0.1:7200.
 """
 
+import argparse
 import base64
 import hmac
 import json
@@ -105,10 +106,15 @@ class Shop(BaseHTTPRequestHandler):
 
 
 if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("port", nargs="?", type=int, default=8080, metavar="PORT", help="the port on 127.0.0.1 (default: 8080)")
+    port: int = parser.parse_args().port
+    if not 0 <= port <= 65535:
+        parser.error(f"PORT must be 0 to 65535, not {port}")
     if not KEY.startswith("pmk_"):
         sys.exit("MERCHANT_KEY must be a merchant key, which starts with pmk_")
     try:
-        server = ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1]) if len(sys.argv) > 1 else 8080), Shop)
+        server = ThreadingHTTPServer(("127.0.0.1", port), Shop)
         address = f"http://127.0.0.1:{server.server_port}"
         merchant = call("caller")["credential"]["account"]
         call(f"{merchant}/payee:set", {"return_url": f"{address}/order"})
