@@ -13,6 +13,7 @@ import Borrow from './screens/credit/Borrow.svelte';
 import Credit from './screens/credit/Credit.svelte';
 import CreditBill from './screens/credit/CreditBill.svelte';
 import Line from './screens/credit/Line.svelte';
+import LineAutopay from './screens/credit/LineAutopay.svelte';
 import RepayLine from './screens/credit/RepayLine.svelte';
 import Envelope from './screens/envelopes/Envelope.svelte';
 import Envelopes from './screens/envelopes/Envelopes.svelte';
@@ -44,7 +45,8 @@ const WITHOUT_ID: Record<string, Component> = {
 
 const WITH_ID: Record<string, Component<{ id: string }>> = {
   pay: Pay, envelope: Envelope, card: Card, 'repay-card': RepayCard, autopay: Autopay, repayment: Repayment,
-  apply: Apply, line: Line, borrow: Borrow, 'repay-line': RepayLine, 'credit-bill': CreditBill, order: Order, appeal: Appeal,
+  apply: Apply, line: Line, 'line-autopay': LineAutopay, borrow: Borrow, 'repay-line': RepayLine, 'credit-bill': CreditBill,
+  order: Order, appeal: Appeal,
 };
 
 export function screenOf(name: string, id: string): Component<{ id: string }> | undefined {

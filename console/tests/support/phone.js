@@ -1,6 +1,7 @@
 // A phone with the wallet, and what must hold on every screen.
 
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { WAIT_MS, browser, checkLook } from './browser.js';
 import * as secure from './secure.js';
 
@@ -36,6 +37,9 @@ export async function onPhone(address, { refusals = [], shop }, path) {
     if (['error', 'warning'].includes(message.type()) && !isExpected) faults.push(`${message.text()} (${url})`);
   });
   if (shop) await context.route(`${origins[1]}/**`, (route) => route.fulfill({ contentType: 'text/html', body: '<link rel="icon" href="data:,">' }));
+  // With $WALLET_BUILD, the script and the styles come from that folder, uncompressed. The size test then fails.
+  const build = process.env.WALLET_BUILD;
+  if (build) await context.route('**/wallet/wallet.*', (route) => route.fulfill({ path: join(build, route.request().url().split('/').pop()) }));
   const phone = new Phone(await context.newPage());
   try {
     await phone.page.goto(address);

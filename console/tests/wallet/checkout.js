@@ -65,6 +65,14 @@ test('Wallet checkout: a scanned code, a card, and charges that cannot be paid',
     }
     await phone.sees(/^Paid$/);
 
+    await api(`${byCard.name}:refund`, { amount: fen(20_000) });
+    await phone.goTo('/bills');
+    await phone.sees(/Out\s*¥600\.00\s*In\s*¥10,200\.00/);
+    await phone.sees('From card');
+    await phone.sees('To card');
+    await phone.goTo('/notices');
+    await phone.sees('A merchant refunded you');
+
     await phone.goTo(taken.route);
     await phone.tap('Pay ¥300.00');
     await phone.type(/From Balance/);

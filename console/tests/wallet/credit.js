@@ -25,6 +25,18 @@ test('Wallet credit: apply, compare plans, borrow, repay a bill and then everyth
     await phone.pay(/¥1,200\.00 To Balance From Pay Later Plan 12 months First ¥107\.50, due 2027-02-09 Cost ¥90\.00 14\.06% a year/);
     await phone.sees('12 of 12 months to come');
     assert.equal(await balanceOf(me), 1_120_000);
+    await phone.sees('Nothing is due now');
+    assert.equal(await phone.main.getByRole('link', { name: 'Repay', exact: true }).count(), 0);
+
+    await phone.tap('Autopay Off');
+    await phone.choose('The minimum');
+    await phone.choose('Salary');
+    await phone.tap('Save');
+    await phone.approve(/To Pay Later Amount The minimum On each due date From Salary/);
+    await phone.tap('Autopay On · The minimum · From card');
+    await phone.choose('Off');
+    await phone.tap('Save');
+    await phone.control('Autopay Off').waitFor();
   });
 
   await api('clock:advance', { to_time: '2027-02-02T10:00:00+08:00' });
@@ -32,9 +44,13 @@ test('Wallet credit: apply, compare plans, borrow, repay a bill and then everyth
     await phone.sees('Due on 2027-02-09');
     await phone.audit('credit');
     await phone.tap('Bill to pay');
-    await phone.sees('¥107.50');
+    await phone.sees(/Instalment, plan 1\s*¥100\.00\s*Fees, plan 1\s*¥7\.50/);
     await phone.audit('credit-bill');
-    await phone.tap('Repay', 'The whole bill');
+    await phone.tap('Repay');
+    await phone.fill({ Amount: '２，０００。５' });
+    await phone.tap('Continue');
+    await phone.sees('You can repay at most ¥107.50 now.');
+    await phone.tap('The whole bill');
     await phone.audit('repay-line');
     await phone.tap('Continue');
     await phone.pay(/¥107\.50 To Pay Later From Balance .*¥7\.50/);

@@ -59,6 +59,21 @@ test('Wallet security: limits, mandates, devices, freezing and the password', as
   });
 });
 
+test('Wallet security: a new wallet is sent to set a password before the keypad', async () => {
+  const [{ resource: me }, { resource: friend }] = [await api('accounts', { currency_code: 'CNY' }), await api('accounts', { currency_code: 'CNY' })];
+  await api(`${me}:protect`, {});
+  await onPhone(await signedIn(me, friend.replace('accounts', '/pay')), {}, async (phone) => {
+    await phone.fill({ Amount: '1' });
+    await phone.tap('Continue');
+    await phone.sees('Set a payment password first', phone.sheet);
+    assert.equal(await phone.sheet.getByLabel('Payment password').count(), 0);
+    await phone.tap('Set a password');
+    await phone.fill({ 'New password': '123456', 'Repeat it': '123456' });
+    await phone.tap('Set the password');
+    await phone.sees('too easy to guess');
+  });
+});
+
 test('Wallet security: signing out ends the session, and closing pays the balance to a card', async () => {
   const me = await customer('Lin');
   await onPhone(await signedIn(me, '/me'), {}, async (phone) => {
@@ -73,6 +88,7 @@ test('Wallet security: signing out ends the session, and closing pays the balanc
     await phone.tap('Close it for good');
     await phone.approve(/¥10,000\.00 To Salary \(0005\) From Balance Fee Free/);
     await phone.sees('This wallet is closed.');
+    assert.equal(await phone.control('Transfer').count(), 0);
     assert.match((await api(`${me}/closure`)).payout, /^repayments\//);
   });
 });

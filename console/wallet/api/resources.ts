@@ -3,7 +3,7 @@
 import type * as shared from '../../src/api/resources';
 import type { Money } from '../../src/api/resources';
 
-export type { Account, CardBill, Clock, Envelope, Incident, Money, Page, Posting, Schedule, ScoreChange } from '../../src/api/resources';
+export type { Account, CardBill, Clock, Envelope, Incident, Money, Page, Schedule, ScoreChange } from '../../src/api/resources';
 
 export interface Settings { sign_in_url: string | null; banks?: string[] }
 export interface Credential { name: string; account: string; label: string; create_time: string; expire_time?: string }
@@ -17,18 +17,20 @@ export interface Posted {
   resource?: string; repayment?: Repayment; credit_activity?: CreditActivity; credit_application?: CreditApplication;
   service_order?: ServiceOrder;
 }
+export interface Posting extends shared.Posting { repayment_kind?: string }
 export interface Notice { id: string; type: string; subject: string; time: string; data: { amount?: Money } }
 
 export interface Card extends shared.Card { is_others: boolean; autopay?: { day: number; part: string; amount?: Money; next_time: string } }
 export interface CardFee { fee: Money; free_quota: Money; free_left: Money }
-export interface Repayment extends shared.Repayment { payee?: string; pay_time?: string; value_date?: string }
+export interface Repayment extends shared.Repayment { payee?: string; from_card?: string; pay_time?: string; value_date?: string }
 export interface Customer { cards: Card[]; card_verification?: { card: string; last_four: string } }
 
 export interface CreditLine extends shared.CreditLine {
-  autopay: string; rates: { annual_interest_ppm: number; instalment_fees: { periods: number }[] };
+  autopay: string; autopay_card?: string; rates: { annual_interest_ppm: number; instalment_fees: { periods: number }[] };
 }
-export interface CreditBill extends shared.CreditBill { bill_date?: string; principal?: Money; interest?: Money; fees?: Money; past_due?: Money }
-export interface CreditActivity { name: string; kind: string; state: string; date: string; amount: Money; payee?: string; repayment?: string }
+export interface CreditBill extends shared.CreditBill { bill_date?: string }
+export interface CreditBillPart { kind: string; plan?: number; amount: Money }
+export interface CreditActivity extends shared.CreditActivity { name: string; kind: string; state: string; date: string; payee?: string; repayment?: string }
 export interface CreditQuote { price: Money; receipt?: { interest: Money; fees: Money }; schedule?: shared.Schedule; withdrawal_fee?: Money }
 export interface CreditPlan { name: string; schedule: shared.Schedule; unbilled_periods: shared.Period[] }
 export interface CreditApplication { name: string; product: string; state: string; reasons: string[]; limit?: Money }
@@ -39,7 +41,7 @@ export interface ServiceOrder extends shared.ServiceOrder {
   collection?: { in_progress: boolean };
 }
 
-export interface Summary { lines: { side: string; amount: Money }[]; credit?: { kind: string; amount: Money }[] }
+export interface Summary { lines: { side: string; amount: Money; repayment_kind?: string }[]; credit?: { kind: string; amount: Money }[] }
 export interface Limit { name: string; max: Money; left: Money }
 export interface StandingAuthorization { name: string; scope: string; payee?: string; payment_max?: Money; day_max?: Money; credit_line?: string }
 export interface Security {

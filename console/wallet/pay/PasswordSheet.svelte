@@ -1,6 +1,9 @@
 <script lang="ts">
   import { t } from '../../src/state/preferences.svelte';
+  import { query } from '../../src/state/query.svelte';
   import { money } from '../../src/text/money';
+  import type { Security } from '../api/resources';
+  import { session } from '../state/session.svelte';
   import Facts from '../ui/Facts.svelte';
   import Icon from '../ui/Icon.svelte';
   import Status from '../ui/Status.svelte';
@@ -10,6 +13,10 @@
   import { sheet } from './sheet.svelte';
 
   let { shown }: { shown: Confirmation } = $props();
+  const security = query<Security>(() => session.account && `${session.account}/security`);
+  // The API does not say whose account is frozen.
+  const isOwnFreeze = $derived(sheet.code === 'ACCOUNT_FROZEN' && security.data?.freezes.length);
+  const failure = $derived(isOwnFreeze ? t('This wallet is frozen. Contact customer support to unfreeze it.', '本钱包已冻结，如需解冻请联系客服。') : sheet.error);
   let dialog: HTMLDialogElement;
   $effect(() => dialog.showModal());
 
@@ -28,7 +35,14 @@
   {#if sheet.isResumed}<p class="note center">{t('You began this earlier.', '这是你之前发起的一笔交易。')}</p>{/if}
   {#if shown.amount}<p class="figure center">{money(shown.amount)}</p>{/if}
   <Facts facts={shown.facts} />
-  {#if sheet.stage === 'password'}
+  {#if sheet.stage === 'password' && !security.data && !security.problem}
+    <p class="outcome empty" aria-busy="true">{t('Loading…', '加载中…')}</p>
+  {:else if sheet.stage === 'password' && security.data?.password.is_set === false}
+    <div class="outcome stack" role="status">
+      <Status tone="warn" title={t('Set a payment password first', '请先设置支付密码')} />
+      <a class="button primary" href="#/password" onclick={() => sheet.close()}>{t('Set a password', '去设置')}</a>
+    </div>
+  {:else if sheet.stage === 'password'}
     <Keypad error={sheet.error} verb={shown.amount ? t('Confirm', '确认') : t('OK', '确定')} onsubmit={(password) => sheet.submit(password)} />
   {:else}
     <div class="outcome stack" role="status">
@@ -40,7 +54,7 @@
         <Status tone="warn" title={t('The result is not known yet', '暂未查到结果')} text={t('It may have gone through. Do not pay again.', '交易可能已成功，请勿重复支付。')} />
         <button class="primary" onclick={() => sheet.checkAgain()}>{t('Check again', '再次查询')}</button>
       {:else if sheet.stage === 'failed'}
-        <Status tone="bad" title={t('Not completed', '未完成')} text={sheet.error} />
+        <Status tone="bad" title={t('Not completed', '未完成')} text={failure} />
         <button onclick={() => sheet.close()}>{t('Back', '返回')}</button>
       {:else if sheet.posted}
         <Receipt posted={sheet.posted} />

@@ -47,8 +47,14 @@ export const quote = (line: string, operation: string, amount?: Money, periods =
 export const cardFee = (kind: 'repayment' | 'withdrawal', amount?: Money) =>
   get<CardFee>(withQuery(`${session.account}/card-fee`, { kind, amount_minor: amount?.amount.toString() }));
 
+/** Also reads what a Chinese keyboard types, and commas between thousands. Any other comma may be a decimal one, and is refused. */
+export function readAmount(typed: string): Money | undefined {
+  const plain = typed.replace(/[０-９．，]/g, (wide) => wide.normalize('NFKC')).replace('。', '.').trim();
+  return readMoney(/^[1-9]\d{0,2}(,\d{3})+(\.\d+)?$/.test(plain) ? plain.replaceAll(',', '') : plain, session.currency);
+}
+
 export function amountOf(typed: string): Money {
-  const amount = readMoney(typed, session.currency);
+  const amount = readAmount(typed);
   if (!amount) throw new Mistake(t(`“${typed}” is not a valid amount. Write it like 12.50.`, `“${typed}”不是有效金额，请按 12.50 的格式填写。`));
   return amount;
 }

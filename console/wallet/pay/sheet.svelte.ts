@@ -21,6 +21,8 @@ class Sheet {
   shown = $state.raw<Confirmation>();
   stage = $state<Stage>('password');
   error = $state('');
+  /** The API's code for that error. */
+  code = $state('');
   posted = $state.raw<Posted>();
   /** Whether it shows a payment from before a reload, or from another tab. */
   isResumed = $state(false);
@@ -111,7 +113,8 @@ class Sheet {
 
   #fail(error: unknown) {
     this.error = caught(error);
-    this.stage = error instanceof Problem && error.code === 'PASSWORD_WRONG' ? 'password' : 'failed';
+    this.code = error instanceof Problem ? error.code : '';
+    this.stage = this.code === 'PASSWORD_WRONG' ? 'password' : 'failed';
   }
 }
 

@@ -3,6 +3,7 @@
 import { Problem } from '../../src/api/http';
 import { t } from '../../src/state/preferences.svelte';
 import { ERRORS } from '../../src/text/chineseErrors';
+import { money } from '../../src/text/money';
 import { explain } from '../../src/text/problems';
 import { word } from './words';
 
@@ -32,8 +33,8 @@ const TEXTS: Record<string, [english: string, chinese: string]> = {
   VERIFICATION_CODE_WRONG: ['Wrong code. Attempts left: {left}.', '验证码错误，还可尝试 {left} 次。'],
   VERIFICATION_EXPIRED: ['The code has expired. Start again.', '验证码已失效，请重新添加。'],
   TOO_MANY_VERIFICATIONS: ['You have tried too many cards today.', '今日绑卡次数已达上限。'],
-  SCORE_NAME_NEEDED: ['Have your name verified by your provider first.', '请先完成实名认证。'],
-  SCORE_FACE_NEEDED: ['Complete your provider’s face check first.', '请先完成人脸核验。'],
+  SCORE_NAME_NEEDED: ['Your identity must be verified first. Contact customer support.', '须先完成实名认证，请联系客服。'],
+  SCORE_FACE_NEEDED: ['A face check is needed first. Contact customer support.', '须先完成人脸核验，请联系客服。'],
   SCORE_CARD_NEEDED: ['Add a card of your own first.', '请先添加本人的银行卡。'],
   GUARDIAN_CONSENT_NEEDED: ['At your age, customer support must open it with a guardian’s consent.', '须经监护人同意，请联系客服开通。'],
   SCORE_REFUSED: ['Your Pay Score does not qualify for this service.', '支付分评估未通过，暂不能使用该服务。'],
@@ -45,7 +46,11 @@ const TEXTS: Record<string, [english: string, chinese: string]> = {
 
 export function problemText(problem: Problem | Mistake): string {
   if (!(problem instanceof Problem)) return problem.message;
-  const { code, metadata, fields, isOpen } = problem;
+  const { code, metadata, fields, isOpen, currency } = problem;
+  if (code === 'LIMIT_EXCEEDED' && metadata.limit === 'user' && metadata.left && currency) {
+    const left = money({ amount: BigInt(metadata.left), currency });
+    return t(`Only ${left} is left of your daily limit.`, `超出你设置的每日限额，剩余 ${left}。`);
+  }
   const blockers = (metadata.blockers ?? '').split(/\W+/).map(word).join(t(', ', '、'));
   const own = TEXTS[code];
   if (own) return t(...own).replace('{left}', metadata.left ?? '').replace('{blockers}', blockers);

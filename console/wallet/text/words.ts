@@ -26,9 +26,11 @@ const WORDS: Record<string, [english: string, chinese: string]> = {
   other: ['Card', '银行卡'], funding: ['Debiting your card', '银行卡扣款中'], not_funded: ['Declined by the bank', '银行扣款失败'],
   under_way: ['With the bank', '银行处理中'], paying: ['Paying the payee', '正在付款'],
   full: ['The whole bill', '全额还款'], minimum: ['The minimum', '最低还款'], fixed: ['A fixed amount', '固定金额'], nothing: ['Reminder only', '仅提醒'],
+  off: ['Off', '未开启'],
   // Postings.
   charge: ['Payment', '付款'], envelope: ['Red envelope', '红包'], opening: ['Opening balance', '期初余额'], top_up: ['Top-up', '充值'],
-  closure: ['Wallet closed', '注销钱包'],
+  closure: ['Wallet closed', '注销钱包'], from_card: ['From card', '银行卡转入'], to_card: ['To card', '退回银行卡'],
+  from_credit: ['From credit', '信用账户转入'], credit_repayment: ['Credit repayment', '信用还款'],
   // Limits.
   own_day: ['Your own daily limit', '自设每日限额'], class_ever: ['Payments in total', '累计支付'], class_year: ['Payments this year', '本年支付'],
   top_up_ever: ['Top-ups in total', '累计充值'], top_up_year: ['Top-ups this year', '本年充值'], card_day: ['To cards today', '今日还款与提现'],

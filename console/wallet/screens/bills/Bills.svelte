@@ -13,6 +13,7 @@
   import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
   import PostingRow from './PostingRow.svelte';
+  import { isPassing } from './passing';
 
   const [PAGES_MAX, ROWS] = [3, 25];
   const clock = query<Clock>(() => 'clock');
@@ -33,6 +34,7 @@
   );
 
   const total = (all: { amount: Money }[]) => sum(all.map(({ amount }) => amount), session.currency);
+  const onCredit = ({ credit = [] }: Summary, wanted: string) => total(credit.filter(({ kind }) => kind === wanted));
   const short = (value: number) => value.toLocaleString('en-US', { notation: 'compact' });
 
   function turn(days: number) {
@@ -48,12 +50,15 @@
   {/snippet}
   <Loaded query={bill}>
     {#snippet children({ days, summary, postings })}
-      {const spent = $derived(days.map((day) => total(postings.rows.filter(({ side, post_time }) => side === 'debit' && date(post_time) === day))))}
-      {const onCredit = $derived(total((summary.credit ?? []).filter(({ kind }) => kind === 'purchase')))}
+      {const lines = $derived(summary.lines.filter((line) => !isPassing(line)))}
+      {const debits = $derived(postings.rows.filter((posting) => posting.side === 'debit' && !isPassing(posting)))}
+      {const spent = $derived(days.map((day) => total(debits.filter(({ post_time }) => date(post_time) === day))))}
+      {const bought = $derived(onCredit(summary, 'purchase'))}
+      {const refunded = $derived(onCredit(summary, 'refund'))}
       <div class="card stack">
         <div class="totals">
-          <p><small>{t('Out', '支出')}</small>{money(total(summary.lines.filter(({ side }) => side === 'debit')))}</p>
-          <p class="in"><small>{t('In', '收入')}</small>{money(total(summary.lines.filter(({ side }) => side === 'credit')))}</p>
+          <p><small>{t('Out', '支出')}</small>{money(total(lines.filter(({ side }) => side === 'debit')))}</p>
+          <p class="in"><small>{t('In', '收入')}</small>{money(total(lines.filter(({ side }) => side === 'credit')))}</p>
         </div>
         <Chart
           title={t('Spending by day', '每日支出')} shape="bars" height={130} format={short} series={[spent.map((amount) => Number(decimal(amount)))]}
@@ -61,11 +66,19 @@
         />
       </div>
       {#if postings.isCut}<p class="warning">{t('The chart and the list have only the latest 3,000 lines.', '图表和列表仅含最近 3,000 笔。')}</p>{/if}
-      {#if onCredit.amount}<div class="list"><Row icon="credit" title={t('Also spent on credit', '另有信用消费')} end={money(onCredit)} href="/credit" /></div>{/if}
+      {#if bought.amount || refunded.amount}
+        <div class="list">
+          <Row
+            icon="credit" title={t('Also spent on credit', '另有信用消费')} end={money({ ...bought, amount: bought.amount - refunded.amount })} href="/credit"
+            note={refunded.amount ? t(`After ${money(refunded)} of refunds`, `已扣除退款 ${money(refunded)}`) : undefined}
+          />
+        </div>
+      {/if}
       <div class="list">
         {#each postings.rows.slice(0, rows) as posting, index (index)}<PostingRow {posting} />{:else}<p class="empty">{t('Nothing in this month.', '本月暂无交易。')}</p>{/each}
       </div>
       {#if postings.rows.length > rows}<button onclick={() => (rows += ROWS)}>{t('Show more', '显示更多')}</button>{/if}
+      <p class="note">{t('Repayments from a card, and their fees, do not touch your balance. Find them in that card’s history, under Cards.', '用银行卡还款及其手续费不经过余额，请在“卡包”中查看该卡的交易记录。')}</p>
     {/snippet}
   </Loaded>
 </Screen>

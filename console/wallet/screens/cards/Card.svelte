@@ -50,8 +50,9 @@
       {#if history.data?.rows.length}
         <h2 class="heading">{t('History', '交易记录')}</h2>
         <div class="list">
-          {#each history.data.rows.slice(-SHOWN_MAX).reverse() as { name: repayment, kind, state, amount, pay_time } (repayment)}
-            <Row title={word(kind)} note="{pay_time ? `${date(pay_time)} · ` : ''}{word(state)}" end={money(amount)} href="/repayment/{idOf(repayment)}" />
+          {#each history.data.rows.slice(-SHOWN_MAX).reverse() as { name: repayment, kind, state, amount, fee, pay_time } (repayment)}
+            {const notes = $derived([pay_time && date(pay_time), word(state), fee.amount && t(`Fee ${money(fee)}`, `手续费 ${money(fee)}`)])}
+            <Row title={word(kind)} note={notes.filter(Boolean).join(' · ')} end={money(amount)} href="/repayment/{idOf(repayment)}" />
           {/each}
         </div>
       {/if}

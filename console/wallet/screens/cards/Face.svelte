@@ -1,14 +1,14 @@
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
   import type { Card } from '../../api/resources';
-  import { word } from '../../text/words';
+  import { cardName, word } from '../../text/words';
 
   let { card }: { card: Card } = $props();
 </script>
 
 <!-- The colour helps to tell cards apart. -->
 <div class={['', 'red', 'blue', 'bronze'][Number(card.last_four) % 4]}>
-  <p><b class="grow"><bdi>{card.label || card.bank}</bdi></b><i>{word(card.brand)}</i></p>
+  <p><b class="grow"><bdi>{card.label || cardName(card)}</bdi></b>{#if card.label}<i>{word(card.brand)}</i>{/if}</p>
   <p>
     <span class="grow number">**** **** {card.last_four}</span>
     {#if card.autopay}{t('Autopay', '自动还款')}{:else if card.is_others}{t('Someone else’s', '他人卡')}{/if}

@@ -1,12 +1,12 @@
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
-  import { money, readMoney } from '../../../src/text/money';
+  import { money } from '../../../src/text/money';
   import type { CreditLine } from '../../api/resources';
   import Plans from '../../pay/Plans.svelte';
   import Sources from '../../pay/Sources.svelte';
   import type { Fact } from '../../pay/confirmation';
-  import { type Source, amountOf, from, instalments, quote, sourceName, to } from '../../pay/facts';
+  import { type Source, amountOf, from, instalments, quote, readAmount, sourceName, to } from '../../pay/facts';
   import { sheet } from '../../pay/sheet.svelte';
   import { session } from '../../state/session.svelte';
   import { percent } from '../../text/words';
@@ -40,7 +40,7 @@
     {#snippet children(line)}
       <Form look="primary pinned" verb={t('Continue', '下一步')} run={() => borrow(line)}>
         <Amount bind:value={typed} note={t(`You can borrow up to ${money(line.available)}.`, `最多可借 ${money(line.available)}`)} />
-        <Plans {line} operation="draw" amount={readMoney(typed, session.currency)} bind:periods />
+        <Plans {line} operation="draw" amount={readAmount(typed)} bind:periods />
         <Sources bind:source={target} title={t('Pay out to', '收款方式')} />
       </Form>
     {/snippet}

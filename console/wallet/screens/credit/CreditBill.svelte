@@ -3,33 +3,39 @@
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
-  import type { CreditActivity, CreditBill, Money } from '../../api/resources';
+  import type { CreditActivity, CreditBill, CreditBillPart, Money } from '../../api/resources';
   import type { Fact } from '../../pay/confirmation';
   import { session } from '../../state/session.svelte';
   import { word } from '../../text/words';
   import Facts from '../../ui/Facts.svelte';
   import Loaded from '../../ui/Loaded.svelte';
+  import Row from '../../ui/Row.svelte';
   import Screen from '../../ui/Screen.svelte';
   import Activities from './Activities.svelte';
 
   let { id }: { id: string } = $props();
   const ROWS = 25;
   const [, product, number] = $derived(/^(.*?)\.?(\d*)$/.exec(id) ?? []);
-  const itemized = query<{ bill: CreditBill; activities: CreditActivity[] }>(() => `${session.account}/credit-lines/${product}/bills/${number}`);
+  const itemized = query<{ bill: CreditBill; parts: CreditBillPart[]; activities: CreditActivity[] }>(() => `${session.account}/credit-lines/${product}/bills/${number}`);
   let rows = $state(ROWS);
 
+  const PARTS: Record<string, string> = $derived({
+    purchases: t('Purchases', '消费'), cash: t('Cash borrowed', '借款'), revolving: t('Carried over', '上期结转'), instalment: t('Instalment', '分期本金'),
+    interest: t('Interest', '利息'), fee: t('Fees', '费用'), penalty: t('Penalties', '罚息和违约金'), past_due: t('Overdue from before', '往期逾期'),
+    principal: t('Principal', '本金'),
+  });
+
+  const partName = ({ kind, plan }: CreditBillPart) => (PARTS[kind] ?? word(kind)) + (plan ? t(`, plan ${plan}`, `（分期 ${plan}）`) : '');
+
   function factsOf(bill: CreditBill): Fact[] {
-    const parts: [string, Money | undefined][] = [
-      [t('Principal', '本金'), bill.principal], [t('Interest', '利息'), bill.interest], [t('Fees', '费用'), bill.fees],
-      [t('Overdue from before', '往期逾期'), bill.past_due], [t('Still to pay', '剩余应还'), bill.unpaid], [t('Minimum', '最低还款'), bill.unpaid_minimum],
-    ];
-    return [...parts.flatMap(([label, amount]): Fact[] => (amount?.amount ? [[label, money(amount)]] : [])), [t('Due on', '还款日'), bill.due_date]];
+    const unpaid: [string, Money][] = [[t('Still to pay', '剩余应还'), bill.unpaid], [t('Minimum', '最低还款'), bill.unpaid_minimum]];
+    return [...unpaid.flatMap(([label, amount]): Fact[] => (amount.amount ? [[label, money(amount)]] : [])), [t('Due on', '还款日'), bill.due_date]];
   }
 </script>
 
 <Screen title={t('Credit bill', '信用账单')} back="/line/{product}">
   <Loaded query={itemized}>
-    {#snippet children({ bill, activities })}
+    {#snippet children({ bill, parts, activities })}
       <div class="card stack">
         <div>
           <p class="note">{bill.bill_date} · {word(bill.state)}</p>
@@ -38,7 +44,13 @@
         </div>
         {#if bill.unpaid.amount}<a class="button primary" href="#/repay-line/{product}">{t('Repay', '立即还款')}</a>{/if}
       </div>
-      <Activities activities={activities.slice(0, rows)} />
+      <h2 class="heading">{t('In this bill', '账单构成')}</h2>
+      <div class="list">{#each parts as part, index (index)}<Row title={partName(part)} end={money(part.amount)} />{/each}</div>
+      {#if activities.length}
+        <h2 class="heading">{t('Activity in this cycle', '本期交易')}</h2>
+        <p class="note">{t('These are whole amounts. A plan is billed one instalment at a time.', '以下为交易全额，分期交易按期计入账单。')}</p>
+        <Activities activities={activities.slice(0, rows)} />
+      {/if}
       {#if activities.length > rows}<button onclick={() => (rows += ROWS)}>{t('Show more', '显示更多')}</button>{/if}
     {/snippet}
   </Loaded>

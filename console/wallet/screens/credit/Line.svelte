@@ -1,6 +1,6 @@
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
-  import { query } from '../../../src/state/query.svelte';
+  import { Query, query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
   import type { CreditActivity, CreditBill, CreditLine, Page } from '../../api/resources';
   import { sheet } from '../../pay/sheet.svelte';
@@ -12,10 +12,11 @@
   import Activities from './Activities.svelte';
   import Limit from './Limit.svelte';
   import PlanRow from './PlanRow.svelte';
+  import { withRepayable } from './repayment';
 
   let { id }: { id: string } = $props();
   const name = $derived(`${session.account}/credit-lines/${id}`);
-  const credit = query<CreditLine>(() => name);
+  const credit = new Query(() => name, withRepayable);
   const bills = query<Page<CreditBill>>(() => `${name}/bills?limit=12`);
   const activities = query<Page<CreditActivity>>(() => `${name}/activities?limit=15`);
 
@@ -38,9 +39,20 @@
       {#if line.past_due.amount}<p class="error">{t(`${money(line.past_due)} is overdue. Repay it to use your credit again.`, `已逾期 ${money(line.past_due)}，还清后可恢复使用。`)}</p>{/if}
       <div class="pair">
         {#if line.state === 'active'}<a class="button primary" href="#/borrow/{id}">{t('Borrow', '借款')}</a>{/if}
-        {#if line.owed.amount}<a class="button" href="#/repay-line/{id}">{t('Repay', '还款')}</a>{/if}
+        {#if line.repayable.amount}<a class="button" href="#/repay-line/{id}">{t('Repay', '还款')}</a>{/if}
       </div>
-      {#if line.owed.amount}<div class="list"><Row title={t('Repay everything', '全部结清')} end={money(line.owed)} href="/repay-line/{id}?all=1" /></div>{/if}
+      <div class="list">
+        {#if line.owed.amount}
+          <Row
+            title={t('Repay everything', '全部结清')} end={money(line.owed)} href="/repay-line/{id}?all=1"
+            note={line.repayable.amount ? undefined : t('Nothing is due now. This repays early.', '当前没有应还款项，可提前结清。')}
+          />
+        {/if}
+        <Row
+          title={t('Autopay', '自动还款')} href="/line-autopay/{id}"
+          note={line.autopay === 'off' ? word('off') : `${t('On', '已开启')} · ${word(line.autopay)} · ${line.autopay_card ? t('From card', '银行卡扣款') : t('From balance', '余额扣款')}`}
+        />
+      </div>
       <h2 class="heading">{t('Bills', '账单')}</h2>
       <div class="list">
         {#each bills.data?.data ?? [] as bill (bill.number)}

@@ -15,6 +15,7 @@
   const POLL_MS = 5000;
   const account = query<Account>(() => session.account, POLL_MS);
   const postings = query<Page<Posting>>(() => `${session.account}/postings?limit=3`, POLL_MS);
+  const isClosed = $derived(account.data?.state === 'closed');
   let name = $state('');
   void displayName(session.account).then((known) => (name = known));
 
@@ -45,11 +46,11 @@
     <p>{t('Balance', '余额')}</p>
     <p class="figure" aria-busy={!account.data}>{account.data ? money(account.data.available) : '…'}</p>
     {#if account.data?.held.amount}<p>{t(`${money(account.data.held)} more is on hold`, `另有 ${money(account.data.held)} 预授权冻结`)}</p>{/if}
-    <div class="shortcuts">{@render shortcuts(first)}</div>
+    {#if !isClosed}<div class="shortcuts">{@render shortcuts(first)}</div>{/if}
   </section>
-  <div class="card shortcuts">{@render shortcuts(second)}</div>
-  {#if account.data?.state === 'closed'}
-    <p class="warning">{t('This wallet is closed.', '钱包已注销。')}</p>
+  {#if !isClosed}<div class="card shortcuts">{@render shortcuts(second)}</div>{/if}
+  {#if isClosed}
+    <p class="card">{t('This wallet is closed.', '钱包已注销。')}</p>
   {:else if account.data?.freezes.length}
     <p class="warning">{t('Your wallet is frozen, and cannot pay. Contact customer support to unfreeze it.', '钱包已冻结，暂不能付款。如需解冻，请联系客服。')}</p>
   {/if}

@@ -1,22 +1,21 @@
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
-  import { query } from '../../../src/state/query.svelte';
+  import { Query } from '../../../src/state/query.svelte';
   import { money } from '../../../src/text/money';
   import { time } from '../../../src/text/time';
-  import type { Notice, Page } from '../../api/resources';
   import { session } from '../../state/session.svelte';
   import Loaded from '../../ui/Loaded.svelte';
   import Row from '../../ui/Row.svelte';
-  import { describeNotice } from './notices';
+  import { describeNotice, readEvents } from './notices';
 
   let { count }: { count: number } = $props();
   const POLL_MS = 15_000;
   // Most events are no notices.
-  const events = query<Page<Notice>>(() => `events?account=${session.account}&without_postings=true&limit=${60 + 4 * count}`, POLL_MS);
+  const events = new Query(() => session.account, (account) => readEvents(account, 60 + 4 * count), POLL_MS);
 </script>
 
 <Loaded query={events}>
-  {#snippet children({ data })}
+  {#snippet children(data)}
     <div class="list">
       {#each data.filter(describeNotice).slice(0, count) as notice (notice.id)}
         <Row {...describeNotice(notice)} note={[time(notice.time).slice(5, 16), notice.data.amount && money(notice.data.amount)].filter(Boolean).join(' · ')} />

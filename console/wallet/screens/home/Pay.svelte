@@ -2,16 +2,14 @@
 <script lang="ts">
   import { t } from '../../../src/state/preferences.svelte';
   import { query } from '../../../src/state/query.svelte';
-  import { readMoney } from '../../../src/text/money';
   import { describe } from '../../api/payees';
   import type { Payee } from '../../api/resources';
   import Plans from '../../pay/Plans.svelte';
   import Sources from '../../pay/Sources.svelte';
-  import { type Source, amountOf } from '../../pay/facts';
+  import { type Source, amountOf, readAmount } from '../../pay/facts';
   import { purchase } from '../../pay/purchase';
   import { sheet } from '../../pay/sheet.svelte';
   import { route } from '../../state/route.svelte';
-  import { session } from '../../state/session.svelte';
   import Amount from '../../ui/Amount.svelte';
   import Form from '../../ui/Form.svelte';
   import Loaded from '../../ui/Loaded.svelte';
@@ -39,7 +37,7 @@
       <Form look="primary pinned" verb={t('Continue', '下一步')} run={() => pay(owner)}>
         <Amount bind:value={typed} />
         <Sources bind:source hasCredit={isScanned} />
-        {#if source?.line}<Plans line={source.line} operation="pay" amount={readMoney(typed, session.currency)} bind:periods />{/if}
+        {#if source?.line}<Plans line={source.line} operation="pay" amount={readAmount(typed)} bind:periods />{/if}
       </Form>
     {/snippet}
   </Loaded>

@@ -1,8 +1,8 @@
 // The events that a customer is told about, and the screen of each.
 
-import { idOf } from '../../../src/api/http';
+import { get, idOf } from '../../../src/api/http';
 import { t } from '../../../src/state/preferences.svelte';
-import type { Notice } from '../../api/resources';
+import type { Notice, Page, Posting } from '../../api/resources';
 import type { IconName } from '../../ui/Icon.svelte';
 
 /** By the event's type. A route that ends in a slash takes the subject's id. */
@@ -22,6 +22,10 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'top_up.not_funded': ['A top-up failed', '充值失败', 'in', '/repayment/'],
   'withdrawal.done': ['Your withdrawal arrived', '提现到账', 'out', '/repayment/'],
   'withdrawal.refunded': ['A withdrawal came back', '提现已退回', 'out', '/repayment/'],
+  'payment.refunded': ['A payment by card failed', '银行卡付款失败', 'card', '/repayment/'],
+  'refund.received': ['A merchant refunded you', '收到商户退款', 'shop', '/bills'],
+  'card_refund.done': ['A refund reached your card', '退款已退回银行卡', 'card', '/repayment/'],
+  'credit_refund.done': ['A merchant refunded to your credit', '商户退款已退回信用账户', 'credit', '/credit'],
   'envelope.opened': ['You opened a red envelope', '领到一个红包', 'envelope', '/envelope/'],
   'envelope.emptied': ['Your envelope is empty', '红包已被领完', 'envelope', '/envelope/'],
   'envelope.expired': ['Your envelope expired', '红包过期退款', 'envelope', '/envelope/'],
@@ -38,6 +42,18 @@ const NOTICES: Record<string, [english: string, chinese: string, icon: IconName,
   'service_order.collection_failed': ['A Pay Score order is unpaid', '支付分订单扣款失败', 'score', '/order/'],
   'service_order.overdue': ['A Pay Score order is overdue', '支付分订单已逾期', 'score', '/order/'],
 };
+
+/** The latest events, newest first. A payer has no event of a charge's refund, so that is made from its posting. */
+export async function readEvents(account: string, limit: number): Promise<Notice[]> {
+  const [events, postings] = await Promise.all([
+    get<Page<Notice>>(`events?account=${account}&without_postings=true&limit=${limit}`),
+    get<Page<Posting>>(`${account}/postings?kind=refund&limit=${limit}`),
+  ]);
+  const refunds = postings.data.filter(({ side, counter_account }) => side === 'credit' && counter_account.startsWith('charges/')).map((posting) => ({
+    id: posting.transfer, type: 'refund.received', subject: posting.counter_account, time: posting.post_time, data: { amount: posting.amount },
+  }));
+  return [...events.data, ...refunds].sort((one, other) => Date.parse(other.time) - Date.parse(one.time));
+}
 
 /** Undefined for an event that is no notice. */
 export function describeNotice({ type, subject }: Notice) {

@@ -14,8 +14,11 @@
   const body = $state({ old_password: '', new_password: '' });
   let again = $state('');
 
+  const isTrivial = (password: string) => /^(\d)\1+$/.test(password) || ['01234567890', '09876543210'].some((run) => run.includes(password));
+
   // After a change, the next read finds that the session has ended.
   async function run() {
+    if (isTrivial(body.new_password)) throw new Mistake(t('That is too easy to guess. Avoid equal or consecutive digits.', '密码过于简单，请勿使用相同或连续的数字。'));
     if (again !== body.new_password) throw new Mistake(t('The two new passwords differ.', '两次输入的新密码不一致。'));
     await write(`${session.account}/password:set`, { ...body });
     replace('/me');
