@@ -289,19 +289,18 @@ fn start(
         let topology = topology.clone();
         let ports =
             Ports { admin: spec.admin.clone(), sockets: sockets.clone(), ..Ports::default() };
-        let (joins, hands_over, files) = (false, false, None);
-        let (id, listen) = (spec.id, None);
+        let id = spec.id;
         let (is_stopped, partition) = faults.of(id);
         let (partition, stopping) = (Some(partition), stopping.clone());
         let plan = node_process::Plan {
             topology,
             id,
-            listen,
+            listen: None,
             data,
             ports,
-            joins,
-            hands_over,
-            files,
+            joins: false,
+            hands_over: false,
+            files: None,
             partition,
             threads: std::num::NonZeroUsize::MIN,
         };
@@ -335,19 +334,17 @@ fn start(
     let faults: Option<Arc<dyn gateway::FaultInjector>> = Some(Arc::<Faults>::clone(faults));
     let thread = name("gateway").spawn(move || {
         let Some(listeners) = topology.gateways.first().cloned() else { return Ok(()) };
-        let (authentication, trace) = (Authentication::ThisMachine, Trace::default());
-        let files = None;
         let public_url = listeners.http.as_ref().map(|address| format!("http://{address}"));
         let plan = gateway_process::Plan {
             topology,
             listeners,
-            trace,
+            trace: Trace::default(),
             sockets,
-            authentication,
+            authentication: Authentication::ThisMachine,
             allowed_hosts: Some(allowed_hosts),
             web: gateway_process::Web::default(),
             public_url: public_url.unwrap_or_default(),
-            files,
+            files: None,
             faults,
             threads: std::num::NonZeroUsize::MIN,
         };

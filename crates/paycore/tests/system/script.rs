@@ -113,7 +113,8 @@ impl Script {
         let began = Instant::now();
         let answer = until(step.request, || {
             let checked = self.check(step, send(self.request(step)));
-            let waits = checked.is_err() && step.arrow == "~>" && began.elapsed() < PATIENCE / 4;
+            let is_early = began.elapsed().saturating_mul(4) < PATIENCE;
+            let waits = checked.is_err() && step.arrow == "~>" && is_early;
             (!waits).then_some(checked)
         })?;
         for name in step.names.split_whitespace() {

@@ -4339,7 +4339,7 @@ class Charge(TypedDict):
     checkout_url: NotRequired[str]
     """
     While it is unpaid: the page on which a customer pays it. It is a path alone, unless the gateway has a `public_url`.
-    Whoever has it can read the charge's `Checkout`. Empty on a gateway without a password secret.
+    Anyone who has it can read the charge's `Checkout`. Empty on a gateway without a password secret.
     """
     code_url: NotRequired[str]
     """While it is unpaid: the content of a QR code that the wallet can scan, `paycore:charges/chg_…`."""

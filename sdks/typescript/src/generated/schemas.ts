@@ -670,7 +670,7 @@ export interface Schemas {
     amount: Schemas["Balance"];
     /**
      * While it is unpaid: the page on which a customer pays it. It is a path alone, unless the gateway has a `public_url`.
-     *   Whoever has it can read the charge's `Checkout`. Empty on a gateway without a password secret.
+     *   Anyone who has it can read the charge's `Checkout`. Empty on a gateway without a password secret.
      */
     checkout_url?: string;
     /** While it is unpaid: the content of a QR code that the wallet can scan, `paycore:charges/chg_…`. */

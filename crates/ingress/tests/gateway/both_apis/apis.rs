@@ -428,11 +428,9 @@ async fn send(http: &mut Http, Single { target, key, body }: Single) -> Result<V
     // Only HTTP returns the created object.
     posted.as_object_mut().unwrap().retain(|_, field| field.get("name").is_none());
     let made = posted.get("resource").and_then(Value::as_str);
-    // A refund was released with 200.
-    assert_eq!(
-        answer.status,
-        if made.is_some() && !target.ends_with(":refund") { 201 } else { 200 }
-    );
+    // A refund was released with 200. Paying and settling name a charge that exists.
+    let is_ok = [":refund", ":pay", ":settle"].iter().any(|verb| target.ends_with(verb));
+    assert_eq!(answer.status, if made.is_some() && !is_ok { 201 } else { 200 });
     let location = made.map(|made| format!("/v1/{made}"));
     assert_eq!(answer.header("location"), location.as_deref());
     let replayed = (posted["replayed"] == true).then_some("true");

@@ -194,7 +194,7 @@ impl FakeNode {
                 Some(Told::Outcome(bytes.into()))
             }
             Question::Statement(asked) => statement(&ledger, &asked).map(Told::Statement),
-            Question::Dated(_) => None,
+            Question::Dated(_) | Question::Group(_) => None,
             Question::Statements(asked) => Some(Told::Statements(statements(&ledger, &asked))),
             Question::Clock(_) => Some(Told::Clock(wire::proto::cluster::ClockAnswer {
                 now_ms: ledger.now().0,
@@ -247,7 +247,6 @@ impl FakeNode {
                 ledger::lists::Slice::<()>::EMPTY,
             ))),
             Question::Unclaimed(_) => Some(Told::CutPage(CutPage::default())),
-            Question::Group(_) => None,
             Question::Transfers(_) => Some(Told::Transfers(Default::default())),
             Question::Status(_) => Some(Told::Status(ReplicaStatus {
                 node_id: self.id,
