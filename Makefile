@@ -1,5 +1,5 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint format clippy lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
+.PHONY: fix lint format clippy clippy-tests lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
 	full doc release dist packages image-context matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
@@ -28,9 +28,11 @@ format:
 	cargo fmt --all --check
 
 # Clippy runs twice: on the tests and the simulator, and on the binary as it ships, without failpoints.
-clippy:
-	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
+clippy: clippy-tests
 	cargo clippy -- -D warnings
+
+clippy-tests:
+	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
 
 lint-scripts:
 	.ci/lint-python
@@ -92,6 +94,7 @@ console sdks: planted
 
 # What is too long for CI. Run it before a release; it takes hours.
 full:
+	$(MAKE) clippy
 	PAYCORE_FULL=1 $(TEST)
 	PAYCORE_FULL=1 $(MAKE) ignored
 	PAYCORE_FULL=1 $(MAKE) seeds

@@ -58,7 +58,8 @@ pub(crate) struct Payers {
 }
 
 impl Payers {
-    pub(crate) fn start(cluster: &Cluster, accounts: &[String]) -> Self {
+    /// Each payer waits so long between its payments.
+    pub(crate) fn start(cluster: &Cluster, accounts: &[String], pause: Duration) -> Self {
         let mut payers =
             Self { acknowledged: Arc::default(), is_stopped: Arc::default(), threads: Vec::new() };
         for payer in 0..accounts.len() {
@@ -73,7 +74,7 @@ impl Payers {
                     if payment.try_at(&http).is_some() {
                         acknowledged.lock().unwrap().push((Timestamp::now(), payment));
                     }
-                    std::thread::sleep(Duration::from_millis(50));
+                    std::thread::sleep(pause);
                 }
             }));
         }

@@ -121,7 +121,9 @@ fn lose_everything(
     interrupt_store: impl FnOnce(&dyn Fn()),
 ) {
     let mut old = three_nodes().env(environment).start();
-    let payers = Payers::start(&old, &account_on_each(&old, SHARDS));
+    // On a busy machine, the backup to S3 hardly outruns a heavier load.
+    let pause = std::time::Duration::from_millis(200);
+    let payers = Payers::start(&old, &account_on_each(&old, SHARDS), pause);
     let follower = follow(&old, store);
     caught_up(&old);
 

@@ -6,7 +6,8 @@ use crate::support::payments::{Payers, Payment, account_on_each};
 #[test]
 fn one_disk_of_three_has_every_payment_or_the_report_covers_it() {
     let mut old = three_nodes().start();
-    let payers = Payers::start(&old, &account_on_each(&old, SHARDS));
+    let pause = std::time::Duration::from_millis(50);
+    let payers = Payers::start(&old, &account_on_each(&old, SHARDS), pause);
     old.load(3_000, "load");
     payers.wait_for(40);
     // The survivor leads one group and follows in the other, so its logs end at different points.
