@@ -27,7 +27,7 @@ pub(super) const BODY_BYTES_MAX: usize = 64 << 10;
 /// The most pairs in a query, as on derived routes.
 const PARAMETERS_MAX: usize = transcode::query::PAIRS_MAX;
 
-/// What the caller may do, and on whose behalf. A restricted credential is refused; see [`Call::open`].
+/// The caller's tenant and permissions. A restricted credential is refused; see [`Call::open`].
 pub(super) fn grant_of(request: &HttpRequest, api: &Api) -> Result<Grant, Problem> {
     let said = |name| request.headers().get(name).map(|said| said.as_bytes());
     with_origin(request, api.access.grant(said(AUTHORIZATION), said(TENANT))?)
