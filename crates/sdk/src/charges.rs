@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ledger::{AccountId, Amount, Currency, Time};
-use wire::convert::{ChargeId, Metadata, account_id, account_name, charge_id, charge_name};
+use ledger::{AccountId, Amount, Currency, Time, TransferId};
+use wire::convert::{
+    ChargeId, Metadata, account_id, account_name, charge_id, charge_name, transfer_id,
+};
 use wire::proto::v1;
 
 use crate::client::{Client, timed};
@@ -323,6 +325,8 @@ pub struct ChargeDetails {
     pub metadata: BTreeMap<String, String>,
     /// While it is unpaid: the page on which a customer pays it. A path alone, unless the gateway has a public URL.
     pub checkout_url: Option<String>,
+    /// The transfers that moved money into or out of it, oldest first, starting with the payment.
+    pub transfers: Vec<TransferId>,
 }
 
 impl ChargeDetails {
@@ -335,6 +339,11 @@ impl ChargeDetails {
             memo: charge.memo.clone(),
             metadata: charge.metadata.clone().into_iter().collect(),
             checkout_url: Some(charge.checkout_url.clone()).filter(|url| !url.is_empty()),
+            transfers: charge
+                .transfers
+                .iter()
+                .map(|name| transfer_id("transfers", name).ok())
+                .collect::<Option<_>>()?,
         })
     }
 }

@@ -444,6 +444,8 @@ pub(super) struct ChargeView {
     ttl_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     checkout_url: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    transfers: Vec<String>,
     #[serde(flatten)]
     annotation: AnnotationView,
     position: u64,
@@ -476,6 +478,7 @@ impl ChargeView {
             expire_time: time(charge.expires_at),
             ttl_ms: details.created_at.map(|at| charge.expires_at.0.saturating_sub(at.0)),
             checkout_url: details.checkout_url.clone(),
+            transfers: details.transfers.iter().map(ToString::to_string).collect(),
             annotation: AnnotationView::new(&details.memo, &details.metadata),
             position: charge.position.index,
             names: (context.name(charge.merchant), charge.payer.map(|payer| context.name(payer))),
@@ -504,6 +507,7 @@ impl Show for ChargeView {
         lines.extend(self.create_time.as_ref().map(|at| format!("created    {at}")));
         lines.extend(self.pay_time.as_ref().map(|at| format!("paid       {at}")));
         lines.extend(self.checkout_url.as_ref().map(|url| format!("checkout   {url}")));
+        lines.extend(self.transfers.iter().map(|transfer| format!("transfer   {transfer}")));
         lines.extend(self.annotation.lines());
         lines.join("\n")
     }

@@ -358,7 +358,7 @@ pub struct Present<'a> {
     /// Whether the operator sends the action for the order's tenant. Never below feature level 3.
     pub is_operator: bool,
     pub(crate) ledger: &'a Ledger,
-    pub(crate) position: u16,
+    pub(crate) transfer: TransferId,
     pub(crate) children: &'a [(Parent, &'a [u8])],
 }
 
@@ -370,10 +370,11 @@ impl<'a> Present<'a> {
     }
 
     /// The name of the request and of its journal. It has a meaning only for a caller's terms or action, a
-    /// deadline, [`Trigger::Received`] and [`Trigger::Undelivered`].
+    /// deadline, [`Trigger::Received`] and [`Trigger::Undelivered`]. For [`Trigger::Paid`] it is the payer's
+    /// transfer, which can be another shard's.
     #[must_use]
-    pub fn transfer(self) -> TransferId {
-        self.ledger.transfer_at(self.position)
+    pub const fn transfer(self) -> TransferId {
+        self.transfer
     }
 
     /// The value of a parent's newest child, if [`Product::reads`] named the parent for the caller's input.

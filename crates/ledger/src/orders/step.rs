@@ -193,6 +193,12 @@ impl Step {
         self.effects.iter().any(|effect| matches!(effect, Effect::AnswerLater))
     }
 
+    /// Whether the step posts a journal of its own with [`Effect::Post`].
+    #[must_use]
+    pub fn posts(&self) -> bool {
+        matches!(self.exclusive(), Some(Effect::Post(movement)) if movement.legs() > 0)
+    }
+
     /// The one effect that moves money or rejects the call.
     pub(crate) fn exclusive(&self) -> Option<&Effect> {
         self.effects.iter().find(|effect| effect.is_exclusive())

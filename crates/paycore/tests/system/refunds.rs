@@ -104,6 +104,21 @@ impl<'a> Shop<'a> {
             assert_eq!(seen, json!([charge, 900_000, "Tea"]));
             assert!(found["create_time"].is_string() && found["pay_time"].is_string(), "{found}");
         }
+        self.check_transfers(&charges[0], &refund["transfer"]);
+    }
+
+    /// The charge names its payment, its settlement and a refund, in that order.
+    fn check_transfers(&self, charge: &str, refund: &Value) {
+        let names = get(self.http, charge)["transfers"].as_array().unwrap().clone();
+        let last_leg = |name: &Value| {
+            let transfer = get(self.http, name.as_str().unwrap());
+            let leg = transfer["legs"].as_array().and_then(|legs| legs.last());
+            let leg = leg.unwrap_or_else(|| panic!("{transfer}"));
+            json!([leg["credit_account"], leg["amount"]["amount"]])
+        };
+        let legs: Vec<Value> = names.iter().map(last_leg).collect();
+        assert_eq!(legs[..2], [json!([charge, 10_000]), json!([self.account, NET])]);
+        assert!(names[2..].contains(refund), "{names:?}");
     }
 }
 

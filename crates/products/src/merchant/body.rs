@@ -1,13 +1,15 @@
 //! The stored state of a charge.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, Order, OrderId, Present, Rejection, Report, Step, Time, codec};
+use ledger::{
+    AccountId, Amount, Order, OrderId, Present, Rejection, Report, Step, Time, TransferId, codec,
+};
 
-use super::Payment;
 use super::deposit::Deposit;
 use super::funded::Funded;
 use super::refund::EventDetails;
 use super::terms::{PAY_MS, Terms, encode};
+use super::{Payment, TRANSFERS_MAX};
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
@@ -43,7 +45,7 @@ pub struct Body {
     rare: Appended<(String, Tail)>,
 }
 
-type Tail = Appended<(Funded, Versioned<Level2>)>;
+type Tail = Appended<(Funded, Versioned<Level2>, Appended<Vec<TransferId>>)>;
 
 /// The fields of a version-2 body.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -67,7 +69,8 @@ impl Body {
             fields.ttl_ms = ttl_ms;
         }
         let until = present.now.plus_ms(ttl_ms.unwrap_or(PAY_MS));
-        let rare = Appended((out_trade_no, Appended((Funded::default(), versioned))));
+        let rare =
+            Appended((out_trade_no, Appended((Funded::default(), versioned, Appended::default()))));
         Self { terms, until, paid: None, fee_taken: 0, partners: Vec::new(), rare }
     }
 
@@ -77,7 +80,11 @@ impl Body {
     /// When the order is not a charge.
     #[must_use]
     pub fn of(order: &Order) -> Self {
-        codec::get_hot(&order.body).expect("a charge's body was written here")
+        Self::read(&order.body)
+    }
+
+    pub(super) fn read(bytes: &[u8]) -> Self {
+        codec::get_hot(bytes).expect("a charge's body was written here")
     }
 
     /// The first three fields of an order's body. The ledger's indexes ask for them several times in each step.
@@ -88,7 +95,7 @@ impl Body {
     /// Reads it for a step, in the version of the level in force.
     pub(super) fn upgraded(order: &Order, present: Present<'_>) -> Self {
         let mut body = Self::of(order);
-        let Appended((_, Appended((_, versioned)))) = &mut body.rare;
+        let Appended((_, Appended((_, versioned, _)))) = &mut body.rare;
         versioned.upgrade(present.level());
         body
     }
@@ -142,29 +149,46 @@ impl Body {
         }
     }
 
+    /// The transfers that moved money into or out of it, oldest first, starting with the payment.
+    /// Empty if it is unpaid, or was paid below feature level 3.
+    #[must_use]
+    pub fn transfers(&self) -> &[TransferId] {
+        let Appended((_, Appended((_, _, Appended(transfers))))) = &self.rare;
+        transfers
+    }
+
+    /// Adds a transfer. A full list loses the oldest one after the payment.
+    pub(super) fn add_transfer(&mut self, transfer: TransferId) {
+        let Appended((_, Appended((_, _, Appended(transfers))))) = &mut self.rare;
+        if transfers.len() >= TRANSFERS_MAX {
+            transfers.remove(1);
+        }
+        transfers.push(transfer);
+    }
+
     /// Where refunds go: back to the source of the money.
     pub(super) fn refunded(&self, payer: AccountId) -> AccountId {
         self.lender().map_or(payer, OrderId::payee)
     }
 
     const fn level_2(&self) -> Option<&Level2> {
-        let Appended((_, Appended((_, versioned)))) = &self.rare;
+        let Appended((_, Appended((_, versioned, _)))) = &self.rare;
         versioned.get()
     }
 
     pub(super) const fn level_2_mut(&mut self) -> Option<&mut Level2> {
-        let Appended((_, Appended((_, versioned)))) = &mut self.rare;
+        let Appended((_, Appended((_, versioned, _)))) = &mut self.rare;
         versioned.get_mut()
     }
 
     pub(super) const fn funded_mut(&mut self) -> &mut Funded {
-        let Appended((_, Appended((funded, _)))) = &mut self.rare;
+        let Appended((_, Appended((funded, _, _)))) = &mut self.rare;
         funded
     }
 
     /// The funded refunds that the payer is owed, in minor units.
     pub(super) fn owed(&self) -> u64 {
-        let Appended((_, Appended((funded, _)))) = &self.rare;
+        let Appended((_, Appended((funded, _, _)))) = &self.rare;
         funded.owed()
     }
 

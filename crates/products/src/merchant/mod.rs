@@ -49,6 +49,10 @@ pub const RECEIVERS_MAX: usize = 50;
 /// How many different receivers may have a part of one payment: so many an order can remember.
 pub const PARTNERS_MAX: usize = 300;
 
+/// Maximum transfers that a charge names: room for the payment, every refund with its deposit, every sharing and the
+/// settlement. Only returned shares and unused deposits have no limit of their own.
+pub const TRANSFERS_MAX: usize = 200;
+
 /// A payment to a merchant, and what has become of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Payment {

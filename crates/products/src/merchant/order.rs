@@ -15,6 +15,7 @@
 //! A partner returns a share by a transfer to [`OrderId::return_payee`]. The charge keeps that money,
 //! or passes it on to the merchant if it is settled.
 
+use ledger::directory::LEVEL_3;
 use ledger::lists::Listing;
 use ledger::{
     AccountId, AccountKind, Amount, Clearing, Currency, Effect, Family, FreezeScope, Input, Links,
@@ -24,7 +25,7 @@ use ledger::{
 
 use super::body::{Body, State};
 use super::refund::{EventDetails, RefundRequest, refund};
-use super::terms::{Action, FullTerms, TTL_MS_MAX, Terms, is_trade_no};
+use super::terms::{Action, FullTerms, TTL_MS_MAX, Terms, encode, is_trade_no};
 use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded};
 use crate::appended::Appended;
 use crate::calendar::BusinessDate;
@@ -47,11 +48,11 @@ impl Product for Charges {
         trigger: Trigger<'_>,
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
-        match trigger {
+        let step = match trigger {
             Trigger::Made { terms, seed: _ } => make(order, terms, present),
             Trigger::Paid { payer, amount, purpose } => match purpose {
                 Purpose::Payment | Purpose::Financed { .. } => {
-                    pay(order, (payer, amount), purpose, present)
+                    return pay(order, (payer, amount), purpose, present);
                 }
                 Purpose::ShareReturn => take_back(order, (payer, amount), present),
                 Purpose::RefundFunding => funded::fund_refund(order, (payer, amount), present),
@@ -67,7 +68,9 @@ impl Product for Charges {
             | Trigger::Refused(_)
             | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
             Trigger::Due => go_on(order, present),
-        }
+        }?;
+        let moves_money = matches!(trigger, Trigger::Paid { .. }) || step.posts();
+        Ok(if moves_money { with_transfer(step, order, present) } else { step })
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
@@ -157,6 +160,16 @@ impl Product for Charges {
     }
 }
 
+/// Adds the step's transfer to the charge's list, if its payment started one.
+fn with_transfer(step: Step, order: &Order, present: Present<'_>) -> Step {
+    let mut body = Body::read(step.body.as_deref().unwrap_or(&order.body));
+    if body.transfers().is_empty() {
+        return step;
+    }
+    body.add_transfer(present.transfer());
+    Step { body: Some(encode(&body)), ..step }
+}
+
 /// The new charge that encoded terms describe, with the rates in force.
 fn read_terms(tenant: TenantId, terms: &[u8], present: Present<'_>) -> Result<Body, Rejection> {
     let (mut terms, Appended((out_trade_no, ttl_ms))): FullTerms =
@@ -207,7 +220,7 @@ fn pay(
     let today = BusinessDate::at(now);
     let mut fee = fee.of(amount.minor());
     if let Purpose::Financed { lender, fee: instalment_fee } = purpose {
-        if present.level() >= ledger::directory::LEVEL_3
+        if present.level() >= LEVEL_3
             && crate::person::is_same(order.tenant, payer, merchant, present)
         {
             return Err(Rejection::PurchaseFromSelf);
@@ -222,6 +235,9 @@ fn pay(
     body.paid = Some((payer, payment));
     if let Some(fields) = body.level_2_mut() {
         fields.paid_at = Some(now);
+    }
+    if present.level() >= LEVEL_3 {
+        body.add_transfer(present.transfer());
     }
     Ok(body.step(settlement(&payment)).report(event))
 }

@@ -10,7 +10,7 @@ use super::derive::{derived_charge, numbered_charge};
 use super::envelopes::money;
 use super::fields::Fields;
 use super::invalid;
-use super::names::{ChargeId, account_name, charge_name, key};
+use super::names::{ChargeId, account_name, charge_name, key, transfer_name};
 use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent, whole_ms};
 use crate::proto::v1;
@@ -253,6 +253,7 @@ pub fn charge(order: &Order, now: Time, position: v1::Position) -> v1::Charge {
         create_time: Some(timestamp(body.created_at())),
         fee_ppm: body.terms.fee.ppm(),
         pay_time: body.paid_at().map(timestamp),
+        transfers: body.transfers().iter().copied().map(transfer_name).collect(),
         ..v1::Charge::default()
     }
 }

@@ -90,7 +90,7 @@ impl Ledger {
         }
         assets::check_order(id, currency)?;
         let children = &self.read_children(id, Input::Terms(terms), fetched);
-        let present = Present { position, children, ..self.present() };
+        let present = Present { children, ..self.present_in(self.transfer_at(position)) };
         let terms = self.terms_in_force(id, terms);
         if let Some(order) = self.any_order(&id, fetched) {
             if order.tenant != tenant {
@@ -141,7 +141,8 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Result<Step, Rejection> {
         let children = &self.read_children(order.id, Input::Action(action), fetched);
-        let present = Present { position, children, is_operator, ..self.present() };
+        let present =
+            Present { children, is_operator, ..self.present_in(self.transfer_at(position)) };
         self.decide_in(present, order, Trigger::Asked(self.action_in_force(order.id, action)))
     }
 

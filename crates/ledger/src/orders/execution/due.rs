@@ -12,7 +12,7 @@ use crate::model::rejection::Rejection;
 use crate::orders::mailbox::{MESSAGES_MAX, Round};
 use crate::orders::movement::Movement;
 use crate::orders::order::{Order, RETRY_MS};
-use crate::orders::product::{Present, Trigger};
+use crate::orders::product::Trigger;
 use crate::orders::step::{Effect, Step};
 
 /// How long a due order waits for a shard that is behind.
@@ -75,7 +75,8 @@ impl Ledger {
     }
 
     fn run_due(&mut self, position: u16, order: &Order) -> Result<(), Rejection> {
-        let step = self.decide_in(Present { position, ..self.present() }, order, Trigger::Due)?;
+        let step =
+            self.decide_in(self.present_in(self.transfer_at(position)), order, Trigger::Due)?;
         let is_peer_behind = match step.exclusive() {
             Some(Effect::Post(movement)) => {
                 if movement.is_strict {

@@ -11,7 +11,7 @@ use crate::accounts::transfer::Draft;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::journal::{JournalKind, PostedLeg, Remote};
 use crate::model::amount::Amount;
-use crate::model::id::{AccountId, OrderId, TenantId};
+use crate::model::id::{AccountId, OrderId, TenantId, TransferId};
 use crate::model::order_kind::SubKind;
 use crate::model::rejection::Rejection;
 use crate::orders::order::Order;
@@ -93,6 +93,7 @@ impl Draft<'_> {
     /// Checks a financed payment, and appends its leg.
     pub(crate) fn finance(
         &mut self,
+        transfer: TransferId,
         line: &Order,
         payment: &FinancedPayment,
         legs: &mut Vec<PostedLeg>,
@@ -122,7 +123,7 @@ impl Draft<'_> {
             });
         } else if let Some(id) = OrderId::of_payee(payee) {
             let (order, step) =
-                ledger.paid((id, payee), (own, financing), (amount, currency), origin)?;
+                ledger.paid(transfer, (id, payee), (own, financing), (amount, currency), origin)?;
             legs.push(leg_to(self.book(Side::Credit, order.kind(), amount, currency)?, payee));
             financed.paid = Some((order, step));
         } else {

@@ -54,7 +54,8 @@ impl Ledger {
             let (payer, purpose) =
                 successor.map_or((payer, Purpose::Payment), |it| (it.payer, it.purpose));
             step.update(&mut order, self.now);
-            step = self.decide(&order, Trigger::Paid { payer, amount, purpose })?;
+            let trigger = Trigger::Paid { payer, amount, purpose };
+            step = self.decide_in(self.present_in(posted.transfer), &order, trigger)?;
             order.balance = amount.minor();
         }
         // Ids are predictable, so this one may be taken. Replacing that order would lose its money.

@@ -10,7 +10,7 @@ use crate::model::order_kind::OrderKind;
 use crate::model::rejection::Rejection;
 use crate::orders::mailbox::{MessageKind, OrderMessage, Round};
 use crate::orders::order::Order;
-use crate::orders::product::{Present, Trigger};
+use crate::orders::product::Trigger;
 use crate::orders::step::Effect;
 
 impl Ledger {
@@ -108,7 +108,7 @@ impl Ledger {
     ) -> Result<(), Rejection> {
         self.touch_record(message.to);
         let order = self.target(message, fetched).ok_or(Rejection::OrderNotFound)?;
-        let present = Present { position, ..self.present() };
+        let present = self.present_in(self.transfer_at(position));
         let step = self.decide_in(present, &order, message.trigger())?;
         if let Some(Effect::Post(movement)) = step.exclusive()
             && movement.is_strict

@@ -8,7 +8,7 @@ use crate::directory::LEVEL_2;
 use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
-use crate::model::id::{AccountId, OrderId};
+use crate::model::id::{AccountId, OrderId, TransferId};
 use crate::model::rejection::Rejection;
 use crate::orders::execution::Financing;
 use crate::orders::order::Order;
@@ -27,8 +27,9 @@ impl Ledger {
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
+        let transfer = self.transfer_at(position);
         let (order, step) =
-            self.paid((id, credit), (payer.id, None), (amount, currency), origin)?;
+            self.paid(transfer, (id, credit), (payer.id, None), (amount, currency), origin)?;
         let debit = self.debited(&payer, amount)?;
         self.approve_debit(&payer, Debit::new(credit, amount), approval)?;
 
@@ -47,6 +48,7 @@ impl Ledger {
     ) -> Result<(), Rejection> {
         let Payment { transfer, debit: payer, amount, currency, .. } = *payment;
         let (order, step) = self.paid(
+            transfer,
             (id, payment.credit),
             (payer, payment.financing),
             (amount, currency),
@@ -63,6 +65,7 @@ impl Ledger {
     /// What a payment makes of an order. The product's rejections, except a freeze, become "not payable".
     pub(super) fn paid(
         &self,
+        transfer: TransferId,
         (id, credit): (OrderId, AccountId),
         (payer, financing): (AccountId, Option<Financing>),
         (amount, currency): (Amount, Currency),
@@ -96,7 +99,8 @@ impl Ledger {
             Purpose::ShareReturn
         };
         let payer = financing.map_or(payer, Financing::borrower);
-        let step = self.decide(order, Trigger::Paid { payer, amount, purpose }).map_err(|why| {
+        let trigger = Trigger::Paid { payer, amount, purpose };
+        let step = self.decide_in(self.present_in(transfer), order, trigger).map_err(|why| {
             if why == Rejection::AccountFrozen { why } else { Rejection::OrderNotPayable }
         })?;
         Ok((Order { balance, ..order.clone() }, step))

@@ -12,7 +12,7 @@ use crate::cross_shard::dispatch::Dispatch;
 use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
-use crate::model::id::OrderId;
+use crate::model::id::{OrderId, TransferId};
 use crate::model::rejection::Rejection;
 use crate::orders::mailbox::{MessageKind, OrderMessage};
 use crate::orders::movement::{Clearing, Draw, Movement, Payout};
@@ -85,8 +85,9 @@ impl Ledger {
         if let Some(draw) = movement.draw {
             self.touch_account(draw.payer);
         }
-        let Routed { legs, credited, away, unclaimed, financed } = self.route(order, movement)?;
         let (kind, transfer) = (movement.journal_kind(), self.transfer_at(position));
+        let Routed { legs, credited, away, unclaimed, financed } =
+            self.route(transfer, order, movement)?;
         if let Some((Draw { payer, amount }, leg)) = movement.draw.zip(legs.first()) {
             let debit = Debit {
                 requested: movement.requested(amount),
@@ -141,7 +142,12 @@ impl Ledger {
         Ok(financed.dispatch)
     }
 
-    fn route(&self, order: &Order, movement: &Movement) -> Result<Routed, Rejection> {
+    fn route(
+        &self,
+        transfer: TransferId,
+        order: &Order,
+        movement: &Movement,
+    ) -> Result<Routed, Rejection> {
         let (control, currency, own) = (order.kind(), order.currency, order.id.payee());
         let remote = |account| Some(Remote { account, transfer: None });
         let mut draft = Draft { ledger: self, accounts: Vec::new() };
@@ -178,7 +184,7 @@ impl Ledger {
             routed.legs.push(PostedLeg { debit, credit, amount, remote: remote(counter) });
         }
         if let Some(payment) = &movement.financed {
-            routed.financed = draft.finance(order, payment, &mut routed.legs)?;
+            routed.financed = draft.finance(transfer, order, payment, &mut routed.legs)?;
         }
         Ok(routed)
     }

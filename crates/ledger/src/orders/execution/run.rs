@@ -4,7 +4,7 @@ use crate::cross_shard::dispatch::Dispatch;
 use crate::directory::LEVEL_2;
 use crate::ledger::Ledger;
 use crate::model::batch::Leg;
-use crate::model::id::OrderId;
+use crate::model::id::{OrderId, TransferId};
 use crate::model::outcome::Posted;
 use crate::model::rejection::Rejection;
 use crate::orders::mailbox::MessageKind;
@@ -18,12 +18,17 @@ impl Ledger {
     }
 
     pub(crate) fn present(&self) -> Present<'_> {
+        self.present_in(self.transfer_at(0))
+    }
+
+    /// What a product reads in a step that belongs to a transfer.
+    pub(super) fn present_in(&self, transfer: TransferId) -> Present<'_> {
         Present {
             now: self.now,
             directory: &self.directory,
             is_operator: false,
             ledger: self,
-            position: 0,
+            transfer,
             children: &[],
         }
     }

@@ -1,10 +1,10 @@
 //! Feature level 2: refund records, refund numbers, deposits, and a charge's times.
 
-use ledger::directory::LEVEL_2;
+use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::{ChildScan, Direction, EventPlace, Order};
 use products::EventKind;
 use products::merchant::{
-    DEPOSIT_MS, PAY_MS, Refund, RefundNumber, RefundRequest, TTL_MS_MAX, refunds_of,
+    DEPOSIT_MS, PAY_MS, Refund, RefundNumber, RefundRequest, TRANSFERS_MAX, TTL_MS_MAX, refunds_of,
 };
 
 use super::*;
@@ -12,9 +12,13 @@ use super::*;
 impl Run {
     /// A charge that was paid at level 1, on shards that are now at level 2.
     fn raised(bucket: u128) -> Self {
+        Self::raised_to(LEVEL_2, bucket)
+    }
+
+    fn raised_to(level: u32, bucket: u128) -> Self {
         let mut run = Self::new(bucket);
         for world in &mut run.cluster.shards {
-            world.ledger.start_at_level(LEVEL_2).unwrap();
+            world.ledger.start_at_level(level).unwrap();
         }
         run
     }
@@ -163,6 +167,33 @@ fn a_charge_has_its_times_and_expires_after_its_own_lifetime() {
         assert_eq!((body.created_at(), body.paid_at()), (created, paid_at));
         assert_eq!(paid_at.is_none(), is_late);
     }
+}
+
+#[test]
+fn a_charge_that_is_paid_at_level_3_names_its_transfers() {
+    for (level, bucket) in [(LEVEL_2, 0), (LEVEL_3, 0), (LEVEL_3, 1), (LEVEL_3, 2)] {
+        let mut run = Run::raised_to(level, bucket);
+        run.wish(Wish::Refund(1)).unwrap();
+        assert_eq!(Body::of(&run.order()).transfers(), [], "it was paid at level 1");
+
+        run.second_charge(DAY_MS).unwrap();
+        let paid = run.ask(transfer(PAYER, run.charge.payee(), PAID));
+        run.wish(Wish::Refund(PAID + 1)).unwrap_err();
+        let moved = [paid, run.wish(Wish::Refund(1)), run.wish(Wish::Settle)];
+        let names = moved.map(|outcome| outcome.unwrap().transfer);
+        let expected: &[_] = if level == LEVEL_3 { &names } else { &[] };
+        assert_eq!(Body::of(&run.order()).transfers(), expected);
+    }
+}
+
+#[test]
+fn a_full_list_of_transfers_keeps_the_payment_and_the_newest() {
+    let mut run = Run::raised_to(LEVEL_3, 3);
+    run.second_charge(DAY_MS).unwrap();
+    let paid = run.ask(transfer(PAYER, run.charge.payee(), PAID)).unwrap().transfer;
+    let deposits = (0..TRANSFERS_MAX).map(|_| run.wish(Wish::Deposit(1)).unwrap().transfer);
+    let expected: Vec<_> = std::iter::once(paid).chain(deposits.skip(1)).collect();
+    assert_eq!(Body::of(&run.order()).transfers(), expected);
 }
 
 proptest! {
