@@ -101,6 +101,7 @@ full:
 	$(MAKE) doc
 	$(MAKE) release
 	$(MAKE) dist
+	PAYCORE_TEST_PACKAGE=$$(ls -t $(CURDIR)/target/packages/*.deb | head -n 1) $(MAKE) ignored TESTS=from_the_debian_package
 	$(MAKE) packages VERIFY=1
 	$(MAKE) image-context
 	$(MAKE) sim SEEDS=1000

@@ -4,9 +4,9 @@ use std::fs;
 use std::net::TcpListener;
 
 use super::examples::{STRICT_CURL, checked};
-use super::page::Page;
+use super::page::{Page, root};
 use super::shell;
-use crate::support::free;
+use crate::support::{BINARY, free};
 
 const PAGE: &str = "docs/tutorial.md";
 
@@ -78,10 +78,29 @@ fn a_tenant_pays_over_tls_within_six_commands() {
     type_in(&typed, base, &format!("endpoint=https://127.0.0.1:{base}"));
 }
 
+/// Shell lines that install the Debian package under the home folder, and leave no other `paycore` on the path.
+/// The package is `PAYCORE_TEST_PACKAGE`, or else is made from the binary under test.
+fn install_package() -> String {
+    let package = std::env::var("PAYCORE_TEST_PACKAGE").unwrap_or_else(|_| {
+        let script = root().join("deploy/package").display().to_string();
+        format!(
+            "$(DPKG_DEB_COMPRESSOR_TYPE=none '{script}' '{BINARY}' ~/out >&2 && ls ~/out/*.deb)"
+        )
+    });
+    // The new root has no other packages, so the dependencies cannot be checked there.
+    format!(
+        r#"mkdir -p ~/root/etc ~/root/var/lib/dpkg
+        dpkg --root="$HOME/root" --force-depends,script-chrootless,not-root --install "{package}"
+        PATH=$HOME/root/usr/bin:${{PATH#*:}}
+        test "$(command -v paycore)" = "$HOME/root/usr/bin/paycore""#
+    )
+}
+
 #[test]
-#[ignore = "needs curl, and Python with standardwebhooks and cryptography; run by `make ignored`"]
-fn the_whole_tutorial_runs() {
+#[ignore = "needs dpkg-dev, curl, and Python with standardwebhooks and cryptography; run by `make ignored`"]
+fn the_whole_tutorial_runs_from_the_debian_package() {
     let python = std::env::var("PAYCORE_TEST_PYTHON").expect("PAYCORE_TEST_PYTHON is set");
-    let before = format!("{STRICT_CURL}\npython3() {{ exec '{python}' \"$@\"; }}");
+    let before =
+        format!("{}\n{STRICT_CURL}\npython3() {{ exec '{python}' \"$@\"; }}", install_package());
     type_in(&lines(|_| true), base_port(9_400), &before);
 }
