@@ -35,6 +35,7 @@ def minutes(seconds):
         result.append({
             "stolen": stolen / ticks,
             "speed": 1 / mean(second["slowness"] for second in some),
+            "speed_min": 1 / max(mean(second["slowness"] for second in some[at:at + 10]) for at in range(0, 60, 10)),
             "per_s": mean(second["per_s"] for second in some),
             "p99_ms": median(second["p99_ms"] for second in some),
             "p99_ms_max": max(second["p99_ms"] for second in some),
@@ -66,10 +67,11 @@ def checks(each, summary):
 def markdown(each, judged):
     """Both as tables."""
     lines = ["| minute | transfers/s | p99 of a second in ms, median | worst | memory in MB | disk in bytes a transfer | CPU taken by the host "
-             "| speed of the cores |",
-             "| ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |"]
+             "| speed of memory | in its slowest 10 s |",
+             "| ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |"]
     lines += [f"| {number} | {minute['per_s']:,.0f} | {minute['p99_ms']:,.0f} | {minute['p99_ms_max']:,.0f} "
-              f"| {minute['rss_bytes'] / 1e6:,.0f} | {minute['disk_per_transfer']:,.0f} | {minute['stolen']:.1%} | {minute['speed']:.0%} |"
+              f"| {minute['rss_bytes'] / 1e6:,.0f} | {minute['disk_per_transfer']:,.0f} | {minute['stolen']:.1%} | {minute['speed']:.0%} "
+              f"| {minute['speed_min']:.0%} |"
               for number, minute in enumerate(each, 1)]
     lines += ["", "| what must hold | seen | |", "| --- | ---: | --- |"]
     lines += [f"| {claim} | {seen} | {'holds' if holds else '**missed**'} |" for claim, seen, holds in judged]
