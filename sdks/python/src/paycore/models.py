@@ -4373,6 +4373,12 @@ class Charge(TypedDict):
     """The total that profit-sharing receivers hold."""
     state: ChargeState
     """The current state."""
+    transfers: NotRequired[list[str]]
+    """
+    The transfers that moved money into or out of it, oldest first: `transfers/tr_…`. The first is the payment; profit
+    shares, refunds and the settlement follow. Beyond 200, the oldest after the payment are left out. Empty if it is
+    unpaid, or was paid below feature level 3.
+    """
     ttl_ms: NotRequired[int]
     """The time from its creation to `expire_time`."""
 

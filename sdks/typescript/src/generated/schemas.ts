@@ -707,6 +707,12 @@ export interface Schemas {
     shared: Schemas["Balance"];
     /** The current state. */
     state: Schemas["ChargeState"];
+    /**
+     * The transfers that moved money into or out of it, oldest first: `transfers/tr_…`. The first is the payment; profit
+     *   shares, refunds and the settlement follow. Beyond 200, the oldest after the payment are left out. Empty if it is
+     *   unpaid, or was paid below feature level 3.
+     */
+    transfers?: string[];
     /** The time from its creation to `expire_time`. */
     ttl_ms?: bigint;
   };
