@@ -167,7 +167,7 @@ fn machine(unit: &str, number: u64) -> Host {
     let variable = echoed.map(|words| words[0].as_str()).or(written);
     let (name, setting) = variable.or(value("Environment=")).unwrap().split_once('=').unwrap();
     let start = value("ExecStart=/usr/bin/paycore ").unwrap().replace(&format!("${name}"), setting);
-    let start = start.replace("$GATEWAY_FLAGS", "--public-url https://pay.example.com");
+    let start = start.replace("$GATEWAY_FLAGS", "--threads 1");
 
     // Only the names count: the site has its own files, with certificates for loopback.
     let files = INIT.keys().filter_map(|file| file.strip_prefix(&folder));
