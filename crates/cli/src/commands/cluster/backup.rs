@@ -26,6 +26,9 @@ use app::output::{Paint, Show};
 /// How often a backup is begun before it is given up.
 const ATTEMPTS_MAX: u32 = 5;
 
+/// So many attempts that find no leader do not count. They are cheap, and a busy cluster can need several elections.
+const LEADER_WAITS_MAX: u32 = 15;
+
 /// Between two attempts: a new leader is there within two seconds.
 const PAUSE: Duration = Duration::from_secs(2);
 
@@ -59,18 +62,22 @@ impl Operator {
     pub(super) async fn backup(&self, dir: &Path, cluster: &str) -> Result<(), Failure> {
         app::private_files::restrict_new();
         let began = Instant::now();
-        let mut attempt = 1_u32;
+        let (mut attempt, mut leader_waits) = (1_u32, 0_u32);
         let manifest = loop {
             backup::begin(dir)?;
             let made = tokio::time::timeout(self.left(), self.try_backup(dir, cluster)).await;
-            match made.unwrap_or_else(|_late| Err(too_late())) {
+            let failure = match made.unwrap_or_else(|_late| Err(too_late())) {
                 Ok(manifest) => break manifest,
-                Err(failure) if is_passing(&failure) && attempt < ATTEMPTS_MAX => {
-                    self.screen.say(format_args!("{failure}; restarting the backup"));
-                }
-                Err(failure) => return Err(failure),
+                Err(failure) => failure,
+            };
+            if failure.code() == Some("NO_LEADER") && leader_waits < LEADER_WAITS_MAX {
+                leader_waits = leader_waits.saturating_add(1);
+            } else if is_passing(&failure) && attempt < ATTEMPTS_MAX {
+                attempt = attempt.saturating_add(1);
+            } else {
+                return Err(failure);
             }
-            attempt = attempt.saturating_add(1);
+            self.screen.say(format_args!("{failure}; restarting the backup"));
             tokio::time::sleep(PAUSE).await;
         };
         self.screen.show(&Made {
