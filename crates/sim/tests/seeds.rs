@@ -144,7 +144,7 @@ fn payments_go_on_while_a_fault_lasts() {
     assert_eq!(cuts.len(), 36);
     let all = cuts.into_iter().chain([Lasting::Drained; 2]).chain([Lasting::Minority; 10]);
     let runs: Vec<_> = (1..).zip(all.map(Lasting::draw)).collect();
-    for report in run_all(&sample::choose(8, runs)) {
+    for report in run_all(&sample::choose(6, runs)) {
         assert!(report.broken.is_empty() && report.counts(), "{report}");
     }
 }

@@ -84,7 +84,8 @@ fn a_rush_for_envelopes_outlives_its_leader() {
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");
     let dir = out.to_str().unwrap();
-    let load = ["bench", "envelope-rush", "--spawn", "3", "--shards", "2", "--duration", "8s"];
+    let duration = sample::size("5s", "8s");
+    let load = ["bench", "envelope-rush", "--spawn", "3", "--shards", "2", "--duration", duration];
     // So few shares that most come too late however slow the machine is.
     let rush = ["--shares", "2", "--claims", "5", "--views", "2", "--accounts", "400"];
     let rest = ["--connections", "8", "--chaos", "leader-kill@2s", "--out", dir, "-o", "json"];

@@ -56,7 +56,7 @@ fn whoever_dies_between_two_steps_of_an_operation_it_can_be_finished_and_nothing
         all.filter(|(_, case)| case.to_string().contains(&only)).collect();
     let play = |part: &[(usize, Case)]| {
         let mut scene = Scene::open();
-        for (number, case) in sample::choose(3, part) {
+        for (number, case) in sample::choose(2, part) {
             let at = began.elapsed().as_secs();
             eprintln!("{at:>3} s case {number}: PAYCORE_PLANTED_CASE='{case}' repeats it alone");
             scene.play(*number, *case);

@@ -159,7 +159,7 @@ fn checkpoints(cluster: &Cluster) -> u64 {
 #[test]
 #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting() {
-    let rounds = number("PAYCORE_POWER_CUTS").unwrap_or(10);
+    let rounds = number("PAYCORE_POWER_CUTS").unwrap_or(sample::size(4, 10));
     // What each round's load makes stays.
     let (_dir, disk) = disk(700 + 10 * rounds);
     let mut dice = Dice::seeded();
@@ -214,7 +214,7 @@ fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting(
 /// All nodes die under load, and again at any moment of their start. `PAYCORE_START_KILLS=200` has them do so as often.
 #[test]
 fn a_kill_at_any_moment_of_a_start_does_no_harm() {
-    let rounds = number("PAYCORE_START_KILLS").unwrap_or(10);
+    let rounds = number("PAYCORE_START_KILLS").unwrap_or(sample::size(4, 10));
     let mut dice = Dice::seeded();
     let mut cluster = Cluster::builder().nodes(3).config(OFTEN).start();
     cluster.load(3_000, "first");
