@@ -1,6 +1,6 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
 .PHONY: fix lint format clippy clippy-tests lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
-	full doc release dist packages image-context matrix-short next-level released upgrade membership instructions deny jepsen bench
+	full doc release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
 TEST = cargo test --workspace
@@ -103,7 +103,6 @@ full:
 	$(MAKE) dist
 	PAYCORE_TEST_PACKAGE=$$(ls -t $(CURDIR)/target/packages/*.deb | head -n 1) $(MAKE) ignored TESTS=from_the_debian_package
 	$(MAKE) packages VERIFY=1
-	$(MAKE) image-context
 	$(MAKE) sim SEEDS=1000
 	$(MAKE) matrix-short
 	$(MAKE) upgrade
@@ -118,23 +117,18 @@ release:
 	cargo build --release --workspace --bin paycore --bin jepsen
 
 # A stripped binary as an archive and as a Debian package, in target/packages.
+# It is built from a copy of exactly the files that the Docker image's build gets, which tests that list without Docker.
 dist:
-	cargo build --profile dist --locked --package paycore
+	rm -rf target/image
+	mkdir -p target
+	deploy/build-context target/image
+	cd target/image && cargo build --profile dist --locked --package paycore --target-dir ..
 	deploy/package target/dist/paycore target/packages
 
 # Every crate that can be published, as a .crate file. VERIFY=1 also builds each from its file.
 packages:
-	cargo package --workspace --exclude client --exclude sim --exclude jepsen-tests --exclude micro \
+	CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false cargo package --workspace --exclude client --exclude sim --exclude jepsen-tests --exclude micro \
 		--allow-dirty $(if $(VERIFY),,--no-verify)
-
-# Builds the binary from exactly the files that the Docker image's build gets. Needs no Docker.
-# The image uses PROFILE=dist; PROFILE=dev reads the same files and is much quicker.
-PROFILE ?= dist
-image-context:
-	rm -rf target/image/source
-	mkdir -p target/image
-	deploy/build-context target/image/source
-	cd target/image/source && cargo run --profile $(PROFILE) --locked --package paycore --target-dir ../build -- --version
 
 # Every jepsen workload under every family of faults: ten seconds each, or a minute each.
 matrix-short: planted release

@@ -1,6 +1,6 @@
 //! What it takes to build paycore elsewhere: in the image, and on other systems than Linux.
 //!
-//! These checks compile nothing. `make image-context` does the real build.
+//! These checks compile nothing. `make dist` does the real build.
 
 use std::fs;
 use std::path::{Path, PathBuf};
