@@ -137,8 +137,9 @@ matrix-short: planted release
 jepsen: planted release
 	target/release/jepsen matrix --planted target/planted/paycore --out runs/jepsen
 
+# As in `planted`, naming tests shares the dependencies of the test build.
 next-level:
-	$(NEXT_LEVEL) cargo build --workspace --bin paycore
+	$(NEXT_LEVEL) cargo build --workspace --bin paycore --test ledger --test products
 	mkdir -p target/next-level
 	cp target/debug/paycore target/next-level/
 
