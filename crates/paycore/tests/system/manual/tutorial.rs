@@ -2,6 +2,8 @@
 
 use std::fs;
 use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use super::examples::{STRICT_CURL, checked};
 use super::page::{Page, root};
@@ -78,15 +80,22 @@ fn a_tenant_pays_over_tls_within_six_commands() {
     type_in(&typed, base, &format!("endpoint=https://127.0.0.1:{base}"));
 }
 
-/// Shell lines that install the Debian package under the home folder, and leave no other `paycore` on the path.
-/// The package is `PAYCORE_TEST_PACKAGE`, or else is made from the binary under test.
-fn install_package() -> String {
-    let package = std::env::var("PAYCORE_TEST_PACKAGE").unwrap_or_else(|_| {
-        let script = root().join("deploy/package").display().to_string();
-        format!(
-            "$(DPKG_DEB_COMPRESSOR_TYPE=none '{script}' '{BINARY}' ~/out >&2 && ls ~/out/*.deb)"
-        )
-    });
+/// `PAYCORE_TEST_PACKAGE`, or else a Debian package of the binary under test, made in `out`.
+fn package(out: &Path) -> PathBuf {
+    if let Some(package) = std::env::var_os("PAYCORE_TEST_PACKAGE") {
+        return package.into();
+    }
+    let mut pack = Command::new(root().join("deploy/package"));
+    let packed =
+        pack.env("DPKG_DEB_COMPRESSOR_TYPE", "none").arg(BINARY).arg(out).output().unwrap();
+    assert!(packed.status.success(), "{}", String::from_utf8_lossy(&packed.stderr));
+    let mut files = fs::read_dir(out).unwrap().map(|file| file.unwrap().path());
+    files.find(|file| file.extension().is_some_and(|it| it == "deb")).unwrap()
+}
+
+/// Shell lines that install a Debian package under the home folder, and leave no other `paycore` on the path.
+fn install(package: &Path) -> String {
+    let package = package.display();
     // The new root has no other packages, so the dependencies cannot be checked there.
     format!(
         r#"mkdir -p ~/root/etc ~/root/var/lib/dpkg
@@ -100,7 +109,8 @@ fn install_package() -> String {
 #[ignore = "needs dpkg-dev, curl, and Python with standardwebhooks and cryptography; run by `make ignored`"]
 fn the_whole_tutorial_runs_from_the_debian_package() {
     let python = std::env::var("PAYCORE_TEST_PYTHON").expect("PAYCORE_TEST_PYTHON is set");
-    let before =
-        format!("{}\n{STRICT_CURL}\npython3() {{ exec '{python}' \"$@\"; }}", install_package());
+    let out = tempfile::tempdir().unwrap();
+    let installed = install(&package(out.path()));
+    let before = format!("{installed}\n{STRICT_CURL}\npython3() {{ exec '{python}' \"$@\"; }}");
     type_in(&lines(|_| true), base_port(9_400), &before);
 }
