@@ -338,6 +338,7 @@ impl Shared {
         finished?;
         let has_bank = wanted.has_bank();
         if has_bank {
+            cluster.heal_bank()?;
             self.until_repaid().await?;
         }
         let Ok(read) = tokio::time::timeout(HEALED_MAX, self.read_end()).await else {

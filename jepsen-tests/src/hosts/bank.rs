@@ -25,7 +25,10 @@ const WINDOW_S: u32 = 20;
 
 /// Of a hundred requests or payments, how many go wrong in which way. It never declines what it then pays all the same: of that
 /// the payer has his money back, and whoever reconciles the books sees to the rest.
-const MANNERS: &[(&str, u8)] = &[("--drop", 8), ("--slow", 5), ("--later", 20), ("--decline", 10)];
+const MANNERS: &[(&str, u8)] = &[("--slow", 5), ("--later", 20), ("--decline", 10)];
+
+/// The argument that makes the bank drop 8 of a hundred requests, until it is healed.
+pub(super) const DROPS: &str = "--drop=8";
 
 /// A payment that the bank has made, by its own list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,7 +71,7 @@ pub(super) fn introduced(dir: &Path, address: &str) -> anyhow::Result<String> {
 pub(super) fn arguments(dir: &Path, address: &str, seed: u64) -> Vec<String> {
     let (secret, data) = (text(&dir.join(SECRET)), text(&dir.join(DATA)));
     let mut words =
-        ["bank-sim", "--files-at-once", "--listen", address].map(str::to_owned).to_vec();
+        ["bank-sim", "--files-at-once", DROPS, "--listen", address].map(str::to_owned).to_vec();
     words.extend(["--secret".to_owned(), secret, "--data".to_owned(), data]);
     let manners = MANNERS.iter().map(|(flag, percent)| (*flag, u64::from(*percent)));
     for (flag, value) in manners.chain([("--seed", seed)]) {

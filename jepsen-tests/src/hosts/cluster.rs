@@ -378,6 +378,12 @@ impl Cluster {
         Ok(changed)
     }
 
+    /// Makes the bank answer every request. A payment is asked about only six times in five minutes, and a bank that went on
+    /// dropping requests could miss them all.
+    pub(crate) fn heal_bank(&self) -> anyhow::Result<()> {
+        self.process(Role::Bank, |process| process.restart_without(bank::DROPS))?.map(drop)
+    }
+
     /// The nodes' own disks.
     ///
     /// # Errors

@@ -59,6 +59,13 @@ impl Process {
         Ok(pid)
     }
 
+    /// Kills it, and starts it again without an argument.
+    pub(crate) fn restart_without(&mut self, argument: &str) -> anyhow::Result<u32> {
+        self.kill()?;
+        self.words.retain(|word| word != argument);
+        self.start()
+    }
+
     /// Its id while it runs.
     pub(crate) fn pid(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
