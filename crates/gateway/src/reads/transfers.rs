@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use futures::future::{try_join, try_join_all};
 use ledger::{
-    AccountId, Annotated, Annotation, BookedJournal, ChildScan, OrderId, Parent, Rejection,
-    TenantId, TransferId, codec,
+    AccountId, AccountKind, Annotated, Annotation, BookedJournal, ChildScan, OrderId, Parent,
+    Rejection, TenantId, TransferId, codec,
 };
 use runtime::Instant;
 use tonic::Status;
@@ -56,10 +56,22 @@ impl TransferReader<'_> {
         };
         let mut details = view.to_proto(&annotation).map_err(refused)?;
         if let Some(order) = self.order_of(&view.journal).await? {
-            details.order_resource =
-                self.reads.order_resource(self.tenant, order, (false, self.deadline)).await?;
+            details.order_resource = self.order_resource(order, &view).await?;
         }
         Ok(details)
+    }
+
+    /// The name of the order that made a transfer, if the legs do not show it.
+    async fn order_resource(self, order: OrderId, view: &TransferView) -> Result<String, Status> {
+        let how = (false, self.deadline);
+        if order.kind() != Some(AccountKind::Charge) {
+            return self.reads.order_resource(self.tenant, order, how).await;
+        }
+        let is_shown = view.legs.iter().any(|leg| [leg.payer, leg.payee].contains(&order.payee()));
+        if is_shown || self.reads.own_order(self.tenant, order, how).await?.is_none() {
+            return Ok(String::new());
+        }
+        Ok(convert::charge_name(order.into()))
     }
 
     /// A transfer that is no longer on its way, and the order that made it.

@@ -123,6 +123,26 @@ impl<'a> Shop<'a> {
 }
 
 #[test]
+fn a_refund_to_another_shard_names_its_charge() {
+    let cluster = Cluster::builder().shards(3).start();
+    cluster.introduced();
+    let http = &cluster.http;
+    let open = || cluster.json("account open --currency CNY --opening 1.00")["account"].clone();
+    let (merchant, amount) = (open(), json!({ "amount": 100, "currency": "CNY" }));
+    until("a payer is on another shard", || {
+        let terms = json!({ "merchant_account": merchant, "amount": amount });
+        let charge = resource(post(http, "charges", &terms));
+        let payment = json!({ "payer_account": open(), "amount": amount });
+        assert_eq!(post(http, &format!("{charge}:pay"), &payment).0, 200);
+        assert_eq!(post(http, &format!("{charge}:refund"), &json!({ "units_minor": 40 })).0, 200);
+        let refund = get(http, get(http, &charge)["transfers"][1].as_str().unwrap());
+        let is_away = refund["legs"][0]["debit_account"] != charge;
+        assert_eq!(refund["order_resource"].as_str(), is_away.then_some(&*charge), "{refund}");
+        is_away.then_some(())
+    });
+}
+
+#[test]
 fn numbered_refunds_happen_once_and_the_trade_bill_adds_up_to_the_account() {
     let clock = "\n[test_clock]\nstart = \"2027-03-01T09:00:00+08:00\"\n";
     let cluster = Cluster::builder().shards(3).config(clock).start();
