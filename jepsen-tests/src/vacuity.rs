@@ -104,9 +104,12 @@ pub(crate) fn reasons(history: &History) -> Vec<String> {
     let part = history.meta.duration_ms.min(FULL_MS);
     let workloads: Vec<Workload> =
         history.meta.workloads.iter().filter_map(|name| name.parse().ok()).collect();
+    // The workloads of a large mix share its rate.
+    let pairs = u64::try_from(workloads.len() / 2).unwrap_or(u64::MAX);
+    let each_min = EACH_MIN.checked_div(pairs).unwrap_or(EACH_MIN);
     for kind in kinds(&workloads) {
         let ok = counts.get(kind).map_or(0, |count| count.ok);
-        let full = if kind == "read-all" { PICTURES_MIN } else { EACH_MIN };
+        let full = if kind == "read-all" { PICTURES_MIN } else { each_min };
         let least = full.saturating_mul(part).checked_div(FULL_MS).unwrap_or(full).max(1);
         if ok < least {
             reasons.push(format!("{ok} of {kind} were acknowledged; a run needs {least}"));
@@ -144,6 +147,17 @@ fn never_bit(history: &History) -> impl Iterator<Item = String> {
 mod tests {
     use super::*;
     use crate::history::{FaultWindow, Meta, Refusal};
+
+    #[test]
+    fn a_large_mix_needs_fewer_calls_of_each_kind() {
+        for (count, needed) in [(1, 100), (3, 100), (4, 50), (6, 33)] {
+            let workloads = (1..=count).map(|number| format!("w{number}")).collect();
+            let meta = Meta { workloads, duration_ms: 30_000, ..Meta::default() };
+            let reasons = reasons(&History { meta, ..History::default() });
+            let expected = format!("0 of transfer were acknowledged; a run needs {needed}");
+            assert!(reasons.contains(&expected), "{reasons:?}");
+        }
+    }
 
     #[test]
     fn a_run_in_which_little_happened_says_nothing() {
