@@ -20,6 +20,9 @@ use crate::workload::{WORKLOADS, Workload};
 /// How much more is asked in a mix of all workloads than in one of two.
 const RATES_MAX: u64 = 2;
 
+/// The matrix repeats an inconclusive run once, and this much longer.
+const SECOND_TRY_LONGER: Duration = Duration::from_secs(50);
+
 /// Nothing can be said: the run was vacuous, or could not be carried out.
 const NOTHING: u8 = 2;
 
@@ -260,21 +263,28 @@ fn matrix(
     for round in 0..rounds {
         for family in families {
             for (number, set) in (0_u64..).zip(&sets) {
-                let mut wanted = wanted(around, net, &format!("{}-{number}", family.name))?;
-                wanted.workloads.clone_from(set);
-                wanted.families = vec![family.clone()];
-                if wanted.is_about_clocks() {
-                    wanted.workloads.retain(|workload| workload.needs_true_time().is_none());
-                }
-                wanted.seed = around.seed.saturating_add(round);
-                wanted.duration = duration;
-                // A mix of many kinds of calls needs more of them, so that there are enough of each.
-                let kinds = u64::try_from(set.len())?.div_ceil(2);
-                wanted.rate = around.rate.saturating_mul(kinds.min(RATES_MAX));
-                exits.push(one_of(&wanted, around));
-                if let Some(net) = net {
-                    net.empty();
-                }
+                let play = |duration| {
+                    let mut wanted = wanted(around, net, &format!("{}-{number}", family.name))?;
+                    wanted.workloads.clone_from(set);
+                    wanted.families = vec![family.clone()];
+                    if wanted.is_about_clocks() {
+                        wanted.workloads.retain(|workload| workload.needs_true_time().is_none());
+                    }
+                    wanted.seed = around.seed.saturating_add(round);
+                    wanted.duration = duration;
+                    // A mix of many kinds of calls needs more of them, so that there are enough of each.
+                    let kinds = u64::try_from(set.len())?.div_ceil(2);
+                    wanted.rate = around.rate.saturating_mul(kinds.min(RATES_MAX));
+                    let ending = one_of(&wanted, around);
+                    if let Some(net) = net {
+                        net.empty();
+                    }
+                    ending
+                };
+                exits.push(match play(duration) {
+                    Ok(Ending::Vacuous) => play(duration.saturating_add(SECOND_TRY_LONGER)),
+                    ending => ending,
+                });
                 if is_interrupted(&exits) {
                     return worst(exits);
                 }
