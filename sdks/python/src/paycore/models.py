@@ -6299,7 +6299,7 @@ class TransferDetails(TypedDict):
     name: str
     """The transfer: `transfers/tr_…`."""
     order_resource: NotRequired[str]
-    """The name by which to read the tenant's credit line or closure that a leg shows only by an id. Set only by `GetTransfer`."""
+    """The name by which to read the tenant's credit line, closure or charge that the legs show only by an id. Set only by `GetTransfer`."""
     reversals: NotRequired[list[str]]
     """The latest 100 transactions that reverse it, whole or in part, newest first: `transactions/tr_…`."""
     reversed_by: NotRequired[str]

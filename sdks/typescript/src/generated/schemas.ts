@@ -5647,7 +5647,7 @@ export interface Schemas {
     };
     /** The transfer: `transfers/tr_…`. */
     name: string;
-    /** The name by which to read the tenant's credit line or closure that a leg shows only by an id. Set only by `GetTransfer`. */
+    /** The name by which to read the tenant's credit line, closure or charge that the legs show only by an id. Set only by `GetTransfer`. */
     order_resource?: string;
     /** The latest 100 transactions that reverse it, whole or in part, newest first: `transactions/tr_…`. */
     reversals?: string[];
