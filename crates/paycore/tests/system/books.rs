@@ -108,7 +108,8 @@ fn assert_missing_days_are_found(cluster: &Cluster, whole: &str, later: &str) {
 pub(crate) fn export_over_http(cluster: &Cluster) -> String {
     let (mut text, mut query) = (String::new(), String::new());
     loop {
-        let (_, body) = get(&cluster.http, &format!("/v1/audit/export{query}")).unwrap();
+        let path = format!("/v1/audit/export{query}");
+        let (_, body) = until(&path, || get(&cluster.http, &path).filter(|it| it.0 != 503));
         let page: Value = serde_json::from_str(&body).unwrap();
         let lines = page["data"].as_array().expect(&body).iter();
         text.extend(lines.flat_map(|line| [line.as_str().unwrap(), "\n"]));

@@ -116,8 +116,15 @@ impl Drop for Ends<'_> {
 
 /// What the command writes is whole, line by line and as one document.
 fn check_command_line(cluster: &Cluster) {
-    let (code, lines, err) = cluster.run("read-all --timeout 60s -o jsonl");
-    assert_eq!(code, 0, "{err}");
+    // A gateway that the load leaves no time to answer a ping loses its connection.
+    let read = |flags: &str| {
+        let words = format!("read-all --timeout 60s {flags}");
+        let (code, out, err) = until(&words, || Some(cluster.run(&words)).filter(|it| it.0 != 76));
+        assert_eq!(code, 0, "{err}");
+        out
+    };
+    let json = |flags: &str| serde_json::from_str::<Value>(&read(flags)).unwrap();
+    let lines = read("-o jsonl");
     let lines: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let of = |kind: &'static str| lines.iter().filter(move |line| line["type"] == kind);
     let wallets = of("account").filter(|line| line["kind"] == "wallet");
@@ -133,11 +140,11 @@ fn check_command_line(cluster: &Cluster) {
     assert_eq!(summary["accounts"], of("account").count());
     assert_eq!(summary["holds"], of("hold").count());
 
-    let all = cluster.json("read-all --timeout 60s --currency cny");
+    let all = json("-o json --currency cny");
     assert_eq!(all["accounts"].as_array().unwrap().len(), all["summary"]["accounts"]);
     assert_eq!(all["holds"].as_array().unwrap().len(), all["summary"]["holds"]);
     assert!(all["channels"].is_array());
-    let none = cluster.json("read-all --timeout 60s --currency USD");
+    let none = json("-o json --currency USD");
     for list in ["accounts", "holds", "channels"] {
         assert_eq!(none[list].as_array().unwrap().len(), 0, "{list}");
     }
