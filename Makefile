@@ -1,5 +1,5 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint format clippy clippy-tests lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
+.PHONY: fix lint format clippy lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
 	full doc release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
@@ -28,11 +28,9 @@ format:
 	cargo fmt --all --check
 
 # Clippy runs twice: on the tests and the simulator, and on the binary as it ships, without failpoints.
-clippy: clippy-tests
-	cargo clippy -- -D warnings
-
-clippy-tests:
+clippy:
 	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
+	cargo clippy -- -D warnings
 
 lint-scripts:
 	.ci/lint-python
@@ -65,9 +63,10 @@ FROM ?= 1
 sim: simulator
 	target/debug/sim $(if $(SEED),--seed $(SEED) --print,$(if $(FOR),--for $(FOR) $(if $(AT_LEAST),--at-least $(AT_LEAST)),--seeds $(SEEDS)) --from $(FROM) $(if $(OUT),--out $(OUT)))
 
-# Every interleaving of the group commit and of the log writer's queue.
+# Every interleaving of the group commit and of the log writer's queue. Of the dependencies, only loom is worth optimising.
 loom:
-	RUSTFLAGS="--cfg loom" CARGO_TARGET_DIR=target/loom cargo test -p paycore-group-commit --release
+	RUSTFLAGS="--cfg loom" CARGO_TARGET_DIR=target/loom cargo test -p paycore-group-commit --release \
+		--config 'profile.release.package."*".opt-level=0' --config profile.release.package.loom.opt-level=2
 
 # Naming a test gives these binaries the features of the test build: nothing is compiled twice, and paycore has failpoints.
 planted:
