@@ -1,4 +1,4 @@
-//! The time of a page as history grows. `docs/performance.md` has the command for a large run.
+//! The time of a page as history grows. `docs/testing.md` has the command for a large run.
 
 #![allow(clippy::print_stdout, reason = "the table is the result")]
 
