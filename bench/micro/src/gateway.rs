@@ -13,9 +13,10 @@ use crate::work::{NOW, TRANSFERS_PER_BATCH, records, transfers};
 use crate::workloads::BATCHES;
 
 pub(crate) fn read_and_answer() {
-    for batch in 0..BATCHES {
-        let frame = frame(batch);
-        assert_eq!(count(|| read(&frame)), records(batch));
+    // Made in advance: freeing their parts between batches would have the allocator fetch new pages inside the count.
+    let frames: Vec<_> = (0..BATCHES).map(|batch| (frame(batch), records(batch))).collect();
+    for (frame, records) in &frames {
+        assert_eq!(count(|| read(frame)), *records);
     }
     end_part("read");
     for batch in 0..BATCHES {
