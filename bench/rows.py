@@ -50,6 +50,12 @@ ROWS = [
     {"name": "sharded-single", "group": "sharded", "title": "16 shards in one group, single calls, random payees",
      "ours": [*ONE_CALL, *SHARDED, "--connections", "4", "--inflight", "64"],
      "peers": {**ONE, "tigerbeetle": ONE_TIGERBEETLE}},
+    {"name": "sharded-marketplace", "group": "sharded", "title": "16 shards in one group, transactions of three legs",
+     "ours": ["marketplace", *SPAWN, *SHARDED, "--connections", "4", "--inflight", "64"], "base": "sharded-single", "peers": {}},
+    {"name": "sharded-16-groups", "group": "sharded", "title": "16 shards in 16 groups, single gRPC calls",
+     "ours": [*ONE_CALL, "--shards", "16", "--groups", "16", "--connections", "4", "--inflight", "64"], "peers": {}},
+    {"name": "sharded-one-at-a-time", "group": "sharded", "title": "16 shards in one group, one transfer at a time",
+     "ours": [*ONE_CALL, *SHARDED, "--door", "session", "--connections", "1", "--inflight", "1"], "peers": {}},
     {"name": "sharded-envelopes", "group": "sharded", "title": "16 shards in one group, claims of red envelopes that all pay",
      "ours": [*CLAIMS, "--claims", "1", *SHARDED], "peers": PAID_CLAIMS},
     {"name": "full-uniform", "group": "full", "title": "full batches, uniform", "ours": ["transfer-uniform", *SPAWN, *FULL],
@@ -120,6 +126,8 @@ def _series(group, title, values, arguments, base):
 
 _series("shards", "full batches, {} shards", [(n, str(n)) for n in (1, 2, 4, 8)],
         lambda n: ["transfer-uniform", *SPAWN, "--shards", n, "--cross", "0%"], "1")
+_series("threads", "full batches, one node with two groups, {} threads", [(n, str(n)) for n in (1, 2)],
+        lambda n: ["transfer-uniform", "--spawn", "1", "--shards", "16", "--groups", "2", "--node-threads", n], "1")
 # What checkpoints are written with.
 ROWS += [
     {"name": "store-sled", "group": "store", "title": "full batches, sled",

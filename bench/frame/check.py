@@ -195,12 +195,12 @@ class LongRuns(unittest.TestCase):
     """What `bench/steady` makes of a run."""
 
     @staticmethod
-    def holding(last_per_s=100, last_rss=10, disk=200, p99=500_000, last_p99=1.0, stall="sync"):
+    def holding(last_per_s=100, last_rss=10, disk=200, p99=500_000, last_p99=1.0, stall="sync", workload="transfer-uniform"):
         """Which checks hold of three minutes."""
         first = {"per_s": 100, "p99_ms": 1.0, "rss_bytes": 10, "disk_bytes": 1}
         seconds = [first] * 120 + [first | {"per_s": last_per_s, "p99_ms": last_p99, "rss_bytes": last_rss}] * 61
         seconds = [second | {"ticks": (0, number), "slowness": 1} for number, second in enumerate(seconds)]
-        summary = {"posted": 10, "disk_bytes": {"n1": 1, "n2": disk * 10}, "latency_us": {"p99": p99},
+        summary = {"workload": workload, "posted": 10, "disk_bytes": {"n1": 1, "n2": disk * 10}, "latency_us": {"p99": p99},
                    "stalls": [{"name": stall, "count": 1, "p99_within_us": None}]}
         return [holds for _, _, holds in steady.checks(steady.minutes(seconds), summary)]
 
@@ -209,6 +209,9 @@ class LongRuns(unittest.TestCase):
         faults = [{"last_per_s": 94}, {"last_p99": 1.6}, {"last_rss": 13}, {"disk": 301}, {"p99": 500_001}, {"stall": "spill"}]
         for place, broken in enumerate(faults):
             self.assertEqual(self.holding(**broken), [other != place for other in range(6)])
+
+    def test_claims_are_not_held_to_the_disk_bound_of_transfers(self):
+        self.assertEqual(self.holding(disk=301, workload="envelope-rush"), [True] * 5)
 
     def test_each_minute_shows_what_the_host_took(self):
         second = {"per_s": 100, "p99_ms": 1.0, "rss_bytes": 10, "disk_bytes": 1, "slowness": 1.25}

@@ -14,21 +14,21 @@ START_SECONDS_MAX = 300
 QUIET = subprocess.DEVNULL
 
 
-def audit(gateway: str, timeout: str) -> bool:
+def audit(gateway: str, timeout: str, binary: Path | str = ours.BINARY) -> bool:
     """Whether the cluster answers in time and its books add up."""
-    command = [str(ours.BINARY), "audit", "--cluster", f"http://{gateway}", "--timeout", timeout]
+    command = [str(binary), "audit", "--cluster", f"http://{gateway}", "--timeout", timeout]
     return subprocess.run(command, check=False, stdout=QUIET, stderr=QUIET).returncode == 0
 
 
 @contextmanager
-def started(topology: Path, data: Path) -> Iterator[tuple[float, int]]:
+def started(topology: Path, data: Path, binary: Path | str = ours.BINARY) -> Iterator[tuple[float, int]]:
     """Starts both, and waits for an audit to pass. Yields the seconds that took, and the node's process id."""
     address = tomllib.loads(topology.read_text(encoding="utf-8"))["gateways"][0]["grpc"]
     begun = time.monotonic()
-    node = subprocess.Popen([ours.BINARY, "node", "--topology", topology, "--id", "1", "--data", data], stdout=QUIET, stderr=QUIET)
-    gateway = subprocess.Popen([ours.BINARY, "gateway", "--topology", topology], stdout=QUIET, stderr=QUIET)
+    node = subprocess.Popen([binary, "node", "--topology", topology, "--id", "1", "--data", data], stdout=QUIET, stderr=QUIET)
+    gateway = subprocess.Popen([binary, "gateway", "--topology", topology], stdout=QUIET, stderr=QUIET)
     try:
-        while not audit(address, "500ms"):
+        while not audit(address, "500ms", binary):
             if node.poll() is not None or time.monotonic() - begun > START_SECONDS_MAX:
                 raise SystemExit("the node has ended, does not answer, or its books do not add up")
             time.sleep(0.1)

@@ -31,8 +31,10 @@ def parse_flags(help_text):
 
 
 def arguments_for(arguments, binary=BINARY):
-    """A row's arguments as this binary takes them. Raises Unable if it lacks a flag that the row needs."""
+    """A row's arguments as this binary takes them. Raises Unable if it lacks the row's workload or one of its flags."""
     done = subprocess.run([binary, "bench", "--help"], capture_output=True, text=True, check=True)
+    if f"- {arguments[0]}:" not in done.stdout:
+        raise Unable(f"this paycore has no workload {arguments[0]}")
     known, doors = parse_flags(done.stdout)
     if binary == RELEASED and "--groups" not in known:
         arguments = without_groups(arguments)

@@ -53,12 +53,14 @@ def checks(each, summary):
     disk = max(summary["disk_bytes"].values()) / summary["posted"]
     own = [stall["name"] for stall in summary.get("stalls", [])
            if stall["name"] not in OUTSIDE_CAUSES and (stall["p99_within_us"] or float("inf")) > WAIT_US_MAX]
+    # A claim also stores an event, so the bound on disk is only for transfers.
+    bounded = [(f"{DISK_BYTES_MAX} bytes on the disk a transfer and replica at the most", f"{disk:.0f}", disk <= DISK_BYTES_MAX)]
     return [
         (f"the last minute has {RATE_KEPT_MIN:.0%} of the second's rate", f"{held:.1%}", held >= RATE_KEPT_MIN),
         (f"the last minute has at most {P99_GROWTH_MAX} × the second's p99", f"{slower:.2f} ×", slower <= P99_GROWTH_MAX),
         (f"the second half takes {MEMORY_GROWTH_MAX} × the memory of the first at the most", f"{grown:.2f} ×",
          grown <= MEMORY_GROWTH_MAX),
-        (f"{DISK_BYTES_MAX} bytes on the disk a transfer and replica at the most", f"{disk:.0f}", disk <= DISK_BYTES_MAX),
+        *(bounded if summary["workload"].startswith("transfer-") else []),
         (f"p99 is at most {WAIT_US_MAX // 1000} ms", f"{latency['p99'] / 1e3:,.0f} ms", latency["p99"] <= WAIT_US_MAX),
         (f"no node stalls itself for more than {WAIT_US_MAX // 1000} ms", ", ".join(own) or "none", not own),
     ]
