@@ -15,10 +15,6 @@ use crate::call::Call;
 /// sync and a round of messages, as much as applying some hundred requests.
 const WORTHWHILE: usize = 128;
 
-/// A few dozen callers never make up a frame of that size, and the cluster would idle during each sync. So from this number on, it is
-/// enough that as many requests wait as are in flight.
-const WORTHWHILE_MIN: usize = 24;
-
 /// What waits for its turn. The gateway's budget bounds it.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
@@ -76,9 +72,10 @@ impl Queue {
         frames.extend(alone);
     }
 
-    /// Whether enough waits for another frame, beside so many requests in flight.
+    /// Whether enough waits for another frame, beside so many requests in flight. A group with few callers never gathers
+    /// [`WORTHWHILE`], and each would wait for the frame before its own. So it is also enough that as many wait as are in flight.
     pub(super) fn is_worthwhile(&self, in_flight: usize) -> bool {
-        let enough = in_flight.clamp(WORTHWHILE_MIN, WORTHWHILE);
+        let enough = in_flight.clamp(1, WORTHWHILE);
         !self.again.is_empty() || !self.sealed.is_empty() || self.draft.len() >= enough
     }
 

@@ -235,8 +235,8 @@ async fn each_group_gets_one_frame_through_merges_splits_and_restores() {
 async fn a_frame_goes_beside_others_once_as_many_requests_wait_as_are_in_flight() {
     for (calls, frames) in [
         // Each call has eight requests.
-        ([1, 2], vec![8]),
-        ([1, 3], vec![8, 24]),
+        ([1, 1], vec![8, 8]),
+        ([2, 1], vec![16]),
         ([5, 4], vec![40]),
         ([5, 5], vec![40, 40]),
         ([20, 15], vec![160]),
