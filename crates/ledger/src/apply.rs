@@ -269,6 +269,9 @@ impl Ledger {
             } else if let Command::Open { account, .. } = command {
                 // That it is not there yet is looked up as well.
                 accounts.push(Place::of(account));
+            } else if let Command::Transaction { action, .. } = command {
+                let named = action.legs().iter().flat_map(|leg| [&leg.debit, &leg.credit]);
+                accounts.extend(named.filter(|it| self.is_here(it)).map(Place::of));
             }
         }
         self.recent.prefetch(&keys, oldest);

@@ -9,7 +9,7 @@ use crate::collections::prefetch::prefetch;
 use crate::directory::LevelUnknown;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
-use crate::model::batch::{Batch, BatchError, Command};
+use crate::model::batch::{Batch, BatchError, Command, Request};
 use crate::model::groups::GroupId;
 use crate::model::id::{AccountId, Time};
 use crate::model::outcome::{Decided, Said};
@@ -28,10 +28,8 @@ pub struct GroupEntry {
 #[derive(Debug)]
 struct Part {
     batch: Batch,
-    /// The accounts that other shards may pay directly.
+    /// Its accounts that other shards may pay directly, or name in a transaction.
     payees: Vec<Place>,
-    /// How many of its accounts the transactions of other shards name.
-    legs: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -57,6 +55,28 @@ impl<'a> Participant<'a> {
     pub const fn new(ledger: &'a mut Ledger, fetched: &'a Fetched) -> Self {
         Self { ledger, fetched, requests: 0, payees: 0 }
     }
+
+    /// Takes its next request, and starts loading what later ones need.
+    #[inline]
+    fn next_request<'b>(&mut self, part: &'b Part, ahead: usize) -> (&'b Request, u128) {
+        let requests = part.batch.requests();
+        if let Some(next) = upcoming(requests, self.requests, ahead) {
+            self.ledger.prefetch(next.iter());
+        }
+        prefetch(requests.as_ptr().wrapping_add(self.requests).wrapping_add(ahead));
+        let request = part.batch.item(self.requests).expect("each route has its request");
+        self.requests = self.requests.saturating_add(1);
+        request
+    }
+
+    /// Passes its next payee, and starts loading later ones.
+    #[inline]
+    fn next_payee(&mut self, part: &Part, ahead: usize) {
+        if let Some(next) = upcoming(&part.payees, self.payees, ahead) {
+            self.ledger.accounts.prefetch(next);
+        }
+        self.payees = self.payees.saturating_add(1);
+    }
 }
 
 const TAKES_PART: &str = "every shard with work takes part";
@@ -65,7 +85,7 @@ impl GroupEntry {
     /// Empty buffers for a group.
     #[must_use]
     pub fn new(group: GroupId) -> Self {
-        let part = |_| Part { batch: Batch::empty(Time(0)), payees: Vec::new(), legs: 0 };
+        let part = |_| Part { batch: Batch::empty(Time(0)), payees: Vec::new() };
         Self { group, parts: group.shards().map(part).collect(), routes: Vec::new() }
     }
 
@@ -85,7 +105,6 @@ impl GroupEntry {
         for part in parts.iter_mut() {
             part.batch.reset(at);
             part.payees.clear();
-            part.legs = 0;
         }
         Batch::decode_records(records, count, |request, fingerprint| {
             let own = place_of(request.command.subject()).unwrap_or(0);
@@ -100,12 +119,12 @@ impl GroupEntry {
             } else if parts.len() > 1
                 && named_accounts(&request.command).all(|it| place_of(it.to_u128()).is_some())
             {
-                let places =
-                    named_accounts(&request.command).filter_map(|it| place_of(it.to_u128()));
-                for place in places.filter(|place| *place != own) {
-                    let part = parts.get_mut(place).expect("a place in the group");
-                    part.legs = part.legs.saturating_add(1);
-                    route.is_transaction = true;
+                for account in named_accounts(&request.command) {
+                    let place = place_of(account.to_u128()).filter(|place| *place != own);
+                    if let Some(part) = place.and_then(|place| parts.get_mut(place)) {
+                        part.payees.push(Place::of(&account));
+                        route.is_transaction = true;
+                    }
                 }
             }
             parts
@@ -132,8 +151,8 @@ impl GroupEntry {
     /// How many requests run on a shard or may pay it. A shard with any must take part.
     #[must_use]
     pub fn work(&self, place: usize) -> usize {
-        let Part { batch, payees, legs } = self.part(place);
-        batch.requests().len().saturating_add(payees.len()).saturating_add(*legs)
+        let Part { batch, payees } = self.part(place);
+        batch.requests().len().saturating_add(payees.len())
     }
 
     fn part(&self, place: usize) -> &Part {
@@ -184,26 +203,18 @@ impl GroupEntry {
         let ahead = if self.parts.len() > 1 { PREFETCHED / 16 } else { PREFETCHED };
         let (own, neighbour) = match route.payee {
             None if route.is_transaction => {
-                return Ok(self.apply_transaction(position, route.own, shards));
+                return Ok(self.apply_transaction(position, route.own, shards, ahead));
             }
             None => (shards.get_mut(route.own).expect(TAKES_PART), None),
             Some(place) => {
                 let [own, payee] = shards.get_disjoint_mut([route.own, place]).expect(TAKES_PART);
                 let payee = payee.as_mut().expect(TAKES_PART);
-                if let Some(next) = upcoming(&self.part(place).payees, payee.payees, ahead) {
-                    payee.ledger.accounts.prefetch(next);
-                }
-                payee.payees = payee.payees.saturating_add(1);
+                payee.next_payee(self.part(place), ahead);
                 (own, Some(&mut *payee.ledger))
             }
         };
-        let (own, batch) = (own.as_mut().expect(TAKES_PART), self.batch(route.own));
-        if let Some(next) = upcoming(batch.requests(), own.requests, ahead) {
-            own.ledger.prefetch(next.iter());
-        }
-        prefetch(batch.requests().as_ptr().wrapping_add(own.requests).wrapping_add(ahead));
-        let request = batch.item(own.requests).expect("each route has its request");
-        own.requests = own.requests.saturating_add(1);
+        let own = own.as_mut().expect(TAKES_PART);
+        let request = own.next_request(self.part(route.own), ahead);
         let neighbour = neighbour.filter(|other| own.ledger.is_settled_with(other));
         let said = own.ledger.apply_once(position, request, own.fetched, neighbour);
         own.ledger.unknown_level.map_or(Ok(said), Err)
@@ -216,11 +227,20 @@ impl GroupEntry {
         position: u16,
         place: usize,
         shards: &mut [Option<Participant<'_>>],
+        ahead: usize,
     ) -> Said {
         let own = shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART);
-        let item = self.batch(place).item(own.requests).expect("each route has its request");
-        own.requests = own.requests.saturating_add(1);
-        let (coordinator, fetched) = (own.ledger.books.shard, own.fetched);
+        let item = own.next_request(self.part(place), ahead);
+        let (books, fetched) = (own.ledger.books, own.fetched);
+        let coordinator = books.shard;
+        for account in named_accounts(&item.0.command) {
+            let shard = books.shards.shard(account.slot());
+            if shard != coordinator {
+                let place = usize::from(shard.wrapping_sub(self.group.first()));
+                let other = shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART);
+                other.next_payee(self.part(place), ahead);
+            }
+        }
         let mut group = Group { first: self.group.first(), shards };
         let own = group.get(coordinator);
         let peers = named_accounts(&item.0.command).map(|account| own.shard_of(&account));

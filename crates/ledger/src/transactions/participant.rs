@@ -133,7 +133,7 @@ impl Ledger {
             TransactionMode::Post | TransactionMode::DryRun => RETURN_MS,
         };
         let (mut numbers, mut debits) = (Vec::new(), Vec::new());
-        for (number, leg) in &part.legs {
+        for (number, leg) in part.legs.iter().filter(|(_, leg)| self.is_here(&leg.debit)) {
             if let Some(wallet) = self.protected_wallet(leg.debit) {
                 let revocable = Some((part.debit_id(id, *number), self.now.plus_ms(lasts_ms)));
                 debits.push((*wallet, Debit { revocable, ..Debit::new(leg.credit, leg.amount) }));
@@ -208,8 +208,10 @@ impl Ledger {
             }
         }
         for (number, leg) in &part.legs {
-            let back = if is_released { leg.amount.minor() } else { 0 };
-            self.release_debit(leg.debit, part.debit_id(id, *number), back);
+            if self.is_here(&leg.debit) {
+                let back = if is_released { leg.amount.minor() } else { 0 };
+                self.release_debit(leg.debit, part.debit_id(id, *number), back);
+            }
         }
         Some(part)
     }
