@@ -17,6 +17,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tonic::Status;
 
+use super::coalescing::Coalescing;
 use super::gate::GatewayAddress;
 
 /// How long a connection may take to be made: on loopback and in one data centre, far too long.
@@ -116,7 +117,7 @@ impl Channel {
             .initial_connection_window_size(WINDOW_BYTES)
             .max_frame_size(HTTP_FRAME_BYTES)
             .enable_push(false);
-        let (requests, connection) = builder.handshake::<_, Bytes>(stream).await?;
+        let (requests, connection) = builder.handshake::<_, Bytes>(Coalescing(stream)).await?;
         // Its end is seen by every call that is open on it.
         let driver = tokio::task::spawn_local(async move { drop(connection.await) });
         Ok(Self { requests, driver })

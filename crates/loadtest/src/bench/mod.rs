@@ -22,6 +22,7 @@ mod books;
 mod browser;
 mod chaos;
 mod cluster;
+mod coalescing;
 mod codes;
 mod command;
 mod config;
