@@ -45,7 +45,7 @@ async fn leaders_spread_after_a_failure_unless_they_are_pinned() {
     assert_eq!(leads(&cluster, 1), [0, 1]);
 
     cluster.start(3).await.unwrap();
-    let meta = cluster.replica(3, 3).group().leadership();
+    let meta = cluster.replica_soon(3, 3).await.group().leadership();
     eventually("the idle node gets the meta group", || meta.borrow().leads).await;
     assert_eq!(leads(&cluster, 1), [0, 1]);
     assert!(cluster.replica(1, 1).group().status().is_pinned);

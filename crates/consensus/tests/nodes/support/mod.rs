@@ -238,6 +238,13 @@ impl Cluster {
         self.nodes[&id].node.replica(shard).unwrap()
     }
 
+    /// Waits for a node's replica. A node that has stored nothing of a group gets it with the leader's next message.
+    pub(crate) async fn replica_soon(&self, id: u64, shard: u16) -> Arc<Replica> {
+        eventually("the node has the group", || self.nodes[&id].node.replica(shard).is_some())
+            .await;
+        self.replica(id, shard)
+    }
+
     /// The node that leads a shard, once one does.
     pub(crate) async fn leader(&self, shard: u16) -> u64 {
         let replicas =
@@ -274,9 +281,8 @@ impl Cluster {
     /// Waits until every running node has applied an entry.
     pub(crate) async fn applied_everywhere(&self, shard: u16, index: u64) {
         for id in self.nodes.keys() {
-            soon("a replica applies", self.replica(*id, shard).group().applied(index))
-                .await
-                .unwrap();
+            let replica = self.replica_soon(*id, shard).await;
+            soon("a replica applies", replica.group().applied(index)).await.unwrap();
         }
     }
 
