@@ -41,7 +41,6 @@ pub use tls::{Certified, PeerTls};
 pub(crate) use worker_lanes::WorkerLanes;
 
 #[allow(
-    missing_docs,
     unreachable_pub,
     clippy::all,
     clippy::allow_attributes_without_reason,

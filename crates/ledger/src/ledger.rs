@@ -10,8 +10,9 @@ use crate::accounts::protection::DebitId;
 use crate::accounts::total_changes::TotalChanges;
 use crate::collections::table::{Record, Table};
 use crate::cross_shard::channels::Channels;
-use crate::directory::{Directory, LEVEL_3, LevelUnknown};
+use crate::directory::{Directory, LevelUnknown};
 use crate::entry_output::EntryOutput;
+use crate::feature::Feature;
 use crate::hash;
 use crate::history::backfill::Backfill;
 use crate::history::children::Parent;
@@ -428,7 +429,7 @@ impl Ledger {
         if is_local && self.retention.forgets_index(transfer.index) {
             return;
         }
-        if self.directory.level() >= LEVEL_3 {
+        if self.has(Feature::Transactions) {
             self.missing_newest(Parent::reversals_of(transfer), ask);
         }
         if !is_local {

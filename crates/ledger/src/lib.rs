@@ -55,6 +55,7 @@ mod collections;
 mod cross_shard;
 pub mod directory;
 mod entry_output;
+pub mod feature;
 mod hash;
 mod history;
 mod ledger;
@@ -78,7 +79,7 @@ pub use accounts::account::{
 pub use accounts::buckets::{Buckets, Unsettled};
 pub use accounts::closing::Closing;
 #[cfg(next_level)]
-pub use accounts::extend::{HOLD_MS_AT_ONCE_MAX, LEVEL_EXTEND};
+pub use accounts::extend::HOLD_MS_AT_ONCE_MAX;
 pub use accounts::funding::{Funding, collected_income, credit_net};
 pub use accounts::hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use accounts::isolation::Origin;
@@ -91,6 +92,7 @@ pub use cross_shard::bucket_freezes::BucketFreeze;
 pub use cross_shard::channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
 pub use cross_shard::joint_step::{GroupEntry, Participant};
 pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
+pub use feature::Feature;
 pub use history::annotated::{Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index};
 pub use history::audit_log::{Attribution, AuditAction, AuditEntry, AuditRecord, Privileged};
 pub use history::backfill::{Backfill, BackfillStep, NewChild};

@@ -27,6 +27,8 @@
 //!
 //! Times are in *log time*: the cluster clock as recorded in a shard's log. Balances are in minor units, such as fen.
 
+#![warn(missing_docs)]
+
 mod annotated;
 mod audit;
 mod audit_log;

@@ -7,7 +7,6 @@ const SHOWN_MAX: usize = 40;
 
 /// Why a row is not a payment. Nothing is sent for it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[expect(missing_docs, reason = "each variant's message describes it")]
 pub enum BadRow {
     #[error("the row is longer than {0} bytes")]
     TooLong(usize),

@@ -1,6 +1,6 @@
 //! The protobuf packages, as generated.
 
-#![allow(missing_docs, unreachable_pub, reason = "generated")]
+#![allow(unreachable_pub, reason = "generated")]
 #![allow(
     clippy::all,
     clippy::allow_attributes_without_reason,

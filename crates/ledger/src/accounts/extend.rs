@@ -1,18 +1,13 @@
-//! What the next release adds: holds that are given another deadline, and therefore last less long at once.
-//!
-//! It is compiled into the next release alone, so that this one can be tried out against it: what a level brings is decided
-//! by the level in the state, and not by who reads it.
+//! Extending a hold: the command of the `next_level` test build, against which upgrades are tested.
 
 use crate::accounts::hold::{Hold, HoldChange};
+use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::{HoldId, TenantId};
 use crate::model::rejection::Rejection;
 
-/// The feature level from which on holds can be extended, and last at most [`HOLD_MS_AT_ONCE_MAX`] at once.
-pub const LEVEL_EXTEND: u32 = crate::directory::LEVEL_NEXT;
-
-/// How long a hold may last at once from [`LEVEL_EXTEND`] on: 30 days. Who needs it longer says so again.
+/// With [`Feature::NextRelease`], a hold that must last longer than 30 days has to be extended.
 pub const HOLD_MS_AT_ONCE_MAX: u64 = 30 * 86_400_000;
 
 impl Ledger {
@@ -23,8 +18,9 @@ impl Ledger {
         (id, timeout_ms): (HoldId, u64),
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
-        if self.directory.level() < LEVEL_EXTEND {
-            return Err(Rejection::LevelNotReady { level: LEVEL_EXTEND.into(), node: 0 });
+        if !self.has(Feature::NextRelease) {
+            let level = Feature::NextRelease.level().into();
+            return Err(Rejection::LevelNotReady { level, node: 0 });
         }
         if !(1..=HOLD_MS_AT_ONCE_MAX).contains(&timeout_ms) {
             return Err(Rejection::InvalidCommand);

@@ -12,7 +12,8 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::account::Account;
-use crate::directory::{Directory, LEVEL_2, Name, Record};
+use crate::directory::{Directory, Name, Record};
+use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, Time};
@@ -96,7 +97,7 @@ impl Ledger {
 
     /// Grants or withdraws a permission in the meta group. Repeating either changes nothing.
     pub(crate) fn set_permission(&mut self, name: &Name, allow: bool) -> Result<(), Rejection> {
-        if self.directory.level() < LEVEL_2 {
+        if !self.has(Feature::TenantIsolation) {
             return Err(Rejection::InvalidCommand);
         }
         let is_allowed = if *name == Name::AllTenants {

@@ -2,7 +2,7 @@
 
 use crate::accounts::account::{Account, AccountKind, Authority, FreezeScope, Side};
 use crate::accounts::buckets::Buckets;
-use crate::directory::{LEVEL_2, LEVEL_3};
+use crate::feature::Feature;
 use crate::history::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
@@ -53,7 +53,7 @@ impl Ledger {
     /// From level 3 on, a closed account can be frozen too: the ledger may hold money for it, now or later.
     fn freezable(&self, tenant: TenantId, id: AccountId) -> Result<Account, Rejection> {
         let account = self.owned(&id, tenant)?;
-        if self.directory.level() < LEVEL_3 {
+        if !self.has(Feature::ClosedAccountFreezes) {
             account.check_open()?;
         }
         Ok(account)
@@ -100,7 +100,7 @@ impl Ledger {
             .or(account.freezes.with_closing(false).of(Authority::Risk))
             .ok_or(Rejection::NotFrozen)?;
 
-        let after = if self.directory.level() >= LEVEL_2 {
+        let after = if self.has(Feature::OperatorFreezes) {
             account.after_operator_freeze(scope)
         } else {
             account.after_freeze(Authority::Risk, scope)

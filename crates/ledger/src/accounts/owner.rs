@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 
 use crate::codec;
-use crate::directory::LEVEL_3;
+use crate::feature::Feature;
 use crate::history::children::{Family, Parent};
 use crate::ledger::Ledger;
 use crate::model::amount::Currency;
@@ -42,7 +42,7 @@ impl Ledger {
         currency: Currency,
     ) {
         let Some(owner) = command.attachments().and_then(|it| it.owner) else { return };
-        if self.directory.level() >= LEVEL_3 {
+        if self.has(Feature::Owners) {
             let mut value = Vec::with_capacity(24);
             codec::put_cold(&OwnerRecord { owner, currency }, &mut value);
             self.add_child(OwnerRecord::parent(*tenant, account), &value);

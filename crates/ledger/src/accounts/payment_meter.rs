@@ -8,7 +8,7 @@
 //! meter tells them by that without a lookup. It thus also misses one stranger in 4,096.
 
 use crate::accounts::account::{Account, AccountKind};
-use crate::directory::LEVEL_3;
+use crate::feature::Feature;
 use crate::history::journal::{Journal, JournalKind, Posting};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, OrderId};
@@ -85,7 +85,7 @@ impl Ledger {
             let payee = leg.remote.map_or(leg.credit.id, |remote| remote.account);
             for (account, is_credit) in [(&leg.debit, false), (&leg.credit, true)] {
                 let change = meter_change(journal.kind, is_credit, payee);
-                let counts = self.directory.level() < LEVEL_3
+                let counts = !self.has(Feature::PaymentsToOthers)
                     || is_credit
                     || is_with_others(account.id, payee);
                 if account.payments.is_some() && change != 0 && counts {
@@ -100,7 +100,7 @@ impl Ledger {
     /// Runs [`crate::Effect::CountPayment`].
     pub(crate) fn count_payment(&mut self, id: AccountId) {
         let is_metered = self.accounts.get(&id).is_some_and(|it| it.account.payments.is_some());
-        if is_metered && self.directory.level() >= LEVEL_3 {
+        if is_metered && self.has(Feature::PaymentsToOthers) {
             self.set_meter(id, |reading| Some(reading?.wrapping_add(1)));
         }
     }

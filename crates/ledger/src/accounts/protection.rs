@@ -11,7 +11,8 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::account::Account;
-use crate::directory::{Directory, LEVEL_3, Name, Record};
+use crate::directory::{Directory, Name, Record};
+use crate::feature::Feature;
 use crate::history::journal::PostedLeg;
 use crate::ledger::Ledger;
 use crate::model::amount::Amount;
@@ -213,7 +214,7 @@ impl Ledger {
     /// A plain close carries no consent, so a protected wallet with a password is closed by a sweep instead.
     pub(crate) fn approve_close(&self, account: &Account) -> Result<(), Rejection> {
         let needs_consent = account.protected
-            && self.present().level() >= LEVEL_3
+            && self.has(Feature::BoundConsent)
             && self.record_of(account).is_some_and(|(guard, record)| guard.has_password(&record));
         if needs_consent { Err(Rejection::PasswordNeeded) } else { Ok(()) }
     }

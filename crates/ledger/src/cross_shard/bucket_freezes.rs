@@ -15,7 +15,7 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::account::{Account, FreezeScope};
 use crate::cross_shard::channels::{Message, Pending};
-use crate::directory::{LEVEL_2, LEVEL_3};
+use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, TenantId, TransferId};
 use crate::model::key::ScopedKey;
@@ -41,13 +41,13 @@ impl Ledger {
             return self.bucket_freezes.get(&(id, tenant)).copied();
         }
         let scope = self.owned(&id, tenant).ok()?.freezes.widest();
-        scope.filter(|_| self.directory.level() >= LEVEL_2)
+        scope.filter(|_| self.has(Feature::OrderFreezes))
     }
 
     /// Whether a freeze holds the unclaimed money of a closed account, of any shard and tenant.
     pub(crate) fn freezes_unclaimed(&self, id: AccountId) -> bool {
         let mut copies = self.bucket_freezes.range((id, TenantId(0))..=(id, TenantId(u32::MAX)));
-        self.directory.level() >= LEVEL_3
+        self.has(Feature::ClosedAccountFreezes)
             && (copies.next().is_some() || self.closed_and_frozen(id).is_some())
     }
 
@@ -58,7 +58,7 @@ impl Ledger {
 
     /// Closing an account does not end its freezes.
     pub(crate) fn send_freeze_at_close(&mut self, id: AccountId) {
-        if self.directory.level() >= LEVEL_3
+        if self.has(Feature::ClosedAccountFreezes)
             && let Some(account) = self.closed_and_frozen(id)
         {
             self.send_freeze(&account, None);
@@ -72,7 +72,7 @@ impl Ledger {
         position: u16,
         (scoped, fingerprint): (ScopedKey, u128),
     ) -> bool {
-        if self.directory.level() < LEVEL_2 {
+        if !self.has(Feature::OrderFreezes) {
             return false;
         }
         let Ok(account) = self.payee(&AccountId::from_u128(scoped.subject)) else { return false };
@@ -102,7 +102,7 @@ impl Ledger {
         let (merchant, tenant, scope) = (account.id, account.tenant, account.freezes.widest());
         let away = merchant.all_buckets().filter(|bucket| !self.is_here(bucket));
         let mut peers: BTreeSet<u16> = away.map(|bucket| self.shard_of(&bucket)).collect();
-        if account.closed && self.directory.level() >= LEVEL_3 {
+        if account.closed && self.has(Feature::ClosedAccountFreezes) {
             peers.extend((0..self.books.shards.count()).filter(|peer| *peer != self.books.shard));
         }
         let freeze = BucketFreeze { merchant, tenant, scope, request };

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use crate::cross_shard::channels::Message;
 use crate::directory::{
-    Directory, Heard, LEVEL_2, LEVEL_3, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS,
-    TELL_EVERY_MS,
+    Directory, Heard, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS, TELL_EVERY_MS,
 };
+use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::{TenantId, Time};
@@ -44,7 +44,7 @@ impl Ledger {
         record: &Record,
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
-        let is_too_new = name.is_treasury() && self.directory.level() < LEVEL_3;
+        let is_too_new = name.is_treasury() && !self.has(Feature::Overdrafts);
         if !self.is_meta() || !name.takes(record) || is_too_new {
             return Err(Rejection::InvalidCommand);
         }
@@ -86,7 +86,7 @@ impl Ledger {
             }
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
             Name::OverdraftCap(tenant, of) => self.directory.check_cap((*tenant, *of), record),
-            Name::ProtectedByDefault(_) if self.directory.level() < LEVEL_2 => {
+            Name::ProtectedByDefault(_) if !self.has(Feature::ProtectedWallets) => {
                 Err(Rejection::InvalidCommand)
             }
             Name::Tenant(_)
@@ -241,17 +241,9 @@ impl Ledger {
         let is_from_meta = from == self.books.shards.meta();
         match (message, is_from_meta) {
             (Message::Record { name, version, record }, true) => {
-                let directory = Arc::make_mut(&mut self.directory);
-                let level_before = directory.level();
-                directory.take(name.clone(), *version, record.clone());
-                if level_before < LEVEL_2 && directory.level() >= LEVEL_2 {
-                    self.begin_backfill();
-                    self.send_earlier_freezes(|_| true);
-                    self.begin_migration();
-                }
-                if level_before < LEVEL_3 && self.directory.level() >= LEVEL_3 {
-                    self.send_earlier_freezes(|account| account.closed);
-                }
+                let level_before = self.directory.level();
+                Arc::make_mut(&mut self.directory).take(name.clone(), *version, record.clone());
+                self.begin_features(level_before);
                 self.note_level(record);
                 self.output.heard_meta = true;
             }

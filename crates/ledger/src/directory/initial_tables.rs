@@ -3,7 +3,8 @@
 //! Every other table needs an hour's notice. One with the effective time 0 needs none, but only
 //! during the first minutes of a cluster that was created at feature level 2 or later.
 
-use crate::directory::{LEVEL_2, Name};
+use crate::directory::Name;
+use crate::feature::Feature;
 use crate::history::children::{Family, Parent};
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
@@ -39,6 +40,6 @@ impl Ledger {
     }
 
     fn is_being_created(&self) -> bool {
-        self.directory.told() == Time(0) && self.directory.level() >= LEVEL_2
+        self.directory.told() == Time(0) && self.has(Feature::InitialTables)
     }
 }

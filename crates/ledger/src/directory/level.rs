@@ -9,29 +9,11 @@
 use std::sync::Arc;
 
 use crate::directory::{Name, Record};
+use crate::feature::{Feature, LEVEL_FIRST, LEVEL_MAX};
 use crate::ledger::Ledger;
 use crate::model::id::{OrderId, Time};
 use crate::model::rejection::Rejection;
 use crate::orders::product::Input;
-
-/// The feature level of the first release, and of any state that records none.
-pub const LEVEL_FIRST: u32 = 1;
-
-/// The second feature level. Rules name the level that introduced them, never [`LEVEL_MAX`].
-pub const LEVEL_2: u32 = 2;
-
-/// The third feature level. No rule uses it yet.
-pub const LEVEL_3: u32 = 3;
-
-/// The newest feature level that an ordinary build has.
-const LEVEL_NEWEST: u32 = LEVEL_3;
-
-/// The level of the `next_level` test build, which stands in for a future release.
-#[cfg(next_level)]
-pub const LEVEL_NEXT: u32 = LEVEL_NEWEST + 1;
-
-/// The greatest feature level that this build knows. A new cluster starts at it.
-pub const LEVEL_MAX: u32 = if cfg!(next_level) { LEVEL_NEWEST + 1 } else { LEVEL_NEWEST };
 
 /// A feature level that this release does not know: what was decided since it was raised would be read wrongly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -46,6 +28,30 @@ pub struct LevelUnknown {
 const UNDECODABLE: &[u8] = &[];
 
 impl Ledger {
+    #[inline]
+    #[must_use]
+    pub fn has(&self, feature: Feature) -> bool {
+        self.directory.has(feature)
+    }
+
+    /// Starts the catching up that features need when a raise has just brought them into force.
+    pub(super) fn begin_features(&mut self, level_before: u32) {
+        let level = self.directory.level();
+        let is_new = |feature: Feature| feature.is_on_at(level) && !feature.is_on_at(level_before);
+        if is_new(Feature::Journals) {
+            self.begin_backfill();
+        }
+        if is_new(Feature::OrderFreezes) {
+            self.send_earlier_freezes(|_| true);
+        }
+        if is_new(Feature::Lists) {
+            self.begin_migration();
+        }
+        if is_new(Feature::ClosedAccountFreezes) {
+            self.send_earlier_freezes(|account| account.closed);
+        }
+    }
+
     /// Sets the level that a new group starts at. Called once, for the first entry of its log.
     ///
     /// # Errors

@@ -25,8 +25,9 @@ mod record;
 mod state;
 
 #[cfg(next_level)]
-pub use level::LEVEL_NEXT;
-pub use level::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX, LevelUnknown};
+pub use crate::feature::LEVEL_NEXT;
+pub use crate::feature::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX};
+pub use level::LevelUnknown;
 pub use record::{
     ADDRESS_BYTES_MAX, ApiKeyRecord, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord, Placement,
     Record, TABLE_BYTES_MAX, TenantRecord, is_name,

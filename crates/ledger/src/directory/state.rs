@@ -5,7 +5,8 @@ use std::ops::Bound;
 
 use bincode::{Decode, Encode};
 
-use super::{LEVEL_2, LEVEL_FIRST, Name, NodeRecord, Placement, Record};
+use super::{LEVEL_FIRST, Name, NodeRecord, Placement, Record};
+use crate::feature::Feature;
 use crate::hash;
 use crate::model::id::{TenantId, Time};
 
@@ -140,6 +141,12 @@ impl Directory {
         self.level.unwrap_or(LEVEL_FIRST)
     }
 
+    #[inline]
+    #[must_use]
+    pub fn has(&self, feature: Feature) -> bool {
+        feature.is_on_at(self.level())
+    }
+
     /// Whether tenants need the operator's permission to pay each other.
     #[must_use]
     pub const fn isolates_tenants(&self) -> bool {
@@ -221,7 +228,7 @@ impl Directory {
         self.isolates_tenants = match self.get(&Name::AllTenants) {
             Some(record) => *record != Record::Allowed,
             // A shard of a new cluster is isolated before it first hears from the meta group.
-            None => self.level() >= LEVEL_2 && self.version_of(&Name::Level) == 0,
+            None => self.has(Feature::TenantIsolation) && self.version_of(&Name::Level) == 0,
         };
     }
 

@@ -7,7 +7,7 @@
 use crate::codec;
 use crate::cross_shard::channels::Message;
 use crate::cross_shard::dispatch::Dispatch;
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::history::annotated::{
     Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index,
 };
@@ -115,7 +115,7 @@ impl Ledger {
             stored?
         };
         let (object, index) = self.created_by(position, command, fetched)?;
-        (self.directory.level() >= LEVEL_2).then_some(Annotating {
+        (self.has(Feature::Attachments)).then_some(Annotating {
             object,
             stored,
             index: Some(index),
@@ -192,7 +192,7 @@ impl Ledger {
         request: &Request,
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
-        if self.directory.level() < LEVEL_2 {
+        if !self.has(Feature::Attachments) {
             return Err(Rejection::InvalidCommand);
         }
         let (tenant, subject) = (request.tenant, request.command.subject());

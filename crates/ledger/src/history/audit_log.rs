@@ -15,7 +15,7 @@ mod classify;
 use bincode::{Decode, Encode};
 
 use crate::codec;
-use crate::directory::{LEVEL_2, LEVEL_3};
+use crate::feature::Feature;
 use crate::history::children::{Family, Parent};
 use crate::history::days::Seal;
 use crate::history::fetched::Fetched;
@@ -179,7 +179,7 @@ impl Ledger {
     /// Records a request that has just succeeded for the first time, if it is privileged.
     pub(crate) fn audit_request(&mut self, position: u16, request: &Request, fetched: &Fetched) {
         let by = request.command.attachments().and_then(|it| it.attribution.as_ref());
-        if self.directory.level() < LEVEL_2 {
+        if !self.has(Feature::AuditLog) {
             return;
         }
         let attached = request.command.operator_write();
@@ -245,14 +245,14 @@ impl Ledger {
         tenant: TenantId,
         entry: &AuditEntry,
     ) -> Result<(), Rejection> {
-        if tenant != TenantId(0) || self.directory.level() < LEVEL_2 {
+        if tenant != TenantId(0) || !self.has(Feature::AuditLog) {
             return Err(Rejection::InvalidCommand);
         }
         match entry.clone() {
             AuditEntry::Action(what, by) => self.record(&AuditRecord { tenant, what, by }),
             AuditEntry::Seal(seal) => self.keep_seal(&seal)?,
             AuditEntry::Progress { number, state } => self.keep_progress(number, state)?,
-            AuditEntry::OperatorWrite(_) if self.directory.level() < LEVEL_3 => {
+            AuditEntry::OperatorWrite(_) if !self.has(Feature::OperatorWrites) => {
                 return Err(Rejection::InvalidCommand);
             }
             AuditEntry::OperatorWrite(record) => self.record(&record),

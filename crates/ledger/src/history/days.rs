@@ -10,7 +10,7 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::account::AccountKind;
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::history::children::{Family, Parent, Sequence};
 use crate::ledger::Ledger;
 use crate::model::amount::Currency;
@@ -131,7 +131,7 @@ impl Ledger {
     /// Whether an entry of this time would begin a new day.
     #[must_use]
     pub fn is_new_day(&self, now: Time) -> bool {
-        self.chain.today < Some(Date::at(now)) && self.directory.level() >= LEVEL_2
+        self.chain.today < Some(Date::at(now)) && self.has(Feature::HashChain)
     }
 
     /// Ends the open day if log time has left it. Runs before an entry writes anything else.

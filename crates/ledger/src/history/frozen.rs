@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use crate::directory::LEVEL_3;
+use crate::feature::Feature;
 use crate::history::recent::Chunk;
 use crate::ledger::Ledger;
 use crate::model::id::Time;
@@ -42,7 +42,7 @@ impl Ledger {
     /// What was frozen before and is not [evicted](Self::evict) is part of it again: whoever has written a volume evicts before he freezes.
     pub fn freeze_history(&mut self) -> History {
         let number = self.recent.open_number();
-        let (accounts, is_packed) = (self.accounts.len(), self.directory.level() >= LEVEL_3);
+        let (accounts, is_packed) = (self.accounts.len(), self.has(Feature::PackedHistory));
         History {
             shard: self.books.shard,
             number,

@@ -22,12 +22,11 @@ pub use self::allowed::Allowed;
 pub use self::attachments::{Attached, Attachments};
 pub use self::deferred::{Deferral, Deferred};
 use crate::accounts::account::{AccountKind, Authority, FreezeScope};
-#[cfg(next_level)]
-use crate::accounts::extend::LEVEL_EXTEND;
 use crate::codec;
 use crate::collections::prefetch::prefetch;
 use crate::cross_shard::channels::Message;
-use crate::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST, Name, Record};
+use crate::directory::{Name, Record};
+use crate::feature::{Feature, LEVEL_FIRST};
 use crate::hash;
 use crate::history::audit_log::AuditEntry;
 use crate::history::backfill::BackfillStep;
@@ -300,7 +299,7 @@ pub enum Command {
         /// What to do.
         action: Box<TransactionAction>,
     },
-    /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
+    /// Gives an active hold another deadline, counted from now.
     #[cfg(next_level)]
     Extend {
         /// The hold.
@@ -422,9 +421,10 @@ impl Command {
     #[must_use]
     pub fn level(&self, products: &dyn Products) -> u32 {
         match self {
-            Self::SetLimit { .. } | Self::PayIncome { .. } => LEVEL_3,
-            Self::Direct { name, .. } if name.is_treasury() => LEVEL_3,
-            Self::Open { kind, .. } if kind.has_limit() => LEVEL_3,
+            Self::SetLimit { .. } => Feature::Overdrafts.level(),
+            Self::PayIncome { .. } => Feature::IncomePayouts.level(),
+            Self::Direct { name, .. } if name.is_treasury() => Feature::Overdrafts.level(),
+            Self::Open { kind, .. } if kind.has_limit() => Feature::Overdrafts.level(),
             Self::Open { currency, .. }
             | Self::Transfer { currency, .. }
             | Self::MultiTransfer { currency, .. }
@@ -432,7 +432,7 @@ impl Command {
             | Self::Make { currency, .. }
                 if currency.is_asset() =>
             {
-                LEVEL_3
+                Feature::Assets.level()
             }
             Self::Make { order, terms, .. } => products.level(*order, Input::Terms(terms)),
             Self::Act { order, action } => products.level(*order, Input::Action(action)),
@@ -440,18 +440,22 @@ impl Command {
             Self::Attached(attached) => {
                 attached.command.level(products).max(attached.attachments.level())
             }
-            Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => LEVEL_3,
+            Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => {
+                Feature::OperatorWrites.level()
+            }
             Self::Direct { name: Name::ClosedThrough(_), .. }
-            | Self::Direct { record: Record::Date(_), .. }
-            | Self::Transaction { .. } => LEVEL_3,
-            Self::OperatorFreeze { .. }
-            | Self::Backfill { .. }
-            | Self::Audit { .. }
-            | Self::Direct { name: Name::ProtectedByDefault(_), .. }
-            | Self::Direct { record: Record::Switch(_), .. }
-            | Self::SetMetadata { .. }
-            | Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
-            | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => LEVEL_2,
+            | Self::Direct { record: Record::Date(_), .. } => Feature::ValueDates.level(),
+            Self::Transaction { .. } => Feature::Transactions.level(),
+            Self::OperatorFreeze { .. } => Feature::OperatorFreezes.level(),
+            Self::Backfill { .. } => Feature::Journals.level(),
+            Self::Audit { .. } => Feature::AuditLog.level(),
+            Self::Direct { name: Name::ProtectedByDefault(_), .. }
+            | Self::Direct { record: Record::Switch(_), .. } => Feature::ProtectedWallets.level(),
+            Self::SetMetadata { .. } => Feature::Attachments.level(),
+            Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
+            | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => {
+                Feature::TenantIsolation.level()
+            }
             Self::Open { .. }
             | Self::Freeze { .. }
             | Self::Unfreeze { .. }
@@ -472,7 +476,7 @@ impl Command {
             | Self::Deny { .. }
             | Self::Defer(_) => LEVEL_FIRST,
             #[cfg(next_level)]
-            Self::Extend { .. } => LEVEL_EXTEND,
+            Self::Extend { .. } => Feature::NextRelease.level(),
         }
     }
 

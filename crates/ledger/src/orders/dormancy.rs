@@ -23,7 +23,7 @@ pub(crate) use self::deadlines::Deadlines;
 use crate::apply::TIMERS_PER_BATCH_MAX;
 use crate::codec;
 use crate::cross_shard::channels::Message;
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::history::children::{Family, Parent};
 use crate::history::cold::{ColdName, Corrupt};
 use crate::history::fetched::Fetched;
@@ -243,7 +243,7 @@ impl Ledger {
 
     fn next_to_sleep(&self) -> Option<&Order> {
         let order = self.orders.idle_beyond(self.now.plus_ms(AWAKE_MS))?;
-        (self.directory.level() >= LEVEL_2 && !self.is_migrating()).then_some(order)
+        (self.has(Feature::DormantOrders) && !self.is_migrating()).then_some(order)
     }
 
     fn write_dormant(&mut self, order: &Order, value: &[u8]) {

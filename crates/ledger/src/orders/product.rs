@@ -8,6 +8,7 @@ use crate::accounts::account::{AccountKind, FreezeScope};
 use crate::accounts::hold::{Hold, HoldChange};
 use crate::accounts::protection::Guard;
 use crate::directory::{Directory, LEVEL_FIRST};
+use crate::feature::Feature;
 use crate::history::audit_log::Privileged;
 use crate::history::children::{Family, Parent};
 use crate::history::journal::Posting;
@@ -367,6 +368,12 @@ impl<'a> Present<'a> {
     #[must_use]
     pub fn level(self) -> u32 {
         self.directory.level()
+    }
+
+    #[inline]
+    #[must_use]
+    pub fn has(self, feature: Feature) -> bool {
+        self.directory.has(feature)
     }
 
     /// The name of the request and of its journal. It has a meaning only for a caller's terms or action, a

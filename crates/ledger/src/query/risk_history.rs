@@ -5,7 +5,7 @@
 use bincode::{Decode, Encode};
 
 use crate::codec;
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::history::children::{Family, Parent};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, OrderId, TenantId};
@@ -57,7 +57,7 @@ impl Ledger {
     }
 
     fn add_risk_record(&mut self, subject: u128, record: &RiskRecord) {
-        if self.directory.level() >= LEVEL_2 {
+        if self.has(Feature::SecurityStatus) {
             let mut bytes = Vec::with_capacity(64);
             codec::put_cold(record, &mut bytes);
             self.add_child(RiskRecord::parent(subject), &bytes);

@@ -2,7 +2,7 @@
 
 use crate::apply::TIMERS_PER_BATCH_MAX;
 use crate::cross_shard::dispatch::Dispatch;
-use crate::directory::LEVEL_3;
+use crate::feature::Feature;
 use crate::history::children::Parent;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
@@ -52,7 +52,7 @@ impl Ledger {
     ) -> Result<Option<Dispatch>, Rejection> {
         let is_addressed = subject == action.subject(self.books.shards)
             && self.is_here(&AccountId::from_u128(subject));
-        if self.directory.level() < LEVEL_3 || !is_addressed || action.legs().len() > LEGS_MAX {
+        if !self.has(Feature::Transactions) || !is_addressed || action.legs().len() > LEGS_MAX {
             return Err(Rejection::InvalidCommand);
         }
         let request = self.transfer_at(position);

@@ -18,7 +18,7 @@ use bincode::{Decode, Encode};
 use crate::accounts::account::{AccountKind, Side};
 use crate::accounts::isolation::OPERATOR;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
-use crate::directory::LEVEL_3;
+use crate::feature::Feature;
 use crate::history::journal::{Journal, JournalKind, PostedLeg};
 use crate::ledger::Ledger;
 use crate::model::amount::{AMOUNT_MAX, Amount, Currency};
@@ -59,7 +59,7 @@ impl Ledger {
         payout: &IncomePayout,
     ) -> Result<Option<Dispatch>, Rejection> {
         let IncomePayout { payee, amount, currency, ref collected } = *payout;
-        let is_first = self.books.shard == 0 && self.directory.level() >= LEVEL_3;
+        let is_first = self.books.shard == 0 && self.has(Feature::IncomePayouts);
         let is_whole = collected.len() == usize::from(self.books.shards.count());
         if tenant != OPERATOR || !is_first || !is_whole {
             return Err(Rejection::InvalidCommand);

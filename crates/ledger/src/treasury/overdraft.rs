@@ -19,7 +19,8 @@ use bincode::{Decode, Encode};
 
 use crate::accounts::account::{Account, AccountKind, Side};
 use crate::cross_shard::dispatch::Dispatch;
-use crate::directory::{LEVEL_3, Name};
+use crate::directory::Name;
+use crate::feature::Feature;
 use crate::hash;
 use crate::history::audit_log::{Attribution, AuditAction, AuditRecord};
 use crate::ledger::{Ledger, Totals};
@@ -176,7 +177,7 @@ impl Ledger {
         (opening, protected): (Option<Amount>, Option<bool>),
     ) -> Result<(), Rejection> {
         let Account { id, tenant, currency, kind, .. } = *account;
-        if self.directory.level() < LEVEL_3 {
+        if !self.has(Feature::Overdrafts) {
             return Err(Rejection::InvalidCommand);
         }
         if protected == Some(true) {
@@ -202,7 +203,7 @@ impl Ledger {
         Request { tenant, command, .. }: &Request,
         (id, to): (AccountId, u64),
     ) -> Result<Option<Dispatch>, Rejection> {
-        if self.directory.level() < LEVEL_3 || to > AMOUNT_MAX {
+        if !self.has(Feature::Overdrafts) || to > AMOUNT_MAX {
             return Err(Rejection::InvalidCommand);
         }
         self.touch_account(id);

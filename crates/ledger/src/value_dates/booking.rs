@@ -7,7 +7,8 @@ use crate::accounts::isolation::Origin;
 use crate::codec;
 use crate::cross_shard::channels::Payment;
 use crate::cross_shard::dispatch::Dispatch;
-use crate::directory::{Directory, LEVEL_3, Name, Record};
+use crate::directory::{Directory, Name, Record};
+use crate::feature::Feature;
 use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
 use crate::history::cold::{ColdName, ColdRecord};
 use crate::history::fetched::Fetched;
@@ -105,7 +106,7 @@ impl Directory {
 impl Ledger {
     /// Runs once for a request, on the shard that accepts it. Other shards book what that one has accepted.
     pub(crate) fn check_value_date(&self, Dated { tenant, date }: Dated) -> Result<(), Rejection> {
-        if self.directory.level() < LEVEL_3 {
+        if !self.has(Feature::ValueDates) {
             return Err(Rejection::InvalidCommand);
         }
         let today = ValueDate::at(self.now);
@@ -123,7 +124,7 @@ impl Ledger {
     /// Only a day that has ended can be closed, because transfers without a date count today.
     pub(crate) fn check_period_end(&self, record: &Record) -> Result<(), Rejection> {
         let today = ValueDate::at(self.now);
-        let (Record::Date(date), LEVEL_3..) = (record, self.directory.level()) else {
+        let (Record::Date(date), true) = (record, self.has(Feature::ValueDates)) else {
             return Err(Rejection::InvalidCommand);
         };
         if *date < today { Ok(()) } else { Err(Rejection::PeriodNotOver { date: *date, today }) }

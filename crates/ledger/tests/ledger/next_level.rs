@@ -8,11 +8,11 @@
 )]
 
 use ledger::batch::put_record;
-use ledger::directory::{Name, Record};
+use ledger::directory::{LEVEL_NEXT, Name, Record};
 use ledger::{
     AccountId, AccountKind, Amount, Batch, Books, Command, Currency, HOLD_MS_AT_ONCE_MAX, HoldId,
-    HoldState, Key, LEVEL_EXTEND, LEVEL_MAX, Ledger, Message, NoProducts, Outcome, Rejection,
-    Request, Restore, Shards, Slot, TenantId, Time,
+    HoldState, Key, LEVEL_MAX, Ledger, Message, NoProducts, Outcome, Rejection, Request, Restore,
+    Shards, Slot, TenantId, Time,
 };
 
 const DAY_MS: u64 = 86_400_000;
@@ -76,25 +76,25 @@ impl Shard {
     /// The meta group tells the shard of the next level.
     fn raise(&mut self) {
         self.told += 1;
-        let (name, record) = (Name::Level, Record::Level(LEVEL_EXTEND));
+        let (name, record) = (Name::Level, Record::Level(LEVEL_NEXT));
         let message = Message::Record { name, version: 1, record };
         let books = AccountId::from_u128(0);
         let message = Some((self.told, message));
         let deliver = Command::Deliver { books, from: 1, acked: 0, message };
         self.apply(0, deliver).unwrap();
-        assert_eq!(self.ledger.directory().level(), LEVEL_EXTEND);
+        assert_eq!(self.ledger.directory().level(), LEVEL_NEXT);
     }
 }
 
 #[test]
 fn below_its_level_nothing_has_changed() {
-    assert_eq!(LEVEL_MAX, LEVEL_EXTEND);
+    assert_eq!(LEVEL_MAX, LEVEL_NEXT);
     let mut shard = Shard::new();
     shard.hold(1, 60 * DAY_MS).unwrap();
-    let too_early = Rejection::LevelNotReady { level: LEVEL_EXTEND.into(), node: 0 };
+    let too_early = Rejection::LevelNotReady { level: LEVEL_NEXT.into(), node: 0 };
     assert_eq!(shard.extend(1, DAY_MS), Err(too_early));
     let extend = Command::Extend { hold: hold(1), timeout_ms: DAY_MS };
-    assert_eq!(extend.level(&NoProducts), LEVEL_EXTEND);
+    assert_eq!(extend.level(&NoProducts), LEVEL_NEXT);
 }
 
 #[test]

@@ -15,7 +15,6 @@ use super::{
 
 /// One thing found in the directory. Prints as one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the fields are what the printed line says")]
 pub enum Finding {
     /// The identity file.
     Identity { disk_id: DiskId },

@@ -2,7 +2,8 @@
 
 use super::{Attribution, AuditAction, AuditRecord, Privileged};
 use crate::accounts::account::{Authority, FreezeScope};
-use crate::directory::{LEVEL_2, Name, Placement, Record, TenantRecord};
+use crate::directory::{Name, Placement, Record, TenantRecord};
+use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
@@ -57,7 +58,7 @@ impl Ledger {
         if let (Name::Shard(group), Record::Placement(new)) = (name, record)
             && let Some(Record::Placement(old)) = self.directory.get(name)
             && (&old.voters, &old.learners) != (&new.voters, &new.learners)
-            && self.directory.level() >= LEVEL_2
+            && self.has(Feature::AuditLog)
         {
             let Placement { voters, learners, .. } = new;
             let detail = format!("now has voters {} and learners {}", ids(voters), ids(learners));

@@ -14,7 +14,7 @@ use super::booked::{BookedJournal, BookedLeg};
 use super::{Journal, JournalKind};
 use crate::codec;
 use crate::codec::Short;
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
 use crate::history::cold::Corrupt;
 use crate::ledger::Ledger;
@@ -186,7 +186,7 @@ impl BlockWriter {
 
 impl Ledger {
     pub(crate) fn begin_blocks(&mut self) {
-        let is_on = self.directory.level() >= LEVEL_2;
+        let is_on = self.has(Feature::Journals);
         self.blocks.mode = if is_on { BlockMode::Plain } else { BlockMode::Off };
     }
 

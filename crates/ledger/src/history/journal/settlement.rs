@@ -9,7 +9,7 @@ use super::JournalKind;
 use super::booked::BookedLeg;
 use crate::codec;
 use crate::cross_shard::channels::{Payment, Refusal};
-use crate::directory::LEVEL_3;
+use crate::feature::Feature;
 use crate::history::children::{Child, Family, Parent, Sequence};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
@@ -116,7 +116,7 @@ impl Ledger {
     #[cold]
     pub(crate) fn record_refusal(&mut self, payment: &Payment, why: Refusal) {
         let Payment { transfer, leg, kind, is_whole, .. } = *payment;
-        if is_whole || kind != JournalKind::Transfer || self.directory.level() < LEVEL_3 {
+        if is_whole || kind != JournalKind::Transfer || !self.has(Feature::ReturnedLegs) {
             return;
         }
         let Some(pending) = self.channels.waiting().get(&transfer) else { return };
@@ -127,7 +127,7 @@ impl Ledger {
 
     /// Records the order that paid a transfer, so that its tenant can read the transfer.
     pub(crate) fn record_paying_order(&mut self, transfer: TransferId, order: OrderId) {
-        if self.directory.level() >= LEVEL_3 {
+        if self.has(Feature::PayingOrders) {
             let mut bytes = Vec::new();
             codec::put_cold(&order, &mut bytes);
             self.add_child(Parent::paying_order(transfer), &bytes);

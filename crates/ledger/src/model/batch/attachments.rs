@@ -10,7 +10,7 @@ use bincode::de::read::Reader;
 use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 
-use crate::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
+use crate::feature::{Feature, LEVEL_FIRST};
 use crate::history::audit_log::{Attribution, AuditRecord};
 use crate::model::annotation::Annotation;
 use crate::model::batch::{Command, Request};
@@ -52,7 +52,7 @@ impl Attachments {
     /// Likewise, they attach an operator's write or an owner only at level 3, when every node can read it.
     pub(crate) fn level(&self) -> u32 {
         if self.value_date.is_some() {
-            return LEVEL_3;
+            return Feature::ValueDates.level();
         }
         let others = Self {
             batch: None,
@@ -61,7 +61,11 @@ impl Attachments {
             owner: None,
             ..self.clone()
         };
-        if others == Self::default() && *self != others { LEVEL_FIRST } else { LEVEL_2 }
+        if others == Self::default() && *self != others {
+            LEVEL_FIRST
+        } else {
+            Feature::Attachments.level()
+        }
     }
 }
 

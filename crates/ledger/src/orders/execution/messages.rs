@@ -1,7 +1,7 @@
 //! Sends messages between orders, and runs the steps that they trigger.
 
 use crate::cross_shard::channels::Message;
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -24,7 +24,7 @@ impl Ledger {
     /// Whether messages wait for the next entry. Those of a peer that reached level 2 first wait for the level.
     #[must_use]
     pub fn has_messages(&self) -> bool {
-        !self.mailbox.0.is_empty() && self.directory.level() >= LEVEL_2
+        !self.mailbox.0.is_empty() && self.has(Feature::OrderMessages)
     }
 
     pub(crate) fn send_message(
@@ -41,7 +41,7 @@ impl Ledger {
     /// Runs [`Effect::Tell`]. Of the products that are told anything, only sub-kinds can be dormant.
     pub(super) fn tell_order(&mut self, from: &Order, to: OrderId, bytes: &[u8]) {
         let may_be_dormant = matches!(to.product(), Some(OrderKind::Sub(_)))
-            && self.directory.level() >= LEVEL_2
+            && self.has(Feature::DormantOrders)
             && self.is_here(&to.payee())
             && self.orders.get(&to).is_none();
         if may_be_dormant {

@@ -4,7 +4,7 @@ use crate::accounts::account::{Account, AccountKind, Side};
 use crate::accounts::isolation::{OPERATOR, Origin};
 use crate::accounts::protection::{Approval, Debit};
 use crate::cross_shard::channels::Payment;
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
@@ -71,9 +71,8 @@ impl Ledger {
         (amount, currency): (Amount, Currency),
         origin: Option<Origin>,
     ) -> Result<(Order, Step), Rejection> {
-        let id = OrderId::credited_by(credit)
-            .filter(|_| self.directory.level() >= LEVEL_2)
-            .unwrap_or(id);
+        let id =
+            OrderId::credited_by(credit).filter(|_| self.has(Feature::RefundFunding)).unwrap_or(id);
         let order = self.orders.get(&id).ok_or(Rejection::OrderNotPayable)?;
         // Any tenant may return a share, and repay what the operator collects into suspense.
         let is_return = credit != id.payee()

@@ -1,7 +1,7 @@
 //! Gets a step from an order's product, and carries it out.
 
 use crate::cross_shard::dispatch::Dispatch;
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::batch::Leg;
 use crate::model::id::{OrderId, TransferId};
@@ -174,7 +174,7 @@ impl Ledger {
             } else if matches!(effect, Effect::ExternalCall) {
                 self.output.external_calls.push(order.id);
             } else if let Effect::Child(parent, value) = effect
-                && self.directory.level() >= LEVEL_2
+                && self.has(Feature::ChildRecords)
             {
                 let position = self.add_child(*parent, value);
                 self.list_child(&order, *parent, position);

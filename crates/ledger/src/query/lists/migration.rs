@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
-use crate::directory::LEVEL_2;
+use crate::feature::Feature;
 use crate::hash;
 use crate::ledger::Ledger;
 use crate::model::id::{HoldId, OrderId, Time};
@@ -65,7 +65,7 @@ impl Ledger {
     }
 
     pub(super) fn is_indexing(&self) -> bool {
-        self.directory.level() >= LEVEL_2 && self.lists_since().is_none_or(|since| since < self.now)
+        self.has(Feature::Lists) && self.lists_since().is_none_or(|since| since < self.now)
     }
 
     pub(crate) const fn begin_migration(&mut self) {

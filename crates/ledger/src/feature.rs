@@ -1,0 +1,176 @@
+//! Named features, and the feature level from which each is in force.
+//!
+//! New code replays old log entries, and two releases apply the same entries during an upgrade. So
+//! the level in the replicated state decides what apply does, and the build never does. A rule asks
+//! for its [`Feature`], and only this file turns that into a comparison of levels.
+//!
+//! Each variant's comment says what holds *below* its level. `docs/upgrades.md` says the same for
+//! operators, and a test compares the two lists.
+
+/// The level of release 0.1.0, and of any state that records none.
+pub const LEVEL_FIRST: u32 = 1;
+
+/// The level of release 0.2.0. For codecs and tests: a rule names a [`Feature`].
+pub const LEVEL_2: u32 = 2;
+
+/// The level of release 0.3.0. For codecs and tests: a rule names a [`Feature`].
+pub const LEVEL_3: u32 = 3;
+
+/// The newest level of an ordinary build.
+const LEVEL_NEWEST: u32 = 4;
+
+/// The level of the `next_level` test build, which stands in for a future release.
+#[cfg(next_level)]
+pub const LEVEL_NEXT: u32 = LEVEL_NEWEST + 1;
+
+/// The greatest level that this build knows. A new cluster starts at it.
+pub const LEVEL_MAX: u32 = if cfg!(next_level) { LEVEL_NEWEST + 1 } else { LEVEL_NEWEST };
+
+macro_rules! features {
+    ($($level:ident { $($(#[doc = $doc:literal])+ $(#[cfg($build:meta)])? $name:ident,)+ })+) => {
+        /// A behaviour or format that exists from a feature level on.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Feature {
+            $($($(#[doc = $doc])+ $(#[cfg($build)])? $name,)+)+
+        }
+
+        impl Feature {
+            pub const ALL: &[Self] = &[$($($(#[cfg($build)])? Self::$name,)+)+];
+
+            /// The level that introduces it.
+            #[inline]
+            #[must_use]
+            pub const fn level(self) -> u32 {
+                match self {
+                    $($($(#[cfg($build)])? Self::$name => $level,)+)+
+                }
+            }
+        }
+    };
+}
+
+features! {
+    LEVEL_2 {
+        // The ledger.
+
+        /// Commands carry no memo, metadata, batch name or other attachment.
+        Attachments,
+        /// Privileged actions are not recorded, and requests name no actor.
+        AuditLog,
+        /// A step's child records are dropped.
+        ChildRecords,
+        /// Idle and settled orders stay in memory.
+        DormantOrders,
+        /// Days are not sealed.
+        HashChain,
+        /// Every table needs an hour's notice, also in a new cluster.
+        InitialTables,
+        /// Only postings are stored, so a transfer cannot be read by its id alone.
+        Journals,
+        /// Nothing is indexed for lists or the event feed.
+        Lists,
+        /// A risk freeze does not record that the operator placed it.
+        OperatorFreezes,
+        /// Products do not see freezes, and a merchant's freeze does not reach its buckets.
+        OrderFreezes,
+        /// Orders send each other no messages. One from a shard that was raised first waits.
+        OrderMessages,
+        /// No wallet is protected, and there are no authorizations.
+        ProtectedWallets,
+        /// Risk decisions are not indexed by payer.
+        SecurityStatus,
+        /// Any tenant may pay any other.
+        TenantIsolation,
+
+        // Products.
+
+        /// There are no bookmarks, and so no payroll journals.
+        Bookmarks,
+        /// Cards have no holder verification, repayment plans or shared reminders.
+        CardPlans,
+        /// A charge has no `ttl_ms`, `pay_time` or refund records.
+        ChargeDetails,
+        /// There are no closures: only an empty account can be closed.
+        Closures,
+        /// There are no credit lines.
+        CreditLines,
+        /// An envelope forgets its `ttl_ms` once it is paid.
+        EnvelopeLifetimes,
+        /// There are no services to onboard.
+        Onboarding,
+        /// There are no scores.
+        PayScore,
+        /// The merchant advances the whole of a refund that a bucket cannot pay.
+        RefundFunding,
+        /// There are no service orders or service authorizations.
+        ServiceOrders,
+        /// An endpoint has no header, serves one account, and records only a response's status.
+        WebhookOptions,
+    }
+
+    LEVEL_3 {
+        // The ledger.
+
+        /// Tenants have no assets of their own.
+        Assets,
+        /// A closed account cannot be frozen, and a freeze does not hold its unclaimed funds.
+        ClosedAccountFreezes,
+        /// Consent is a password check that is not bound to the request, and some requests need none.
+        BoundConsent,
+        /// Income is not paid out.
+        IncomePayouts,
+        /// Not every write that the operator makes for a tenant is recorded.
+        OperatorWrites,
+        /// No account goes below zero, and there are no external accounts.
+        Overdrafts,
+        /// The owner that an account is opened with is not stored.
+        Owners,
+        /// History records are written one by one, not in runs.
+        PackedHistory,
+        /// A transfer to another shard does not record the order that paid it.
+        PayingOrders,
+        /// The payment meter counts every debit, and no credit purchase.
+        PaymentsToOthers,
+        /// The reason for a returned leg is not recorded.
+        ReturnedLegs,
+        /// Each shard has its own Raft group.
+        Scaling,
+        /// There are no transactions, and no reversals in part.
+        Transactions,
+        /// Postings have no value date, and no period can be closed.
+        ValueDates,
+
+        // Products.
+
+        /// A charge does not list its transfers.
+        ChargeTransfers,
+        /// There are no credit applications or amended marks.
+        CreditApplications,
+        /// A line has no disputes, corrections, restructurings or purchase refunds.
+        CreditServicing,
+        /// There are no lender's keys, reports or loan imports.
+        Lending,
+        /// Arrears and sanctions stay with their line or score, and credit can pay its own owner.
+        OnePerson,
+        /// An authorization has no daily maximum or lifetime, and a completed order is final.
+        ServiceOrderControls,
+        /// There are no sessions, merchant keys, display names or quotes of card fees.
+        Sessions,
+        /// An endpoint has one lane, and new events wait behind at most 128 retries.
+        WebhookBacklog,
+    }
+
+    LEVEL_NEXT {
+        /// Holds cannot be extended, and offers send no reminder.
+        #[cfg(next_level)]
+        NextRelease,
+    }
+}
+
+impl Feature {
+    #[inline]
+    #[must_use]
+    pub const fn is_on_at(self, level: u32) -> bool {
+        level >= self.level()
+    }
+}
