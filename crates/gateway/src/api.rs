@@ -104,9 +104,10 @@ impl Api {
     /// What is left of a request once its payments are judged.
     pub(crate) async fn judged(&self, intent: Intent, caller: &Caller) -> Result<Intent, Status> {
         let Some(risk) = &self.risk else { return Ok(intent) };
-        let about = (caller.proof.as_ref(), caller.deadline);
         // On the heap: every call would be as large as this, and be copied so, whether or not there is an engine.
-        let judged = Box::pin(risk.judge(vec![Ok(intent)], about)).await.pop();
+        let judged = Box::pin(risk.judge(vec![Ok(intent)], caller.proof.as_ref(), caller.deadline))
+            .await
+            .pop();
         judged.unwrap_or(Err(Halt::Failed(Failure::RiskHeld))).map_err(Status::from)
     }
 
@@ -167,7 +168,7 @@ impl Api {
         self.reads.fit_to_level(&mut requests, caller.deadline).await;
         self.reads.resolve_reversals(&mut requests, caller.deadline).await;
         if let Some(risk) = &self.risk {
-            requests = risk.judge(requests, (caller.proof.as_ref(), caller.deadline)).await;
+            requests = risk.judge(requests, caller.proof.as_ref(), caller.deadline).await;
         }
         if let Some(operator) = &caller.operator {
             Box::pin(operator.attach_all(&mut requests, &self.reads, caller.deadline)).await;

@@ -146,7 +146,8 @@ impl Opening {
     pub(crate) fn new(
         caller: impl Into<Caller>,
         requests: usize,
-        (permit, meter): (Permit, Arc<Meter>),
+        permit: Permit,
+        meter: Arc<Meter>,
         way: Way,
     ) -> Self {
         let places = std::iter::repeat_with(|| Place::Waiting).take(requests).collect();

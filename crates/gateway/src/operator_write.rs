@@ -3,8 +3,9 @@
 //! An [`OperatorWrite`] travels in the [`crate::Caller`], so a method needs no code for it. The request
 //! that is sent with the caller gets the record. Steps that only prepare it are sent with a bare deadline.
 
+use ledger::Feature;
 use ledger::codec::get_hot;
-use ledger::directory::{LEVEL_3, Name, Record};
+use ledger::directory::{Name, Record};
 use ledger::{
     AccountId, AccountKind, Attribution, AuditAction, AuditEntry, AuditRecord, Command, OrderKind,
     Slot, SubKind, TenantId,
@@ -55,7 +56,7 @@ impl OperatorWrite {
     ) -> Result<(), Status> {
         // The ledger records a privileged command by itself.
         if !is_privileged(intent.request.command.bare())
-            && reads.has_level(LEVEL_3, &[slot(intent)], deadline).await?
+            && reads.has(Feature::OperatorWrites, &[slot(intent)], deadline).await?
         {
             self.attach_as(self.method(), intent);
         }
@@ -70,7 +71,7 @@ impl OperatorWrite {
         deadline: Instant,
     ) {
         let slots: Vec<Slot> = requests.iter().flatten().map(slot).collect();
-        let is_recorded = reads.has_level(LEVEL_3, &slots, deadline).await;
+        let is_recorded = reads.has(Feature::OperatorWrites, &slots, deadline).await;
         let is_recorded =
             is_recorded.map_err(|why| Said::read(&why).failure().unwrap_or(Failure::NoLeader));
         let method = self.method();
@@ -94,7 +95,7 @@ impl OperatorWrite {
         account: AccountId,
         deadline: Instant,
     ) -> Result<(), Status> {
-        if !api.reads.has_level(LEVEL_3, &[account.slot()], deadline).await? {
+        if !api.reads.has(Feature::OperatorWrites, &[account.slot()], deadline).await? {
             return Ok(());
         }
         let entry = AuditEntry::OperatorWrite(self.record(account.to_string(), self.method()));

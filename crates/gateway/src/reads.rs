@@ -59,6 +59,20 @@ const ASKS_MAX: u32 = 48;
 /// patience.
 const ASK_MAX: Duration = Duration::from_secs(2);
 
+/// How fresh a read must be, and how long its caller waits.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ReadOptions {
+    /// Whether any replica may answer, and not only the leader.
+    pub(crate) stale_ok: bool,
+    pub(crate) deadline: Instant,
+}
+
+impl ReadOptions {
+    pub(crate) const fn fresh(deadline: Instant) -> Self {
+        Self { stale_ok: false, deadline }
+    }
+}
+
 /// Asks the shards.
 #[derive(Debug)]
 pub struct Reads {
@@ -102,9 +116,9 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Account, Status> {
         let id = convert::named_account("name", &asked.name, context).map_err(refused)?;
-        let how = (asked.stale_ok, deadline);
+        let options = ReadOptions { stale_ok: asked.stale_ok, deadline };
         let ((account, position), annotation) =
-            self.annotated_account((context.tenant, id), how).await?;
+            self.annotated_account(context.tenant, id, options).await?;
         let (memo, metadata) = convert::annotation_fields(&annotation);
         let shown = convert::limited_account(&account, position).map_err(refused)?;
         Ok(v1::Account { memo, metadata, ..shown })
@@ -113,17 +127,19 @@ impl Reads {
     /// An account, and up to where that is true.
     pub(crate) async fn account_by_id(
         &self,
-        account: (TenantId, AccountId),
-        how: (bool, Instant),
+        tenant: TenantId,
+        id: AccountId,
+        options: ReadOptions,
     ) -> Result<(Account, v1::Position), Status> {
-        let ((limited, position), _) = self.annotated_account(account, how).await?;
+        let ((limited, position), _) = self.annotated_account(tenant, id, options).await?;
         Ok((limited.account, position))
     }
 
     async fn annotated_account(
         &self,
-        (TenantId(tenant), id): (TenantId, AccountId),
-        (stale_ok, deadline): (bool, Instant),
+        TenantId(tenant): TenantId,
+        id: AccountId,
+        ReadOptions { stale_ok, deadline }: ReadOptions,
     ) -> Result<((LimitedAccount, v1::Position), Annotation), Status> {
         let question =
             Question::Account(AccountQuestion { account: sixteen(id.to_u128()), tenant });
@@ -140,10 +156,11 @@ impl Reads {
         }
     }
 
-    /// When an account's shard reached feature level 2, if it has.
-    pub(crate) async fn level_2_since(
+    /// The time from which an account's shard has indexed its history, if it does.
+    pub(crate) async fn indexed_since(
         &self,
-        (TenantId(tenant), id): (TenantId, AccountId),
+        TenantId(tenant): TenantId,
+        id: AccountId,
         deadline: Instant,
     ) -> Result<Option<Time>, Status> {
         let question =
@@ -155,8 +172,9 @@ impl Reads {
     /// What is pending in a merchant's bucket.
     pub(crate) async fn bucket(
         &self,
-        (TenantId(tenant), id): (TenantId, AccountId),
-        (stale_ok, deadline): (bool, Instant),
+        TenantId(tenant): TenantId,
+        id: AccountId,
+        ReadOptions { stale_ok, deadline }: ReadOptions,
     ) -> Result<(PendingBucket, v1::Position), Status> {
         let question = Question::Bucket(AccountQuestion { account: sixteen(id.to_u128()), tenant });
         let reply =
@@ -198,13 +216,17 @@ impl Reads {
         let id = convert::envelope_id("name", &asked.name).map_err(refused)?.order();
         // Boxed, so that a shared view does not carry the state of a read.
         let read = async {
-            let reading = self.annotated_order(context, id, (asked.stale_ok, deadline));
+            let reading = self.annotated_order(
+                context,
+                id,
+                ReadOptions { stale_ok: asked.stale_ok, deadline },
+            );
             let (found, annotation) = Box::pin(reading).await?;
             let (greeting, metadata) = convert::annotation_fields(&annotation);
             Ok(v1::Envelope { greeting, metadata, ..convert::envelope(&found.0, found.1, found.2) })
         };
         if asked.stale_ok {
-            return self.envelope_views.get((context.tenant, id), deadline, read).await;
+            return self.envelope_views.get(context.tenant, id, deadline, read).await;
         }
         read.await
     }
@@ -216,7 +238,8 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Offer, Status> {
         let id = convert::offer_id("name", &asked.name).map_err(refused)?.order();
-        let found = self.order(context, id, (asked.stale_ok, deadline)).await?;
+        let found =
+            self.order(context, id, ReadOptions { stale_ok: asked.stale_ok, deadline }).await?;
         Ok(convert::offer(&found.0, found.1, found.2))
     }
 
@@ -228,7 +251,8 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Repayment, Status> {
         let id = convert::repayment_id("name", &asked.name).map_err(refused)?.order();
-        let found = self.order(context, id, (asked.stale_ok, deadline)).await?;
+        let found =
+            self.order(context, id, ReadOptions { stale_ok: asked.stale_ok, deadline }).await?;
         Ok(convert::repayment((&found.0, found.1), found.2, (banks, &*self.known(context)?)))
     }
 
@@ -241,7 +265,10 @@ impl Reads {
     ) -> Result<v1::Customer, Status> {
         let account =
             convert::named_account("account", &asked.account, context).map_err(refused)?;
-        match self.customer_order(context, account, (asked.stale_ok, deadline)).await {
+        match self
+            .customer_order(context, account, ReadOptions { stale_ok: asked.stale_ok, deadline })
+            .await
+        {
             Ok((order, now, position)) => {
                 Ok(convert::customer((&order, now), position, (banks, &*self.known(context)?)))
             }
@@ -262,7 +289,8 @@ impl Reads {
         account: AccountId,
         deadline: Instant,
     ) -> Result<bool, Status> {
-        match self.customer_order(context, account, (true, deadline)).await {
+        match self.customer_order(context, account, ReadOptions { stale_ok: true, deadline }).await
+        {
             Ok(_) => Ok(true),
             Err(status) if status.code() == Code::NotFound => Ok(false),
             Err(status) => Err(status),
@@ -273,19 +301,21 @@ impl Reads {
         &self,
         context: TenantContext<'_>,
         account: AccountId,
-        how: (bool, Instant),
+        options: ReadOptions,
     ) -> Result<(Order, Time, v1::Position), Status> {
-        self.order(context, convert::customer_of(context.tenant, account), how).await
+        self.order(context, convert::customer_of(context.tenant, account), options).await
     }
 
     /// A card that somebody has bound.
     pub(crate) async fn card(
         &self,
         context: TenantContext<'_>,
-        (account, card): (AccountId, CardId),
+        account: AccountId,
+        card: CardId,
         deadline: Instant,
     ) -> Result<Card, Status> {
-        let found = match self.customer_order(context, account, (false, deadline)).await {
+        let found = match self.customer_order(context, account, ReadOptions::fresh(deadline)).await
+        {
             Ok((order, ..)) => Body::of(&order).card(card).cloned(),
             // Nobody has bound anything to the account.
             Err(status) if status.code() == Code::NotFound => None,
@@ -299,9 +329,9 @@ impl Reads {
         &self,
         context: TenantContext<'_>,
         id: OrderId,
-        how: (bool, Instant),
+        options: ReadOptions,
     ) -> Result<(Order, Time, v1::Position), Status> {
-        Ok(self.annotated_order(context, id, how).await?.0)
+        Ok(self.annotated_order(context, id, options).await?.0)
     }
 
     /// The same with its memo and metadata.
@@ -309,7 +339,7 @@ impl Reads {
         &self,
         context: TenantContext<'_>,
         id: OrderId,
-        (stale_ok, deadline): (bool, Instant),
+        ReadOptions { stale_ok, deadline }: ReadOptions,
     ) -> Result<((Order, Time, v1::Position), Annotation), Status> {
         let question = Question::Order(OrderQuestion {
             order: sixteen(id.to_u128()),
@@ -347,12 +377,14 @@ impl Reads {
     pub(crate) async fn endpoint(
         &self,
         context: TenantContext<'_>,
-        (account, stale_ok): (&str, bool),
+        account: &str,
+        stale_ok: bool,
         deadline: Instant,
     ) -> Result<(Order, v1::Position), Status> {
         let account = convert::named_account("account", account, context).map_err(refused)?;
         let id = convert::endpoint_of(context.tenant, account);
-        let (order, _, position) = self.order(context, id, (stale_ok, deadline)).await?;
+        let (order, _, position) =
+            self.order(context, id, ReadOptions { stale_ok, deadline }).await?;
         Ok((order, position))
     }
 

@@ -101,8 +101,13 @@ pub(crate) struct Part {
 }
 
 impl Part {
-    fn of(by: &'static str, payer: AccountId, payee: AccountId, money: (Amount, Currency)) -> Self {
-        let (amount, currency) = money;
+    fn of(
+        by: &'static str,
+        payer: AccountId,
+        payee: AccountId,
+        amount: Amount,
+        currency: Currency,
+    ) -> Self {
         Self {
             by,
             payer,
@@ -250,10 +255,10 @@ impl Part {
 pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
     match request.command.bare() {
         Command::Transfer { debit, credit, amount, currency } => {
-            vec![Part::of("transfer", *debit, *credit, (*amount, *currency))]
+            vec![Part::of("transfer", *debit, *credit, *amount, *currency)]
         }
         Command::Hold { debit, credit, amount, currency, .. } => {
-            vec![Part::of("hold", *debit, *credit, (*amount, *currency))]
+            vec![Part::of("hold", *debit, *credit, *amount, *currency)]
         }
         Command::MultiTransfer { legs, currency, .. } => {
             Part::of_legs(legs.iter().map(|&Leg { debit, credit, amount }| TransactionLeg {
@@ -319,7 +324,8 @@ impl RiskCheck {
     pub(crate) async fn judge(
         &self,
         requests: Vec<Result<Intent, Halt>>,
-        (proof, deadline): (Option<&Arc<str>>, Instant),
+        proof: Option<&Arc<str>>,
+        deadline: Instant,
     ) -> Vec<Result<Intent, Halt>> {
         let (mut asked, mut counts) = (Vec::new(), Vec::with_capacity(requests.len()));
         for read in &requests {

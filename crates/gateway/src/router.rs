@@ -64,7 +64,8 @@ impl Router {
     /// A router to the shards' links, in their order, and the meta group's.
     pub(crate) fn new(
         shards: Shards,
-        (links, meta): (Vec<Arc<Link>>, Arc<Link>),
+        links: Vec<Arc<Link>>,
+        meta: Arc<Link>,
         budget: Arc<Budget>,
     ) -> Self {
         let (draining, meter) = (AtomicBool::new(false), Arc::default());
@@ -99,7 +100,7 @@ impl Router {
     /// Opens a call of so many requests.
     pub(crate) fn open(&self, caller: impl Into<Caller>, requests: usize, way: Way) -> Opening {
         let permit = Permit::empty(Arc::clone(&self.budget));
-        Opening::new(caller, requests, (permit, Arc::clone(&self.meter)), way)
+        Opening::new(caller, requests, permit, Arc::clone(&self.meter), way)
     }
 
     /// Sends the requests of a call on their way; gives what will hear what became of them.
@@ -220,12 +221,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn what_cannot_be_taken_is_refused_at_once() {
         let shards = Shards::new(1).expect("one");
-        let link = || crate::link::handles(shards);
-        let router = Router::new(shards, link(), Budget::new(0, 1_000));
+        let router_with = |budget| {
+            let (links, meta) = crate::link::handles(shards);
+            Router::new(shards, links, meta, budget)
+        };
+        let router = router_with(Budget::new(0, 1_000));
         check(&router, Duration::from_secs(1), "OVERLOADED").await;
-        let router = Router::new(shards, link(), Budget::new(10, 100));
+        let router = router_with(Budget::new(10, 100));
         check(&router, Duration::from_secs(1), "OVERLOADED").await;
-        let router = Router::new(shards, link(), Budget::new(10, 1_000));
+        let router = router_with(Budget::new(10, 1_000));
         check(&router, Duration::ZERO, "DEADLINE_PASSED").await;
         router.drain();
         check(&router, Duration::from_secs(1), "DRAINING").await;

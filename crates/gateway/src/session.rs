@@ -6,7 +6,6 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures::{Stream, StreamExt};
-use ledger::directory::LEVEL_3;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
@@ -158,7 +157,7 @@ impl Reader {
         if has_reversal
             || self.risk.is_some()
             || operator.is_some()
-            || !self.reads.is_level_proven(LEVEL_3)
+            || self.reads.may_need_fitting()
         {
             let mut intents: Vec<_> = read.collect();
             self.reads.fit_to_level(&mut intents, deadline).await;
@@ -166,7 +165,7 @@ impl Reader {
                 self.reads.resolve_reversals(&mut intents, deadline).await;
             }
             if let Some((risk, proof)) = &self.risk {
-                intents = risk.judge(intents, (proof.as_ref(), deadline)).await;
+                intents = risk.judge(intents, proof.as_ref(), deadline).await;
             }
             if let Some(operator) = &operator {
                 Box::pin(operator.attach_all(&mut intents, &self.reads, deadline)).await;

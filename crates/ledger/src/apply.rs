@@ -4,31 +4,32 @@
 //! due first?* The records it names are brought up to log time. *What does the command do?* Everything is checked,
 //! then everything is changed; a "no" changes nothing (but how often somebody has guessed) and is remembered like a "yes".
 
+pub(crate) mod joint_step;
+
 use std::collections::BTreeSet;
 
+use crate::accounts::account::Account;
 use crate::accounts::funding::Funding;
 use crate::accounts::hold::{HoldChange, HoldState};
 use crate::accounts::protection::Approval;
 use crate::collections::index::Place;
-use crate::cross_shard::channels::Message;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::directory::LevelUnknown;
 use crate::history::cold::{ColdName, KeptOutcome};
 use crate::history::fetched::Fetched;
-use crate::ledger::Ledger;
+use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
 use crate::model::amount::Currency;
-use crate::model::batch::{Batch, Command, Request};
 use crate::model::id::{AccountId, HoldId, OrderId, Time};
 use crate::model::key::{KEY_SKEW_MS, Key, Operation, ScopedKey};
-use crate::model::outcome::{Answer, Decided, Posted, Said};
-use crate::model::rejection::Rejection;
+use crate::orders::execution::NewOrder;
 use crate::orders::mailbox::Round;
 use crate::orders::product::Input;
 use crate::plant::Plant;
+use crate::protocol::batch::{Batch, Command, Request};
+use crate::protocol::message::Message;
+use crate::protocol::outcome::{Answer, Decided, Posted, Said};
+use crate::protocol::rejection::Rejection;
 use crate::snapshot::cuts::Extent;
-
-/// Due records that one batch touches although nobody asked for them: a bounded piece of work beside the requests.
-pub const TIMERS_PER_BATCH_MAX: usize = 256;
 
 /// Requests whose keys and accounts are prefetched before the first of them is applied: as many as a processor's nearer caches hold.
 pub(crate) const PREFETCHED: usize = 128;
@@ -72,12 +73,12 @@ impl Ledger {
     ) -> Result<Decided, LevelUnknown> {
         let step = self.begin_step(index, batch, fetched)?;
         let mut answers = Vec::with_capacity(step.requests);
-        for (request, position) in batch.items().zip(0_u16..) {
+        for ((request, fingerprint), position) in batch.items().zip(0_u16..) {
             let done = usize::from(position);
             if done.is_multiple_of(PREFETCHED) {
                 self.prefetch(batch.requests().iter().skip(done).take(PREFETCHED));
             }
-            answers.push(self.apply_once(position, request, fetched, None));
+            answers.push(self.apply_once(position, request, fingerprint, fetched, None));
             self.unknown_level.map_or(Ok(()), Err)?;
         }
         let decided = self.end_step(step, answers.len(), fetched);
@@ -284,12 +285,13 @@ impl Ledger {
     pub(crate) fn apply_once(
         &mut self,
         position: u16,
-        (request, fingerprint): (&Request, u128),
+        request: &Request,
+        fingerprint: u128,
         fetched: &Fetched,
         neighbour: Option<&mut Self>,
     ) -> Said {
         if let Command::Deliver { from, acked, message, .. } = &request.command {
-            let answer = self.deliver(position, request.tenant, (*from, *acked), message.as_ref());
+            let answer = self.deliver(position, request.tenant, *from, *acked, message.as_ref());
             if answer.outcome.is_ok() && !answer.replayed {
                 self.annotate_payer(*from, &request.command, fetched);
             }
@@ -316,7 +318,7 @@ impl Ledger {
                 if let (Command::Act { order, action }, Ok(_)) =
                     (request.command.bare(), &kept.outcome)
                 {
-                    self.replay_share(position, (*order, action), fetched);
+                    self.replay_share(position, *order, action, fetched);
                 }
                 Said::Now(Answer { outcome: kept.outcome, replayed: true })
             }
@@ -332,7 +334,7 @@ impl Ledger {
                 if request.command.is_reported() && executed.is_ok() {
                     self.report_done(position, request, fetched);
                     if scoped.operation.changes_freeze()
-                        && self.await_buckets(position, (scoped, fingerprint))
+                        && self.await_buckets(position, scoped, fingerprint)
                     {
                         return Said::Later { replayed: false };
                     }
@@ -341,7 +343,7 @@ impl Ledger {
                     neighbour.is_some_and(|to| self.pay_directly(position, &executed, to));
                 let outcome = match executed {
                     Ok(Some(dispatch)) if !is_paid => {
-                        self.dispatch(position, (scoped, fingerprint), dispatch);
+                        self.dispatch(position, scoped, fingerprint, dispatch);
                         return Said::Later { replayed: false };
                     }
                     Ok(_) => Ok(Posted { transfer: self.transfer_at(position), at: self.now }),
@@ -398,7 +400,8 @@ impl Ledger {
         match command {
             Command::Open { account, currency, kind, opening } => {
                 let protected = request.command.attachments().and_then(|it| it.protected);
-                self.open(position, *tenant, (*account, *currency, *kind), (*opening, protected))?;
+                let new = Account::new(*account, *tenant, *currency, *kind, self.now);
+                self.open(position, new, *opening, protected)?;
                 self.record_owner(request, *account, *currency);
             }
             Command::Freeze { account, scope, authority } => {
@@ -412,26 +415,26 @@ impl Ledger {
             }
             Command::Close { account } => self.close(*tenant, *account)?,
             Command::SetLimit { account, limit } => {
-                return self.set_limit(position, request, (*account, *limit));
+                return self.set_limit(position, request, *account, *limit);
             }
             Command::PayIncome { payout, .. } => return self.pay_income(position, *tenant, payout),
             Command::SetMetadata { .. } => self.set_metadata(position, request, fetched)?,
             Command::Transfer { debit, credit, amount, currency } => {
                 let leg =
-                    crate::model::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
-                return self.transfer(position, (*tenant, None, Approval::Needed), *currency, leg);
+                    crate::protocol::batch::Leg { debit: *debit, credit: *credit, amount: *amount };
+                return self.transfer(position, *tenant, None, Approval::Needed, *currency, leg);
             }
             Command::MultiTransfer { initiator, currency, legs } => {
-                return self.multi_transfer(position, *tenant, (*initiator, *currency), legs);
+                return self.multi_transfer(position, *tenant, *initiator, *currency, legs);
             }
             Command::Hold { .. } => self.place_hold(*tenant, command, fetched)?,
             Command::Post { .. } => return self.post_hold(position, *tenant, command, fetched),
             Command::Void { hold } => self.void_hold(*tenant, *hold, fetched)?,
             Command::Reverse { credit, transfer } => {
-                return self.reverse(position, *tenant, (*credit, *transfer), fetched);
+                return self.reverse(position, *tenant, *credit, *transfer, fetched);
             }
             Command::Transaction { subject, action } => {
-                return self.transact(position, *tenant, (*subject, action), fetched);
+                return self.transact(position, *tenant, *subject, action, fetched);
             }
             Command::ForgetKeys { books, before } => self.forget_keys(*tenant, *books, *before)?,
             Command::Cut { books, cut } => self.cut(*tenant, *books, *cut, Extent::Sums)?,
@@ -439,12 +442,12 @@ impl Ledger {
             Command::StateCut { books, cut } => self.cut(*tenant, *books, *cut, Extent::State)?,
             Command::Direct { name, record, .. } => self.direct(*tenant, name, record, fetched)?,
             Command::Make { order, currency, terms, seed } => {
-                let order = (*order, *currency);
-                return self.make_order((position, *tenant), order, (terms, seed), fetched);
+                let order = NewOrder { id: *order, currency: *currency, terms, seed };
+                return self.make_order(position, *tenant, order, fetched);
             }
             Command::Act { order, action } => {
                 let is_operator = request.command.operator_write().is_some();
-                return self.run_action(position, *tenant, is_operator, (*order, action), fetched);
+                return self.run_action(position, *tenant, is_operator, *order, action, fetched);
             }
             Command::Backfill { .. } => return Err(Rejection::InvalidCommand),
             Command::Audit { entry, .. } => self.write_audit_entry(*tenant, entry)?,
@@ -456,7 +459,7 @@ impl Ledger {
             Command::Allow(_) | Command::Attached(_) => unreachable!("wrappers do not nest"),
             #[cfg(next_level)]
             Command::Extend { hold, timeout_ms } => {
-                self.extend_hold(*tenant, (*hold, *timeout_ms), fetched)?;
+                self.extend_hold(*tenant, *hold, *timeout_ms, fetched)?;
             }
             Command::Deliver { .. } | Command::Report { .. } => {
                 unreachable!("taken in before keys are asked for")

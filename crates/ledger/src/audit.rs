@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::accounts::account::{AccountKind, BALANCE_MAX, Side};
+use crate::accounts::account::BALANCE_MAX;
 use crate::accounts::hold::HoldState;
 use crate::hash;
 use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::Currency;
 use crate::model::id::AccountId;
 use crate::orders::receivables::Receivables;

@@ -42,7 +42,8 @@ pub fn put_hot<T: Encode>(record: &T, to: &mut Vec<u8>) {
 /// # Errors
 /// When the bytes are no such record, or more than one.
 pub fn get_hot<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeError> {
-    whole(bincode::decode_from_slice(bytes, HOT)?, bytes)
+    let (record, read) = bincode::decode_from_slice(bytes, HOT)?;
+    whole(record, read, bytes)
 }
 
 /// Reads the first fields of such a record, and leaves the rest alone.
@@ -66,7 +67,8 @@ pub fn put_cold<T: Encode>(record: &T, to: &mut Vec<u8>) {
 /// # Errors
 /// When the bytes are no such record, or more than one.
 pub fn get_cold<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeError> {
-    whole(bincode::decode_from_slice(bytes, COLD)?, bytes)
+    let (record, read) = bincode::decode_from_slice(bytes, COLD)?;
+    whole(record, read, bytes)
 }
 
 /// Reads a record of variable size from the front of `bytes`, and says how long it was.
@@ -96,7 +98,7 @@ impl Writer for Appending<'_> {
     }
 }
 
-fn whole<T>((record, read): (T, usize), bytes: &[u8]) -> Result<T, DecodeError> {
+fn whole<T>(record: T, read: usize, bytes: &[u8]) -> Result<T, DecodeError> {
     if read == bytes.len() {
         return Ok(record);
     }
@@ -107,7 +109,7 @@ fn whole<T>((record, read): (T, usize), bytes: &[u8]) -> Result<T, DecodeError> 
 mod tests {
     use super::*;
     use crate::accounts::account::Account;
-    use crate::model::batch::Leg;
+    use crate::protocol::batch::Leg;
 
     /// A length is a claim: a reader that believed it would set aside whatever it says.
     #[test]

@@ -1,12 +1,13 @@
 //! What the ledger collects while it applies one log entry.
 
-use crate::cross_shard::channels::{PeerSet, Refusal};
 use crate::model::event::Numbering;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::ScopedKey;
-use crate::model::outcome::{Decided, Outcome};
-use crate::model::rejection::Rejection;
-use crate::transactions::message::TransactionMessage;
+use crate::model::peer_set::PeerSet;
+use crate::protocol::message::two_phase::TransactionMessage;
+use crate::protocol::outcome::{Decided, Outcome};
+use crate::protocol::rejection::Rejection;
+use crate::protocol::rejection::cause::Refusal;
 
 /// Empty between entries, and therefore in neither the digest nor an image.
 #[derive(Debug, Default)]

@@ -26,6 +26,9 @@ pub const LEVEL_NEXT: u32 = LEVEL_NEWEST + 1;
 /// The greatest level that this build knows. A new cluster starts at it.
 pub const LEVEL_MAX: u32 = if cfg!(next_level) { LEVEL_NEWEST + 1 } else { LEVEL_NEWEST };
 
+/// The lowest level at which every feature is in force. The list is in the order of levels.
+const LEVEL_WITH_ALL: u32 = Feature::ALL[Feature::ALL.len() - 1].level();
+
 macro_rules! features {
     ($($level:ident { $($(#[doc = $doc:literal])+ $(#[cfg($build:meta)])? $name:ident,)+ })+) => {
         /// A behaviour or format that exists from a feature level on.
@@ -173,4 +176,29 @@ impl Feature {
     pub const fn is_on_at(self, level: u32) -> bool {
         level >= self.level()
     }
+}
+
+/// Whether this build knows a level.
+#[must_use]
+pub const fn is_known(level: u32) -> bool {
+    knows(LEVEL_MAX, level)
+}
+
+/// Whether a release whose greatest level is `level_max` knows a level.
+#[must_use]
+pub const fn knows(level_max: u32, level: u32) -> bool {
+    level <= level_max
+}
+
+/// Whether a group that starts at a level records it. The first release cannot read that record.
+#[must_use]
+pub const fn is_recorded(level: u32) -> bool {
+    level > LEVEL_FIRST
+}
+
+/// Whether a level allows an input. Finding what an input `needs` means decoding it, which a level
+/// with every feature avoids.
+#[inline]
+pub fn allows(level: u32, needs: impl FnOnce() -> u32) -> bool {
+    level >= LEVEL_WITH_ALL || needs() <= level
 }

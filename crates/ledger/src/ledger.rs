@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::accounts::account::{Account, AccountKind, FreezeScope};
+use crate::accounts::account::Account;
 use crate::accounts::active_holds::Holds;
 use crate::accounts::hold::Hold;
 use crate::accounts::protection::DebitId;
@@ -15,17 +15,18 @@ use crate::entry_output::EntryOutput;
 use crate::feature::Feature;
 use crate::hash;
 use crate::history::backfill::Backfill;
-use crate::history::children::Parent;
 use crate::history::cold::{ColdName, ColdValue, KeptOutcome};
 use crate::history::days::Chain;
 use crate::history::fetched::Fetched;
-use crate::history::journal::{BlockWriter, Journal, LinePlace, Links, PostingKey, Row};
+use crate::history::journal::{BlockWriter, Journal, LinePlace, Links, Row};
 use crate::history::recent::Recent;
 use crate::history::retention::Retention;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
+use crate::model::freeze::FreezeScope;
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
 use crate::model::key::ScopedKey;
-use crate::model::rejection::Rejection;
+use crate::model::posting::PostingKey;
 use crate::model::slots::Shards;
 use crate::orders::dormancy::Deadlines;
 use crate::orders::mailbox::Mailbox;
@@ -33,6 +34,8 @@ use crate::orders::open_orders::Orders;
 use crate::orders::product::{NoProducts, Products};
 use crate::orders::sent::Sent;
 use crate::plant::Plant;
+use crate::protocol::child::Parent;
+use crate::protocol::rejection::Rejection;
 use crate::query::lists::{AccountIndex, LiveIndex, Migration};
 use crate::snapshot::cut_image::CutImage;
 use crate::snapshot::cuts::{Cut, Cuts};
@@ -392,8 +395,8 @@ impl Ledger {
         }
         let minor = i128::from(leg.amount.minor());
         for (account, grows_by) in [
-            (&leg.debit, crate::accounts::account::Side::Debit),
-            (&leg.credit, crate::accounts::account::Side::Credit),
+            (&leg.debit, crate::model::account_kind::Side::Debit),
+            (&leg.credit, crate::model::account_kind::Side::Credit),
         ] {
             let change = if account.kind.side() == grows_by { minor } else { minor.wrapping_neg() };
             self.total_changes.add(key(account), change, &mut self.totals);
@@ -404,7 +407,7 @@ impl Ledger {
         if journal.legs.len() < 2 {
             return;
         }
-        let legs = journal.legs.iter().map(|leg| crate::model::batch::Leg {
+        let legs = journal.legs.iter().map(|leg| crate::protocol::batch::Leg {
             debit: leg.debit.id,
             credit: leg.credit.id,
             amount: leg.amount,
@@ -455,3 +458,6 @@ impl Ledger {
 pub(crate) const fn single_credit(account: AccountId, transfer: TransferId) -> PostingKey {
     PostingKey { account, index: transfer.index, position: transfer.position, line: 1 }
 }
+
+/// Due records that one batch touches although nobody asked for them: a bounded piece of work beside the requests.
+pub const TIMERS_PER_BATCH_MAX: usize = 256;

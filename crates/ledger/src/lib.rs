@@ -62,6 +62,7 @@ mod ledger;
 mod model;
 mod orders;
 pub mod plant;
+mod protocol;
 mod query;
 mod snapshot;
 mod transactions;
@@ -69,36 +70,28 @@ mod treasury;
 pub mod value_dates;
 
 pub use history::{days, runs};
-pub use model::batch;
 pub use orders::unclaimed;
+pub use protocol::batch;
 pub use query::lists;
 
-pub use accounts::account::{
-    Account, AccountKind, Authority, BALANCE_MAX, FreezeScope, Freezes, ReleasedAccountKind, Side,
-};
+pub use accounts::account::{Account, BALANCE_MAX, Freezes};
 pub use accounts::buckets::{Buckets, Unsettled};
 pub use accounts::closing::Closing;
 #[cfg(next_level)]
 pub use accounts::extend::HOLD_MS_AT_ONCE_MAX;
 pub use accounts::funding::{Funding, collected_income, credit_net};
 pub use accounts::hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
-pub use accounts::isolation::Origin;
 pub use accounts::owner::OwnerRecord;
 pub use accounts::payment_meter::MeterReading;
 pub use accounts::protection::{Debit, DebitId, Guard};
-pub use apply::TIMERS_PER_BATCH_MAX;
+pub use apply::joint_step::{GroupEntry, Participant};
 pub use audit::Violation;
-pub use cross_shard::bucket_freezes::BucketFreeze;
-pub use cross_shard::channels::{Message, Numbered, Payment, PeerSet, Refusal, UNSETTLED_MAX};
-pub use cross_shard::joint_step::{GroupEntry, Participant};
+pub use cross_shard::channels::UNSETTLED_MAX;
 pub use directory::{Directory, LEVEL_MAX, LevelUnknown};
 pub use feature::Feature;
-pub use history::annotated::{Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index};
-pub use history::audit_log::{Attribution, AuditAction, AuditEntry, AuditRecord, Privileged};
-pub use history::backfill::{Backfill, BackfillStep, NewChild};
-pub use history::children::{
-    CHILD_BYTES_MAX, Child, ChildScan, Direction, Family, Parent, Sequence,
-};
+pub use history::annotated::{IndexEntry, ObjectType, metadata_index};
+pub use history::backfill::Backfill;
+pub use history::children::{CHILD_BYTES_MAX, Child, ChildScan, Direction};
 pub use history::cold::{
     ColdName, ColdRecord, ColdValue, Corrupt, Incoming, KeptOutcome, cold_digest, event_ranges,
     made_at, parent_key, posting_filter, posting_range,
@@ -106,35 +99,33 @@ pub use history::cold::{
 pub use history::fetched::Fetched;
 pub use history::frozen::{History, HistoryBytes};
 pub use history::journal::{
-    BookedJournal, BookedLeg, BookedSide, JournalBlock, JournalKind, Posting, PostingKey,
-    RefusedLeg, ReturnedLeg,
+    BookedJournal, BookedLeg, BookedSide, JournalBlock, Posting, RefusedLeg, ReturnedLeg,
 };
-pub use history::retention::RETENTION_MS;
-pub use ledger::{Books, Ledger, Totals};
+pub use ledger::{Books, Ledger, TIMERS_PER_BATCH_MAX, Totals};
+pub use model::account_kind::{AccountKind, ReleasedAccountKind, Side};
 pub use model::amount::{AMOUNT_MAX, Amount, Currency};
 pub use model::annotation::{
     Annotation, AnnotationError, BATCH_KEY, MEMO_BYTES_MAX, METADATA_BYTES_MAX, METADATA_PAIRS_MAX,
-};
-pub use model::batch::{
-    Attachments, Batch, BatchError, Command, Deferral, Deferred, Head, Leg, Request,
 };
 pub use model::blockers::{Blocker, Blockers};
 pub use model::event::{
     Event, EventFilter, EventId, EventKey, EventPlace, Notice, REPORT_BYTES_MAX,
 };
+pub use model::freeze::{Authority, FreezeScope};
 pub use model::groups::GroupId;
 pub use model::id::{AccountId, HoldId, IdError, OrderId, TenantId, Time, TransferId};
-pub use model::key::{KEY_SKEW_MS, Key, Operation, ReleasedOperation, ScopedKey};
+pub use model::key::{KEY_SKEW_MS, Key, Operation, RETENTION_MS, ReleasedOperation, ScopedKey};
 pub use model::limit::Limit;
 pub use model::order_kind::{OrderKind, SubKind};
-pub use model::outcome::{Answer, Decided, Outcome, Posted, Said};
-pub use model::rejection::{Rejection, ReleasedRejection};
+pub use model::peer_set::PeerSet;
+pub use model::posting::{JournalKind, PostingKey};
 pub use model::service_order_state::ServiceOrderState;
 pub use model::service_stage::ServiceStage;
 pub use model::slots::{SHARDS_MAX, SLOTS, Shards, Slot};
+pub use model::transaction_state::TransactionState;
 pub use model::value_date::{ValueDate, ValueDateError};
-pub use orders::execution::{FinancedPayment, Financing};
-pub use orders::mailbox::{MESSAGE_BYTES_MAX, MESSAGES_MAX, OrderMessage};
+pub use orders::execution::FinancedPayment;
+pub use orders::mailbox::{MESSAGE_BYTES_MAX, MESSAGES_MAX};
 pub use orders::movement::{Clearing, Draw, Movement, Payout};
 pub use orders::order::{BODY_BYTES_MAX, Order};
 pub use orders::product::{
@@ -144,16 +135,30 @@ pub use orders::product::{
 pub use orders::receivables::Receivables;
 pub use orders::step::{Effect, Making, NOTE_BYTES_MAX, Next, Report, Spending, Step};
 pub use plant::Plant;
+pub use protocol::audit::{Attribution, AuditAction, AuditEntry, AuditRecord, Privileged};
+pub use protocol::backfill::{BackfillStep, NewChild};
+pub use protocol::batch::{
+    Attachments, Batch, BatchError, Command, Deferral, Deferred, Head, Leg, Request,
+};
+pub use protocol::child::{Family, Parent, Sequence};
+pub use protocol::message::payment::{Financing, Origin, Payment};
+pub use protocol::message::two_phase::TransactionMessage;
+pub use protocol::message::{
+    Annotated, BucketFreeze, Message, Numbered, OrderMessage, StoredAnnotation,
+};
+pub use protocol::outcome::{Answer, Decided, Outcome, Posted, Said};
+pub use protocol::rejection::cause::{LegCause, Refusal};
+pub use protocol::rejection::{Rejection, ReleasedRejection};
+pub use protocol::transaction::{
+    Portion, Reversal, TransactionAction, TransactionLeg, TransactionMode,
+};
+pub use protocol::treasury::{IncomePayout, LimitRaise, TreasuryMessage};
 pub use query::risk_history::RiskRecord;
 pub use snapshot::consistency::{Disagreement, Standing, disagreements, parts};
 pub use snapshot::cut_image::{CUT_IMAGE_MS_MAX, CutImage, Recount};
 pub use snapshot::cuts::{CUT_MS_MAX, CUTS_MAX, Cut, Discrepancy, compare};
 pub use snapshot::image::{Image, ImagePage, Restore};
-pub use transactions::command::{LegCause, TransactionAction, TransactionLeg, TransactionMode};
-pub use transactions::message::TransactionMessage;
 pub use transactions::open::PREPARE_MS_MAX;
-pub use transactions::record::{TransactionRecord, TransactionState};
-pub use transactions::reversal::{Portion, Reversal, Reversed, apportion};
-pub use treasury::income::IncomePayout;
-pub use treasury::message::{LimitRaise, TreasuryMessage};
+pub use transactions::record::TransactionRecord;
+pub use transactions::reversal::{Reversed, apportion};
 pub use treasury::overdraft::LimitedAccount;

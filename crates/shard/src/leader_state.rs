@@ -420,8 +420,7 @@ impl<A: AccountActor> LeaderState<A> {
         books: &impl Books,
     ) -> Result<Away, Failure> {
         let command = &request.command;
-        let level = books.level();
-        if level < ledger::LEVEL_MAX && command.level(&products::Business) > level {
+        if !ledger::feature::allows(books.level(), || command.level(&products::Business)) {
             return Err(Failure::LevelTooLow);
         }
         if command.asks_tables() && books.told().plus_ms(TABLES_AGE_MS_MAX) < now {

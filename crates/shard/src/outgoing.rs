@@ -3,7 +3,7 @@
 
 use consensus::Replica;
 use hashbrown::HashMap;
-use ledger::directory::{LEVEL_2, LEVEL_3};
+use ledger::Feature;
 use ledger::{
     AccountId, Command, HoldId, Input, Ledger, MESSAGES_MAX, OrderKind, Rejection, Request, Shards,
     Time, UNSETTLED_MAX,
@@ -216,9 +216,9 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         Command::Freeze { account, .. }
         | Command::Unfreeze { account, .. }
         | Command::OperatorFreeze { account, .. } => {
-            if books.level() >= LEVEL_3 && books.is_closed(*account) {
+            if Feature::ClosedAccountFreezes.is_on_at(books.level()) && books.is_closed(*account) {
                 (0..place.0.count()).for_each(pays_shard);
-            } else if books.level() >= LEVEL_2 {
+            } else if Feature::OrderFreezes.is_on_at(books.level()) {
                 account.all_buckets().for_each(|bucket| pays_shard(shard(&bucket)));
             }
         }

@@ -41,7 +41,7 @@ pub async fn answer(
         replica.group().read_index().await.map_err(failure)?;
     }
     let (index, time, raised, level) = replica.with_ledger(|ledger| {
-        (ledger.index(), ledger.now(), ledger.level_2_since(), ledger.directory().level())
+        (ledger.index(), ledger.now(), ledger.indexed_since(), ledger.directory().level())
     });
     let mut mentioned = Mentioned::by(&question)?;
     let answer = match question {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use consensus::Replica;
-use ledger::directory::LEVEL_2;
+use ledger::Feature;
 use ledger::{Attribution, AuditEntry, Privileged, Request};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
@@ -88,7 +88,7 @@ impl Recorder {
 
     /// The shard to write to, and the batch for it.
     fn choose(&self, preferred: u16, request: &Request) -> Option<(u16, Bytes)> {
-        let has_log = |it: &&Replica| it.with_ledger(|it| it.directory().level() >= LEVEL_2);
+        let has_log = |it: &&Replica| it.with_ledger(|it| it.has(Feature::AuditLog));
         let rank = |it: &&Replica| {
             (
                 it.group().is_in_touch(it.group().node(), &it.group().status()),

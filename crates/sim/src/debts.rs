@@ -3,7 +3,7 @@
 //! It is an order that reports one default to a score, with the message that a service order sends.
 //! It takes the kind of bookmarks, which no workload uses. All other rules are the production ones.
 
-use ledger::directory::LEVEL_2;
+use ledger::Feature;
 use ledger::{
     Amount, Command, Currency, Effect, EventRules, Guard, Hold, HoldChange, Input, Order, OrderId,
     OrderKind, Payout, Posted, Posting, Present, Product, Products, Rejection, Report, Slot, Step,
@@ -37,7 +37,7 @@ impl Product for Debts {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+        Feature::PayScore.level()
     }
 }
 

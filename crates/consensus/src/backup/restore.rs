@@ -16,7 +16,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ledger::directory::{LEVEL_3, NodeRecord, Placement};
+use ledger::Feature;
+use ledger::directory::{NodeRecord, Placement};
 use ledger::{Books, GroupId, Ledger};
 use storage::log::{DiskId, LogError, RealDisk, Wal};
 use storage::store::{Checkpoints, Files, LogIndex, RealFiles, StoreError};
@@ -105,7 +106,7 @@ pub fn restore_node(
     }
     let has_groups = config.groups.is_some_and(|groups| groups < config.shards.count());
     if let Some(level) =
-        folders.last().map(Folder::level).filter(|level| has_groups && *level < LEVEL_3)
+        folders.last().map(Folder::level).filter(|level| has_groups && !Feature::Scaling.is_on_at(*level))
     {
         return Err(RestoreError::LevelTooLow(level));
     }

@@ -82,7 +82,7 @@ impl Folders {
             named => named.map_err(failed)?,
         };
         let label = |checkpoint: &Checkpoint| match checkpoint.level {
-            ..=LEVEL_MAX => Ok(Meta::decode(&checkpoint.meta, shard)?),
+            level if ledger::feature::is_known(level) => Ok(Meta::decode(&checkpoint.meta, shard)?),
             level => Err(failed(StoreError::Newer { level, level_max: LEVEL_MAX })),
         };
         named.iter().map(label).collect()

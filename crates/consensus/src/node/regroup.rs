@@ -8,8 +8,8 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, join_all};
+use ledger::Feature;
 use ledger::GroupId;
-use ledger::directory::LEVEL_3;
 use tokio::sync::OwnedMutexGuard;
 
 use super::change::CHANGE_MAX;
@@ -142,7 +142,7 @@ impl Site {
     fn check_ready(&self, group: &Group) -> Result<(), RegroupError> {
         let levels =
             group.state.shards.iter().map(|shard| shard.state.ledger().directory().level());
-        if let Some(level) = levels.min().filter(|level| *level < LEVEL_3) {
+        if let Some(level) = levels.min().filter(|level| !Feature::Scaling.is_on_at(*level)) {
             return Err(RegroupError::LevelTooLow(level));
         }
         let status = group.status();

@@ -16,7 +16,6 @@ use std::collections::BTreeMap;
 
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian};
 use bytes::{BufMut, Bytes, BytesMut};
-use ledger::directory::LEVEL_FIRST;
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry;
 use serde::Serialize;
@@ -99,7 +98,7 @@ pub(crate) fn encode_payload(payload: &Payload) -> Bytes {
     match payload {
         EntryPayload::Blank => Bytes::new(),
         EntryPayload::Normal(batch) => batch.0.clone(),
-        EntryPayload::Membership(membership) if start_level(membership) > LEVEL_FIRST => {
+        EntryPayload::Membership(membership) if ledger::feature::is_recorded(start_level(membership)) => {
             let mut bytes = vec![MEMBERSHIP, FORMAT_WITH_LEVEL];
             put(&(start_level(membership), membership), &mut bytes);
             bytes.into()

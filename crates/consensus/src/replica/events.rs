@@ -29,10 +29,10 @@ impl Replica {
         // Memory first, and the volumes only for what is older: all of that was there by then, of both kinds. Of what is applied meanwhile,
         // a posting might be found and the report before it not.
         let (recent, index) = self
-            .with_ledger(|ledger| (ledger.events(account, after, (filter, limit)), ledger.index()));
+            .with_ledger(|ledger| (ledger.events(account, after, filter, limit), ledger.index()));
         let unapplied = EventPlace { index: index.saturating_add(1), number: 0 };
         let before = recent.first().map_or(unapplied, |(place, _)| *place);
-        let ranges = event_ranges(account, (after, before), filter);
+        let ranges = event_ranges(account, after, before, filter);
         let shard = &self.shard;
         let cold = shard.checkpoints.cold();
         let scan = move |(lower, upper): (Vec<u8>, Vec<u8>)| {

@@ -41,7 +41,7 @@ pub(crate) fn read(
     checkpoint: &Checkpoint,
     pages: impl IntoIterator<Item = Result<Page, StoreError>>,
 ) -> Result<Ledger, StoreError> {
-    if checkpoint.level > LEVEL_MAX {
+    if !ledger::feature::is_known(checkpoint.level) {
         return Err(StoreError::Newer { level: checkpoint.level, level_max: LEVEL_MAX });
     }
     let ledger = take_in(Restore::with_room(books, checkpoint.records), pages)?;

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use access::ApiKey;
 use access::keyring::Scope;
+use ledger::Feature;
 use ledger::TenantId;
-use ledger::directory::{LEVEL_2, LEVEL_3, Name};
+use ledger::directory::Name;
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use wire::convert::{
@@ -239,7 +240,7 @@ impl Directory for DirectoryApi {
         let wanted = call.into_inner().api_key.unwrap_or_default();
         self.check_key_name("api_key.name", &wanted.name, "choose another name")?;
         if wanted.scope() == v1::ApiKeyScope::Lender {
-            self.api.reads.require_level(LEVEL_3, deadline).await?;
+            self.api.reads.require(Feature::Lending, deadline).await?;
         }
         let intent = wire::convert::api_key_intent(&wanted, *mac.bytes(), key);
         self.api.carry_out(intent.map(|it| grant.attribute(it)), deadline).await?;
@@ -315,7 +316,7 @@ impl Directory for DirectoryApi {
             && products::tables::needs_level_3(&table.name, content)
         {
             let deadline = self.api.caller(&grant, &call).deadline;
-            self.api.reads.require_level(ledger::directory::LEVEL_3, deadline).await?;
+            self.api.reads.require(Feature::CreditApplications, deadline).await?;
         }
         // An initial table is in force at once, so every shard must have it before the caller goes on.
         if let Some(table) = &call.get_ref().table
@@ -353,7 +354,7 @@ impl Directory for DirectoryApi {
         call: Request<v1::RaiseLevelRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, deadline) = (self.operator(&call)?, deadline::of_call(call.metadata()));
-        let is_audited = self.api.reads.has_level(LEVEL_2, &[], deadline).await?;
+        let is_audited = self.api.reads.has(Feature::AuditLog, &[], deadline).await?;
         let raised = self.change(&grant, &call).await?;
         if !is_audited {
             let record = wire::audit_log::record_raise(call.get_ref().level, grant.attribution());

@@ -188,7 +188,7 @@ fn send(links: &[Arc<Link>], key: u128, within_ms: u64) -> oneshot::Receiver<Fin
     let (to, finished) = oneshot::channel();
     let deadline = Instant::now().checked_add(ms(within_ms)).unwrap();
     let permit = Permit::empty(Budget::new(100, 100));
-    let opening = Opening::new(deadline, links.len(), (permit, Arc::default()), Way::Once(to));
+    let opening = Opening::new(deadline, links.len(), permit, Arc::default(), Way::Once(to));
     for (place, link) in links.iter().enumerate() {
         let command = Command::Close { account: AccountId::from_u128(1) };
         let request =

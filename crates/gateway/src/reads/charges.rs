@@ -13,6 +13,7 @@ use wire::status;
 
 use super::{Reads, read};
 use crate::api::refused;
+use crate::reads::ReadOptions;
 
 impl Reads {
     pub(crate) async fn charge(
@@ -22,17 +23,17 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::Charge, Status> {
         let id = convert::charge_id("name", &asked.name).map_err(refused)?;
-        self.charge_by_id(context, id, (asked.stale_ok, deadline)).await
+        self.charge_by_id(context, id, ReadOptions { stale_ok: asked.stale_ok, deadline }).await
     }
 
     pub(crate) async fn charge_by_id(
         &self,
         context: TenantContext<'_>,
         id: ChargeId,
-        (stale_ok, deadline): (bool, Instant),
+        ReadOptions { stale_ok, deadline }: ReadOptions,
     ) -> Result<v1::Charge, Status> {
         let ((order, now, position), annotation) =
-            self.annotated_order(context, id.order(), (stale_ok, deadline)).await?;
+            self.annotated_order(context, id.order(), ReadOptions { stale_ok, deadline }).await?;
         let (memo, metadata) = convert::annotation_fields(&annotation);
         Ok(v1::Charge { memo, metadata, ..convert::charge(&order, now, position) })
     }
@@ -43,10 +44,11 @@ impl Reads {
         id: RefundId,
         deadline: Instant,
     ) -> Result<v1::Refund, Status> {
-        let (charge, ..) = match self.order(context, id.charge().order(), (false, deadline)).await {
-            Err(status) if status.code() == Code::NotFound => return Err(no_refund()),
-            found => found?,
-        };
+        let (charge, ..) =
+            match self.order(context, id.charge().order(), ReadOptions::fresh(deadline)).await {
+                Err(status) if status.code() == Code::NotFound => return Err(no_refund()),
+                found => found?,
+            };
         let (refund, child) = self.refund_record(id, deadline).await?;
         let objects = [Annotated::Transfer(refund.transfer)];
         let annotations =

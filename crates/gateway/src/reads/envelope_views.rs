@@ -36,18 +36,19 @@ impl EnvelopeViews {
     /// The period's view of an envelope, from `read` if there is none yet. An error is not shared.
     pub(super) async fn get(
         &self,
-        envelope: (TenantId, OrderId),
+        tenant: TenantId,
+        envelope: OrderId,
         deadline: Instant,
         read: impl Future<Output = Result<v1::Envelope, Status>>,
     ) -> Result<v1::Envelope, Status> {
-        let view = self.view(envelope);
+        let view = self.view(tenant, envelope);
         match timeout_at(deadline, view.get_or_try_init(|| read)).await {
             Ok(view) => view.cloned(),
             Err(_late) => Err(status::failure(Failure::DeadlinePassed, None)),
         }
     }
 
-    fn view(&self, envelope: (TenantId, OrderId)) -> View {
+    fn view(&self, tenant: TenantId, envelope: OrderId) -> View {
         let mut period = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();
         let is_over =
@@ -56,7 +57,7 @@ impl EnvelopeViews {
             period.began = Some(now);
             period.views.clear();
         }
-        Arc::clone(period.views.entry(envelope).or_default())
+        Arc::clone(period.views.entry((tenant, envelope)).or_default())
     }
 }
 
@@ -72,7 +73,7 @@ mod tests {
             Ok(v1::Envelope { share_count, ..Default::default() })
         };
         let deadline = Instant::now().checked_add(Duration::from_secs(1)).unwrap();
-        let view = views.get((TenantId(tenant), OrderId::from_u128(1)), deadline, read).await;
+        let view = views.get(TenantId(tenant), OrderId::from_u128(1), deadline, read).await;
         view.ok().map(|envelope| envelope.share_count)
     }
 

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::select_ok;
-use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
+use ledger::feature::{Feature, LEVEL_FIRST};
 use ledger::{Command, Request, Slot};
 use runtime::Instant;
 use tonic::Status;
@@ -24,43 +24,58 @@ use super::{Ask, Reads};
 use crate::router::Halt;
 
 impl Reads {
-    /// Whether a level is known to be in force without asking. `false` does not mean that it is not.
-    pub(crate) fn is_level_proven(&self, level: u32) -> bool {
-        self.known.get().level() >= level
+    /// Whether a feature is known to be in force without asking. `false` does not mean that it is not.
+    pub(crate) fn is_proven(&self, feature: Feature) -> bool {
+        self.known.get().has(feature)
     }
 
-    /// Whether a level is in force. Unless that is proven, the first answer of the meta group or of the slots' shards decides.
-    pub(crate) async fn has_level(
+    /// A level that is right about a feature. Unless the feature is proven, that is the first answer
+    /// of the meta group or of the slots' shards.
+    pub(crate) async fn level(
         &self,
-        level: u32,
+        feature: Feature,
         slots: &[Slot],
         deadline: Instant,
-    ) -> Result<bool, Status> {
-        if self.is_level_proven(level) {
-            return Ok(true);
+    ) -> Result<u32, Status> {
+        let known = self.known.get().level();
+        if feature.is_on_at(known) {
+            return Ok(known);
         }
         let shards = self.router.shards();
         let groups: BTreeSet<u16> =
             slots.iter().map(|slot| shards.shard(*slot)).chain([shards.meta()]).collect();
         let asks: Vec<_> =
             groups.into_iter().map(|group| Box::pin(self.level_of(group, deadline))).collect();
-        let (in_force, _) = select_ok(asks).await?;
-        Ok(in_force >= level)
+        Ok(select_ok(asks).await?.0)
     }
 
-    /// Fails with `LEVEL_TOO_LOW` unless a level is in force.
-    pub(crate) async fn require_level(&self, level: u32, deadline: Instant) -> Result<(), Status> {
-        if self.has_level(level, &[], deadline).await? {
+    pub(crate) async fn has(
+        &self,
+        feature: Feature,
+        slots: &[Slot],
+        deadline: Instant,
+    ) -> Result<bool, Status> {
+        Ok(feature.is_on_at(self.level(feature, slots, deadline).await?))
+    }
+
+    /// Fails with `LEVEL_TOO_LOW` unless a feature is in force.
+    pub(crate) async fn require(&self, feature: Feature, deadline: Instant) -> Result<(), Status> {
+        if self.has(feature, &[], deadline).await? {
             return Ok(());
         }
         Err(status::failure(Failure::LevelTooLow, None))
     }
 
+    /// Whether any request could need [`Self::fit_to_level`]. Owners are the newest thing that it removes.
+    pub(crate) fn may_need_fitting(&self) -> bool {
+        !self.is_proven(Feature::Owners)
+    }
+
     /// Whether a request must pass through [`Self::fit_to_level`].
     #[inline]
     pub(crate) fn needs_fitting(&self, request: &Request) -> bool {
-        (has_level_1_form(&request.command) && !self.is_level_proven(LEVEL_2))
-            || (has_level_2_form(&request.command) && !self.is_level_proven(LEVEL_3))
+        (has_optional_attachments(&request.command) && !self.is_proven(Feature::Attachments))
+            || (has_owner(&request.command) && !self.is_proven(Feature::Owners))
     }
 
     /// Gives requests the form that the cluster's level takes. If no group answers, only those that depend on it fail.
@@ -69,20 +84,27 @@ impl Reads {
         intents: &mut [Result<Intent, Halt>],
         deadline: Instant,
     ) {
-        if self.is_level_proven(LEVEL_3) {
+        if !self.may_need_fitting() {
             return;
         }
-        self.lower(intents, LEVEL_3, has_level_2_form, lower_to_level_2, deadline).await;
-        if !self.is_level_proven(LEVEL_2) {
-            self.lower(intents, LEVEL_2, has_level_1_form, lower_to_level_1, deadline).await;
+        self.lower(intents, Feature::Owners, has_owner, remove_owner, deadline).await;
+        if !self.is_proven(Feature::Attachments) {
+            self.lower(
+                intents,
+                Feature::Attachments,
+                has_optional_attachments,
+                remove_optional_attachments,
+                deadline,
+            )
+            .await;
         }
     }
 
-    /// Lowers the requests that have an older form, unless a level is in force.
+    /// Lowers the requests that have an older form, unless a feature is in force.
     async fn lower(
         &self,
         intents: &mut [Result<Intent, Halt>],
-        level: u32,
+        feature: Feature,
         has_older_form: fn(&Command) -> bool,
         lower: fn(&mut Request),
         deadline: Instant,
@@ -95,7 +117,7 @@ impl Reads {
         if slots.is_empty() {
             return;
         }
-        let is_in_force = self.has_level(level, &slots, deadline).await;
+        let is_in_force = self.has(feature, &slots, deadline).await;
         let is_in_force =
             is_in_force.map_err(|why| Said::read(&why).failure().unwrap_or(Failure::NoLeader));
         for intent in intents.iter_mut().filter(|intent| slot_to_ask(intent).is_some()) {
@@ -112,28 +134,29 @@ impl Reads {
         let question = Question::Directory(DirectoryQuestion { after: u64::MAX, limit: 1 });
         let link = self.group_link(group);
         let reply = self.ask(Ask { link, stale_ok: false, question, deadline }).await?;
-        let of_older_node = if reply.level_2_since_ms.is_some() { LEVEL_2 } else { LEVEL_FIRST };
+        let of_older_node =
+            if reply.level_2_since_ms.is_some() { Feature::Lists.level() } else { LEVEL_FIRST };
         Ok(reply.level.max(of_older_node))
     }
 }
 
 #[inline]
-fn has_level_2_form(command: &Command) -> bool {
+fn has_owner(command: &Command) -> bool {
     command.attachments().is_some_and(|it| it.owner.is_some())
 }
 
-fn lower_to_level_2(request: &mut Request) {
+fn remove_owner(request: &mut Request) {
     request.attach(|attachments| attachments.owner = None);
 }
 
 #[inline]
-fn has_level_1_form(command: &Command) -> bool {
+fn has_optional_attachments(command: &Command) -> bool {
     matches!(command, Command::OperatorFreeze { .. })
         || command.attachments().is_some_and(|it| it.attribution.is_some() || it.batch.is_some())
 }
 
 /// Removes what a node of the first release cannot decode.
-fn lower_to_level_1(request: &mut Request) {
+fn remove_optional_attachments(request: &mut Request) {
     if let Some(plain) = request.command.bare().plain_freeze() {
         *request.command.bare_mut() = plain;
     }

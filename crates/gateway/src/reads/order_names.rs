@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::reads::ReadOptions;
 use ledger::{AccountId, AccountKind, Order, OrderId, OrderKind, SubKind, TenantId};
 use products::service_order::is_service_order;
 use runtime::Instant;
@@ -21,7 +22,7 @@ impl Reads {
         tenant: TenantId,
         account: AccountId,
         postings: &mut [v1::Posting],
-        how: (bool, Instant),
+        options: ReadOptions,
     ) -> Result<(), Status> {
         let mut names: BTreeMap<OrderId, String> = BTreeMap::new();
         for posting in postings {
@@ -35,7 +36,7 @@ impl Reads {
             } else if let Some(name) = names.get(&order) {
                 posting.counter_resource.clone_from(name);
             } else if order.slot() == account.slot() && !AccountKind::reserves(account) {
-                posting.counter_resource = self.order_resource(tenant, order, how).await?;
+                posting.counter_resource = self.order_resource(tenant, order, options).await?;
                 names.insert(order, posting.counter_resource.clone());
             }
         }
@@ -47,14 +48,14 @@ impl Reads {
         &self,
         tenant: TenantId,
         id: OrderId,
-        how: (bool, Instant),
+        options: ReadOptions,
     ) -> Result<String, Status> {
         let name: fn(&Order) -> Option<String> = match id.product() {
             Some(OrderKind::Sub(SubKind::CreditLine)) => line_name,
             Some(OrderKind::Sub(SubKind::Closure)) => closure_name,
             Some(_) | None => return Ok(String::new()),
         };
-        Ok(self.own_order(tenant, id, how).await?.as_ref().and_then(name).unwrap_or_default())
+        Ok(self.own_order(tenant, id, options).await?.as_ref().and_then(name).unwrap_or_default())
     }
 
     /// An order, if the tenant has it.
@@ -62,9 +63,9 @@ impl Reads {
         &self,
         tenant: TenantId,
         id: OrderId,
-        how: (bool, Instant),
+        options: ReadOptions,
     ) -> Result<Option<Order>, Status> {
-        match self.order(tenant.into(), id, how).await {
+        match self.order(tenant.into(), id, options).await {
             Ok((order, ..)) => Ok(Some(order)),
             Err(status) if status.code() == Code::NotFound => Ok(None),
             Err(status) => Err(status),

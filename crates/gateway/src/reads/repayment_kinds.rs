@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::reads::ReadOptions;
 use futures::future::try_join_all;
 use ledger::AccountKind;
 use products::repayment::Body;
@@ -28,13 +29,13 @@ impl Reads {
         deadline: Instant,
     ) -> Result<v1::ListPostingsResponse, Status> {
         let mut page = self.postings(context, asked, deadline).await?;
-        let how = (asked.stale_ok, deadline);
-        self.tell_apart(context, &asked.parent, &mut page.postings, how).await?;
+        let options = ReadOptions { stale_ok: asked.stale_ok, deadline };
+        self.tell_apart(context, &asked.parent, &mut page.postings, options).await?;
         if asked.repayment_kind() != v1::RepaymentKind::Unspecified {
             page.postings.retain(|posting| posting.repayment_kind == asked.repayment_kind);
         }
         let account = named_account("parent", &asked.parent, context).map_err(refused)?;
-        self.name_counterparties(context.tenant, account, &mut page.postings, how).await?;
+        self.name_counterparties(context.tenant, account, &mut page.postings, options).await?;
         Ok(page)
     }
 
@@ -44,7 +45,7 @@ impl Reads {
         context: TenantContext<'_>,
         account: &str,
         postings: &mut [v1::Posting],
-        how: (bool, Instant),
+        options: ReadOptions,
     ) -> Result<(), Status> {
         let account = named_account("parent", account, context).map_err(refused)?;
         // A shard's own accounts have everybody's repayments, and reconciliation reads all of their lines.
@@ -57,7 +58,8 @@ impl Reads {
         let mut kinds: BTreeMap<RepaymentId, v1::RepaymentKind> =
             elsewhere.into_iter().map(|id| (id, v1::RepaymentKind::Clearing)).collect();
         for some in beside.chunks(LOOK_UPS) {
-            let asking: Vec<_> = some.iter().map(|id| self.kind_of(context, *id, how)).collect();
+            let asking: Vec<_> =
+                some.iter().map(|id| self.kind_of(context, *id, options)).collect();
             let found = try_join_all(asking).await?;
             kinds.extend(some.iter().copied().zip(found));
         }
@@ -73,12 +75,12 @@ impl Reads {
         &self,
         context: TenantContext<'_>,
         id: RepaymentId,
-        (stale_ok, deadline): (bool, Instant),
+        ReadOptions { stale_ok, deadline }: ReadOptions,
     ) -> Result<v1::RepaymentKind, Status> {
-        let mut read = self.order(context, id.order(), (stale_ok, deadline)).await;
+        let mut read = self.order(context, id.order(), ReadOptions { stale_ok, deadline }).await;
         // Another replica than the page's may have answered, one that lags: a filter would lose the line.
         if stale_ok && read.as_ref().is_err_and(|status| status.code() == Code::NotFound) {
-            read = self.order(context, id.order(), (false, deadline)).await;
+            read = self.order(context, id.order(), ReadOptions::fresh(deadline)).await;
         }
         match read {
             Ok((order, ..)) => Ok(repayment_kind(Body::of(&order).terms.kind)),

@@ -1,6 +1,7 @@
 //! An account's repayments, or those of one of its cards. Its events say which there are, and in which order: also those from one card to
 //! another, which no statement shows.
 
+use crate::reads::ReadOptions;
 use futures::future::try_join_all;
 use ledger::OrderId;
 use products::customer::{Card, CardId};
@@ -41,7 +42,7 @@ impl Reads {
         let mut repayments = Vec::new();
         for some in begun.chunks(LOOK_UPS) {
             let asking = some.iter().map(|(id, _)| async move {
-                match self.order(context, *id, (false, deadline)).await {
+                match self.order(context, *id, ReadOptions::fresh(deadline)).await {
                     Err(status) if status.code() == Code::NotFound => Ok(None),
                     read => read.map(Some),
                 }
@@ -81,7 +82,7 @@ impl Reads {
         let account = convert::named_account("parent", &asked.parent, context).map_err(refused)?;
         let wrong = |_| refused(Refusal::field("card", invalid::card(&asked.card)));
         let card: CardId = asked.card.parse().map_err(wrong)?;
-        self.card(context, (account, card), deadline).await.map(Some)
+        self.card(context, account, card, deadline).await.map(Some)
     }
 }
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use ledger::directory::LEVEL_3;
+use crate::reads::ReadOptions;
+use ledger::Feature;
 use ledger::{ChildScan, Direction, Order, Rejection, TenantId, codec};
 use products::credit::order::ActivityKind;
 use products::score::{self, Body, DailyCounts};
@@ -24,7 +25,7 @@ impl Reads {
     ) -> Result<(Order, Body), Status> {
         let account = convert::named_account("account", account, context).map_err(refused)?;
         match self
-            .order(context, score::record_id(context.tenant, account), (false, deadline))
+            .order(context, score::record_id(context.tenant, account), ReadOptions::fresh(deadline))
             .await
         {
             Ok((order, ..)) => read(Body::read(&order.body)).map(|body| (order, body)),
@@ -73,7 +74,8 @@ impl Reads {
     ) -> Result<DailyCounts, Status> {
         let mut counts = DailyCounts::default();
         let Some(opening) = uncounted_before else { return Ok(counts) };
-        let is_level_3 = self.has_level(LEVEL_3, &[account.slot()], deadline).await?;
+        let counts_others_only =
+            self.has(Feature::PaymentsToOthers, &[account.slot()], deadline).await?;
         let mut days: BTreeMap<_, i16> = BTreeMap::new();
         let mut count = |at, change| {
             let sum = days.entry(score::score_day(at)).or_default();
@@ -81,12 +83,12 @@ impl Reads {
         };
         for posting in self.recent_postings(tenant, account, opened_at, deadline).await? {
             if (posting.key.index, posting.key.position) < (opening.index, opening.position)
-                && (!is_level_3 || posting.is_with_others())
+                && (!counts_others_only || posting.is_with_others())
             {
                 count(posting.at, posting.meter_change());
             }
         }
-        if is_level_3 {
+        if counts_others_only {
             for (place, activity) in
                 self.recent_credit(tenant, account, opened_at, deadline).await?
             {

@@ -6,6 +6,7 @@ mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::reads::ReadOptions;
 use bytes::Bytes;
 use futures::future::{try_join, try_join_all};
 use ledger::{
@@ -63,12 +64,12 @@ impl TransferReader<'_> {
 
     /// The name of the order that made a transfer, if the legs do not show it.
     async fn order_resource(self, order: OrderId, view: &TransferView) -> Result<String, Status> {
-        let how = (false, self.deadline);
+        let options = ReadOptions::fresh(self.deadline);
         if order.kind() != Some(AccountKind::Charge) {
-            return self.reads.order_resource(self.tenant, order, how).await;
+            return self.reads.order_resource(self.tenant, order, options).await;
         }
         let is_shown = view.legs.iter().any(|leg| [leg.payer, leg.payee].contains(&order.payee()));
-        if is_shown || self.reads.own_order(self.tenant, order, how).await?.is_none() {
+        if is_shown || self.reads.own_order(self.tenant, order, options).await?.is_none() {
             return Ok(String::new());
         }
         Ok(convert::charge_name(order.into()))
@@ -101,7 +102,12 @@ impl TransferReader<'_> {
         }
         let mut own = Vec::new();
         for named in named {
-            if self.reads.own_order(self.tenant, named, (false, self.deadline)).await?.is_some() {
+            if self
+                .reads
+                .own_order(self.tenant, named, ReadOptions::fresh(self.deadline))
+                .await?
+                .is_some()
+            {
                 own.push(named);
             }
         }

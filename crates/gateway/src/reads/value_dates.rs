@@ -1,6 +1,7 @@
 //! Balances and statements by value date.
 
-use ledger::directory::LEVEL_3;
+use crate::reads::ReadOptions;
+use ledger::Feature;
 use ledger::{AccountId, Rejection, Time};
 use runtime::Instant;
 use tonic::Status;
@@ -41,9 +42,9 @@ impl Reads {
         let next = PageToken { account, cursor: sent.next.to_vec() };
         let mut shown =
             show(&read(Page::read(&sent, account))?, &sent, &annotations, &next, position)?;
-        let how = (false, deadline);
-        self.tell_apart(context, &asked.parent, &mut shown.postings, how).await?;
-        self.name_counterparties(context.tenant, account, &mut shown.postings, how).await?;
+        let options = ReadOptions::fresh(deadline);
+        self.tell_apart(context, &asked.parent, &mut shown.postings, options).await?;
+        self.name_counterparties(context.tenant, account, &mut shown.postings, options).await?;
         Ok(shown)
     }
 
@@ -53,7 +54,7 @@ impl Reads {
         question: DatedQuestion,
         deadline: Instant,
     ) -> Result<(StatementPage, Annotations, v1::Position), Status> {
-        if !self.has_level(LEVEL_3, &[account.slot()], deadline).await? {
+        if !self.has(Feature::ValueDates, &[account.slot()], deadline).await? {
             return Err(status::failure(wire::Failure::LevelTooLow, None));
         }
         let (link, question) = (self.link(account.slot()), Question::Dated(question));

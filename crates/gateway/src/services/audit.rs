@@ -55,7 +55,7 @@ impl Admin for Api {
         let cut = self.begin_cut(until_cut, |books, cut| Command::WholeCut { books, cut }).await?;
         let parts = self.gather_cut(cut, until_cut).await?;
         let (reads, shards) = (Arc::clone(&self.reads), self.router.shards());
-        let walk = Walk::new((reads, shards), (cut, parts), wanted, reads_assets(&call), deadline);
+        let walk = Walk::new(reads, shards, cut, parts, wanted, reads_assets(&call), deadline);
         Ok(Response::new(walk.pieces(turn)))
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use books::{Export, Hash, ReadError, Source};
-use ledger::directory::LEVEL_2;
+use ledger::Feature;
 use ledger::lists::Window;
 use ledger::{Child, ChildScan, Rejection};
 use products::BusinessDate;
@@ -75,7 +75,7 @@ impl Api {
     async fn auditor<T: Sync>(&self, call: &Request<T>) -> Result<(Grant, Caller), Status> {
         let (grant, caller) = self.authorize_read(call)?;
         grant.check_operates().map_err(refused)?;
-        self.reads.require_level(LEVEL_2, caller.deadline).await?;
+        self.reads.require(Feature::AuditLog, caller.deadline).await?;
         Ok((grant, caller))
     }
 

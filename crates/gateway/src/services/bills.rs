@@ -24,6 +24,7 @@ use super::credit::reads::Reader;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 use crate::reads::Reads;
 use crate::{deadline, unread};
 
@@ -54,7 +55,7 @@ impl Pages {
 }
 
 impl Api {
-    fn pages(&self, grant: &Grant, (account, since, until): (&str, Option<Time>, Time)) -> Pages {
+    fn pages(&self, grant: &Grant, account: &str, since: Option<Time>, until: Time) -> Pages {
         let asked = v1::ListPostingsRequest {
             parent: account.to_owned(),
             page_size: i32::try_from(PAGE_SIZE_MAX).unwrap_or(i32::MAX),
@@ -70,7 +71,8 @@ impl Api {
     pub(crate) async fn balance_before(
         &self,
         grant: &Grant,
-        (account, until): (&str, Option<Time>),
+        account: &str,
+        until: Option<Time>,
         deadline: Instant,
     ) -> Result<v1::Balance, Status> {
         let asked = v1::ListPostingsRequest {
@@ -111,14 +113,16 @@ impl Api {
             return Err(refused(Refusal::field("until_time", why)));
         }
         let account = asked.account.as_str();
-        let before = self.balance_before(grant, (account, Some(since)), deadline).await?;
+        let before = self.balance_before(grant, account, Some(since), deadline).await?;
         let (account, none) = (before.account, before.balance.unwrap_or_default());
         // What it has in the end comes from the same lines, so all of it adds up while money moves.
         let (opening, mut closing) = (none.units_minor, None);
         let mut sums: BTreeMap<(i32, i32, i32), (u64, i64)> = BTreeMap::new();
-        let mut pages = self.pages(grant, (&account, Some(since), until));
+        let mut pages = self.pages(grant, &account, Some(since), until);
         while let Some(mut page) = pages.next(deadline).await? {
-            self.reads.tell_apart(grant.context(), &account, &mut page, (false, deadline)).await?;
+            self.reads
+                .tell_apart(grant.context(), &account, &mut page, ReadOptions::fresh(deadline))
+                .await?;
             for v1::Posting { kind, repayment_kind, side, amount, balance, .. } in page {
                 let amount = amount.map_or(0, |amount| amount.units_minor);
                 let balance = balance.map_or(0, |balance| balance.units_minor);
@@ -140,7 +144,7 @@ impl Api {
         let closing = Some(money(closing.unwrap_or(opening)));
         let (opening, lines) = (Some(money(opening)), sums.into_iter().map(line).collect());
         let reader = Reader::of(self, grant.clone(), deadline.into());
-        let credit = reader.totals(&account, (since, until)).await?;
+        let credit = reader.totals(&account, since, until).await?;
         Ok(v1::Summary { account, opening, closing, lines, credit })
     }
 
@@ -165,7 +169,7 @@ impl Api {
         }
         let name = account.name;
         let id = account_id("account", &name).map_err(refused)?;
-        let raised = self.reads.level_2_since((grant.tenant, id), deadline).await?;
+        let raised = self.reads.indexed_since(grant.tenant, id, deadline).await?;
         let layout =
             if raised.is_some_and(|at| at < until) { Layout::Level2 } else { Layout::Level1 };
         let (rows, columns) = match asked.kind() {
@@ -187,7 +191,7 @@ impl Api {
                 (Source::Trade(source), layout.trade_header())
             }
             v1::BillKind::Funds => {
-                let pages = self.pages(grant, (&name, Some(since), until));
+                let pages = self.pages(grant, &name, Some(since), until);
                 (Source::Funds(pages, layout), layout.funds_header())
             }
         };
@@ -322,7 +326,7 @@ impl Bills for Api {
         let v1::GetBalanceRequest { account, at_time } = call.get_ref();
         let until =
             at_time.map(|at| moment("at_time", Some(&at))).transpose()?.map(|at| at.plus_ms(1));
-        self.balance_before(&grant, (account, until), deadline).await.map(Response::new)
+        self.balance_before(&grant, account, until, deadline).await.map(Response::new)
     }
 
     async fn get_summary(

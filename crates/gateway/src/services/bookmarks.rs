@@ -8,6 +8,7 @@ use wire::proto::v1::bookmarks_server::Bookmarks;
 
 use crate::api::{Api, refused};
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 
 #[tonic::async_trait]
 impl Bookmarks for Api {
@@ -24,7 +25,8 @@ impl Bookmarks for Api {
     ) -> Result<Response<v1::GetBookmarkResponse>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = bookmark_id(grant.tenant, &call.get_ref().name).map_err(refused)?;
-        let order = match self.reads.order(grant.context(), id, (false, deadline)).await {
+        let order = match self.reads.order(grant.context(), id, ReadOptions::fresh(deadline)).await
+        {
             Ok((order, ..)) => Some(order),
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),

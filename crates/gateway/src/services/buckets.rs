@@ -13,6 +13,7 @@ use wire::convert::{self, Intent, Refusal, TenantContext};
 use wire::proto::v1;
 
 use crate::api::{Api, refused};
+use crate::reads::ReadOptions;
 use crate::reads::Reads;
 
 /// Merchants that a gateway remembers; with more it begins anew.
@@ -28,7 +29,8 @@ impl Api {
     /// the field that names him, and no rejection.
     pub(crate) async fn check_merchant(
         &self,
-        (field, make): (&'static str, &Intent),
+        field: &'static str,
+        make: &Intent,
         deadline: Instant,
     ) -> Result<(), Status> {
         let Command::Make { order, currency, terms, .. } = make.request.command.bare() else {
@@ -38,8 +40,8 @@ impl Api {
         let Some(merchant) = merchant.filter(|merchant| merchant.buckets() != Buckets::ONE) else {
             return Ok(());
         };
-        match self.merchants_currency((make.request.tenant, merchant), deadline).await {
-            Ok(his) if his == *currency => Ok(()),
+        match self.merchants_currency(make.request.tenant, merchant, deadline).await {
+            Ok(own) if own == *currency => Ok(()),
             Err(status) if status.code() != Code::NotFound => Err(status),
             Ok(_) | Err(_) => {
                 let code = currency.code();
@@ -53,18 +55,20 @@ impl Api {
 
     async fn merchants_currency(
         &self,
-        who: (TenantId, AccountId),
+        tenant: TenantId,
+        merchant: AccountId,
         deadline: Instant,
     ) -> Result<Currency, Status> {
-        if let Some(known) = self.merchants.lock().expect(UNPOISONED).get(&who) {
+        if let Some(known) = self.merchants.lock().expect(UNPOISONED).get(&(tenant, merchant)) {
             return Ok(*known);
         }
-        let (account, _) = self.reads.account_by_id(who, (false, deadline)).await?;
+        let (account, _) =
+            self.reads.account_by_id(tenant, merchant, ReadOptions::fresh(deadline)).await?;
         let mut merchants = self.merchants.lock().expect(UNPOISONED);
         if merchants.len() >= MERCHANTS_MAX {
             merchants.clear();
         }
-        merchants.insert(who, account.currency);
+        merchants.insert((tenant, merchant), account.currency);
         Ok(account.currency)
     }
 }
@@ -79,10 +83,10 @@ impl Reads {
     ) -> Result<v1::PendingBalance, Status> {
         let merchant =
             convert::named_account("account", &asked.account, context).map_err(refused)?;
-        let how = (asked.stale_ok, deadline);
-        let (account, _) = self.account_by_id((context.tenant, merchant), how).await?;
+        let options = ReadOptions { stale_ok: asked.stale_ok, deadline };
+        let (account, _) = self.account_by_id(context.tenant, merchant, options).await?;
         let asking =
-            merchant.all_buckets().map(|bucket| self.bucket((context.tenant, bucket), how));
+            merchant.all_buckets().map(|bucket| self.bucket(context.tenant, bucket, options));
         Ok(convert::pending_balance((merchant, account.currency), try_join_all(asking).await?))
     }
 }

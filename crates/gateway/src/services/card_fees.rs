@@ -1,6 +1,6 @@
 //! Quotes the fee of a repayment or a withdrawal.
 
-use ledger::directory::LEVEL_3;
+use ledger::Feature;
 use ledger::{AMOUNT_MAX, Order};
 use products::customer::{Body, FeeQuote, Owner};
 use products::repayment::Kind;
@@ -12,6 +12,7 @@ use wire::proto::v1;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
+use crate::reads::ReadOptions;
 
 impl Api {
     pub(super) async fn card_fee(
@@ -20,7 +21,7 @@ impl Api {
         asked: &v1::GetCardFeeRequest,
         deadline: Instant,
     ) -> Result<v1::CardFee, Status> {
-        let (context, how) = (grant.context(), (false, deadline));
+        let (context, options) = (grant.context(), ReadOptions::fresh(deadline));
         let id = named_account("account", &asked.account, context).map_err(refused)?;
         let wrong_kind = || refused(Refusal::field("kind", "must be repayment or withdrawal"));
         let kinds = [
@@ -33,9 +34,10 @@ impl Api {
             let why = invalid::number(asked.amount_minor, format!("0 to {AMOUNT_MAX}"));
             refused(Refusal::field("amount_minor", why))
         })?;
-        self.reads.require_level(LEVEL_3, deadline).await?;
-        let (account, _) = self.reads.account_by_id((grant.tenant, id), how).await?;
-        let records = match self.reads.order(context, customer_of(grant.tenant, id), how).await {
+        self.reads.require(Feature::Sessions, deadline).await?;
+        let (account, _) = self.reads.account_by_id(grant.tenant, id, options).await?;
+        let records = match self.reads.order(context, customer_of(grant.tenant, id), options).await
+        {
             Ok((record, ..)) => self.pooled_records(record, deadline).await?,
             Err(status) if status.code() == Code::NotFound => Vec::new(),
             Err(status) => return Err(status),

@@ -18,6 +18,7 @@ use wire::{Failure, status};
 use super::customers::{fingerprint, in_time, known_card};
 use crate::api::{Api, refused};
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 
 /// A MAC of a request. Without the gateways' secret, the log's readers cannot test guesses against it.
 fn mac(secret: &MacKey, call: CardCall, purpose: &'static [u8], text: &str) -> [u8; 16] {
@@ -46,7 +47,7 @@ impl Api {
 
         let customer = convert::customer_of(call.tenant, call.account);
         let (order, now, _) =
-            self.reads.order(call.tenant.into(), customer, (false, deadline)).await?;
+            self.reads.order(call.tenant.into(), customer, ReadOptions::fresh(deadline)).await?;
         let checked = |verdict| call.intent(CardAction::Checked(id, verdict));
         let scoped = checked(BankVerdict::Match).request.scoped_key();
         // This read comes second, so it sees a duplicate request that has ended the verification.
@@ -87,7 +88,7 @@ impl Cards for Api {
         let (secret, asked) = (self.passwords()?.secrets().current(), call.into_inner());
         let (new, name) = convert::card_to_verify(asked.clone(), grant.context(), &self.banks)
             .map_err(refused)?;
-        self.make_customer(&grant, (&asked.idempotency_key, &asked.account), &caller).await?;
+        self.make_customer(&grant, &asked.idempotency_key, &asked.account, &caller).await?;
         let (key, tenant, account, number) = (new.key, new.tenant, new.account, new.number.clone());
         let token = self.card_banks()?.token(new.bank.number, number.clone());
         let token = known_card(in_time(token, caller.deadline).await, "number")?;

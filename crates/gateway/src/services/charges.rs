@@ -8,6 +8,7 @@ use wire::proto::v1::charges_server::Charges;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 
 impl Api {
     /// Makes a charge.
@@ -18,7 +19,7 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let make = new_charge(asked, grant.context(), self.tariff).map_err(refused)?;
-        self.check_merchant(("merchant_account", &make), caller.deadline).await?;
+        self.check_merchant("merchant_account", &make, caller.deadline).await?;
         self.carry_out(Ok(make), caller).await
     }
 }
@@ -119,8 +120,8 @@ impl Charges for Api {
     ) -> Result<Response<v1::Charge>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = charge_by_number(call.get_ref(), grant.context()).map_err(refused)?;
-        let how = (call.get_ref().stale_ok, deadline);
-        let charge = self.reads.charge_by_id(grant.context(), id, how).await?;
+        let options = ReadOptions { stale_ok: call.get_ref().stale_ok, deadline };
+        let charge = self.reads.charge_by_id(grant.context(), id, options).await?;
         Ok(Response::new(self.with_checkout(grant.tenant, charge)))
     }
 

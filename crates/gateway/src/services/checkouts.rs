@@ -13,6 +13,7 @@ use wire::proto::v1::checkouts_server::Checkouts;
 
 use crate::api::{Api, refused};
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 
 /// How long a checkout link outlives its charge, so that a late visitor learns what became of it.
 const LINK_GRACE_S: u64 = 24 * 60 * 60;
@@ -42,7 +43,8 @@ impl Api {
         id: AccountId,
         deadline: Instant,
     ) -> Result<v1::Payee, Status> {
-        let (account, _) = self.reads.account_by_id((tenant, id), (false, deadline)).await?;
+        let (account, _) =
+            self.reads.account_by_id(tenant, id, ReadOptions::fresh(deadline)).await?;
         let record = self.customer_record(tenant, id, deadline).await?;
         let Profile { display_name, return_url } =
             record.map(|record| record.profile().clone()).unwrap_or_default();
@@ -115,7 +117,8 @@ impl Checkouts for Api {
     ) -> Result<Response<v1::Checkout>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let id = charge_id("charge", &call.get_ref().charge).map_err(refused)?;
-        let charge = self.reads.charge_by_id(grant.context(), id, (false, deadline)).await?;
+        let charge =
+            self.reads.charge_by_id(grant.context(), id, ReadOptions::fresh(deadline)).await?;
         let merchant =
             named_account("charge", &charge.merchant_account, grant.context()).map_err(refused)?;
         let merchant = self.payee(grant.tenant, merchant, deadline).await?;

@@ -7,6 +7,7 @@ use wire::proto::v1;
 use wire::proto::v1::closures_server::Closures;
 
 use crate::api::{Api, refused};
+use crate::reads::ReadOptions;
 
 impl Api {
     async fn change_closure(
@@ -36,7 +37,7 @@ impl Api {
         };
         let Wallet { tenant, account } = call.wallet;
         let (wallet, _) =
-            self.reads.account_by_id((tenant, account), (false, caller.deadline)).await?;
+            self.reads.account_by_id(tenant, account, ReadOptions::fresh(caller.deadline)).await?;
         self.send(call.make(wallet.currency), caller.deadline.into()).await?;
         let intent = if is_privileged { grant.attribute(call.act()) } else { call.act() };
         self.carry_out_with_consent(&grant, intent, account, password, caller)
@@ -102,13 +103,13 @@ impl Closures for Api {
         call: Request<v1::GetClosureRequest>,
     ) -> Result<Response<v1::Closure>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let (context, how) = (grant.context(), (false, caller.deadline));
+        let (context, options) = (grant.context(), ReadOptions::fresh(caller.deadline));
         let account =
             convert::named_account("account", &call.get_ref().account, context).map_err(refused)?;
         // The account is read first, so a closed wallet is never shown without its swept money.
-        let (wallet, _) = self.reads.account_by_id((context.tenant, account), how).await?;
+        let (wallet, _) = self.reads.account_by_id(context.tenant, account, options).await?;
         let id = Wallet { tenant: context.tenant, account }.closure();
-        let order = match self.reads.order(context, id, how).await {
+        let order = match self.reads.order(context, id, options).await {
             Ok((order, ..)) => Some(order),
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),

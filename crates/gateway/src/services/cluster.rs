@@ -85,16 +85,16 @@ impl Cluster for ClusterApi {
         &self,
         call: Request<v1::DrainNodeRequest>,
     ) -> Result<Response<v1::ClusterChange>, Status> {
-        let operator = self.api.authorize_operator(&call)?;
-        self.set_drained(operator, call.into_inner().node_id, true).await
+        let (grant, deadline) = self.api.authorize_operator(&call)?;
+        self.set_drained(grant, deadline, call.into_inner().node_id, true).await
     }
 
     async fn undrain_node(
         &self,
         call: Request<v1::UndrainNodeRequest>,
     ) -> Result<Response<v1::ClusterChange>, Status> {
-        let operator = self.api.authorize_operator(&call)?;
-        self.set_drained(operator, call.into_inner().node_id, false).await
+        let (grant, deadline) = self.api.authorize_operator(&call)?;
+        self.set_drained(grant, deadline, call.into_inner().node_id, false).await
     }
 }
 
@@ -113,7 +113,8 @@ impl ClusterApi {
 
     async fn set_drained(
         &self,
-        (grant, deadline): (Grant, Instant),
+        grant: Grant,
+        deadline: Instant,
         node: u64,
         is_drained: bool,
     ) -> Result<Response<v1::ClusterChange>, Status> {

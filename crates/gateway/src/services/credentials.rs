@@ -1,7 +1,7 @@
 //! The `Credentials` service: issuing and revoking customer sessions and merchant keys.
 
 use access::{Token, TokenKind};
-use ledger::directory::LEVEL_3;
+use ledger::Feature;
 use ledger::{AccountId, Rejection, TenantId};
 use products::customer::Body;
 use products::customer::access::CredentialKind;
@@ -15,6 +15,7 @@ use wire::proto::v1::credentials_server::Credentials;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 use crate::services::passwords::no_record_as;
 
 impl Api {
@@ -26,7 +27,7 @@ impl Api {
         deadline: Instant,
     ) -> Result<Option<Body>, Status> {
         let record = customer_of(tenant, account);
-        match self.reads.order(tenant.into(), record, (false, deadline)).await {
+        match self.reads.order(tenant.into(), record, ReadOptions::fresh(deadline)).await {
             Ok((record, ..)) => Ok(Some(Body::of(&record))),
             Err(status) if status.code() == Code::NotFound => Ok(None),
             Err(status) => Err(status),
@@ -41,8 +42,8 @@ impl Api {
         change: &AccessChange,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        self.reads.require_level(LEVEL_3, caller.deadline).await?;
-        self.know_payer(grant, (key, change.account), &caller).await?;
+        self.reads.require(Feature::Sessions, caller.deadline).await?;
+        self.know_payer(grant, key, change.account, &caller).await?;
         self.carry_out(Ok(grant.attribute(change.intent())), caller).await
     }
 
@@ -123,7 +124,7 @@ impl Credentials for Api {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let account =
             named_account("account", &call.get_ref().account, grant.context()).map_err(refused)?;
-        self.reads.account_by_id((grant.tenant, account), (false, deadline)).await?;
+        self.reads.account_by_id(grant.tenant, account, ReadOptions::fresh(deadline)).await?;
         let record = self.customer_record(grant.tenant, account, deadline).await?;
         let now = self.now(deadline).await?;
         let valid = record.iter().flat_map(|record| record.credentials(now));

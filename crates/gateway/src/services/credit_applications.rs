@@ -2,8 +2,8 @@
 //!
 //! An application has two steps, because apply cannot read six months of a statement. A retry completes a missing second one.
 
+use ledger::Feature;
 use ledger::Rejection;
-use ledger::directory::LEVEL_3;
 use products::BusinessDate;
 use products::credit::application::{Body, State};
 use runtime::Instant;
@@ -16,6 +16,7 @@ use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
+use crate::reads::ReadOptions;
 use crate::reads::read;
 use crate::services::payments::is_rejected;
 
@@ -29,7 +30,7 @@ impl CreditApplications for Api {
     ) -> Reply<v1::Posted> {
         let ((grant, caller), asked) = (self.authorize_write(&call)?, call.get_ref());
         let deadline = caller.deadline;
-        self.reads.require_level(LEVEL_3, deadline).await?;
+        self.reads.require(Feature::CreditApplications, deadline).await?;
         let currency = self.currency_of(&grant, &asked.account, &caller).await?;
         let today = BusinessDate::at(self.now(deadline).await?);
         let (id, make) =
@@ -55,8 +56,10 @@ impl CreditApplications for Api {
     ) -> Reply<v1::CreditApplication> {
         let (grant, caller) = self.authorize_read(&call)?;
         let id = ApplicationId::read(&call.get_ref().name, grant.context()).map_err(refused)?;
-        let (order, ..) =
-            self.reads.order(grant.context(), id.order, (false, caller.deadline)).await?;
+        let (order, ..) = self
+            .reads
+            .order(grant.context(), id.order, ReadOptions::fresh(caller.deadline))
+            .await?;
         let shown = credit::application(&order).filter(|it| it.name == id.to_string());
         let missing =
             || status::naming(id.order, status::rejection(&Rejection::OrderNotFound, false));
@@ -81,7 +84,8 @@ impl Api {
         id: ApplicationId,
         deadline: Instant,
     ) -> Result<(), Status> {
-        let (order, ..) = self.reads.order(grant.context(), id.order, (false, deadline)).await?;
+        let (order, ..) =
+            self.reads.order(grant.context(), id.order, ReadOptions::fresh(deadline)).await?;
         let Body { state, account, created_at, .. } = read(Body::read(&order))?;
         if state != State::Assessing {
             return Ok(());

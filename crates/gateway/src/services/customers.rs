@@ -85,12 +85,14 @@ impl Api {
     pub(crate) async fn change_customer(
         &self,
         grant: &Grant,
-        (asked, key, account): (&impl ToIntent, &str, &str),
+        asked: &impl ToIntent,
+        key: &str,
+        account: &str,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         // Whatever is wrong with the request is said before anything is made.
         let intent = grant.read(asked).map_err(refused)?;
-        self.make_customer(grant, (key, account), &caller).await?;
+        self.make_customer(grant, key, account, &caller).await?;
         self.carry_out(Ok(intent), caller).await
     }
 
@@ -113,7 +115,8 @@ impl Api {
     pub(crate) async fn make_customer(
         &self,
         grant: &Grant,
-        (key, account): (&str, &str),
+        key: &str,
+        account: &str,
         caller: &Caller,
     ) -> Result<(), Status> {
         let currency = self.currency_of(grant, account, caller).await?;
@@ -147,8 +150,8 @@ impl Api {
         asked: &v1::GetCardBillRequest,
         caller: Caller,
     ) -> Result<v1::CardBill, Status> {
-        let named = named_card("name", &asked.name, grant.context()).map_err(refused)?;
-        let card = self.reads.card(grant.context(), named, caller.deadline).await?;
+        let (account, id) = named_card("name", &asked.name, grant.context()).map_err(refused)?;
+        let card = self.reads.card(grant.context(), account, id, caller.deadline).await?;
         let asked = self.card_banks()?.bill(card.bank, card.token);
         let said = in_time(asked, caller.deadline).await;
         let CardBill { bill, currency } = known_card(said, "name")?;
@@ -222,8 +225,9 @@ impl Customers for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
-        let about = (asked, asked.idempotency_key.as_str(), asked.account.as_str());
-        self.change_customer(&grant, about, caller).await.map(Response::new)
+        self.change_customer(&grant, asked, &asked.idempotency_key, &asked.account, caller)
+            .await
+            .map(Response::new)
     }
 
     async fn set_customer_identity(
@@ -232,8 +236,9 @@ impl Customers for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
-        let about = (asked, asked.idempotency_key.as_str(), asked.account.as_str());
-        self.change_customer(&grant, about, caller).await.map(Response::new)
+        self.change_customer(&grant, asked, &asked.idempotency_key, &asked.account, caller)
+            .await
+            .map(Response::new)
     }
 
     async fn set_customer_limit(
@@ -242,8 +247,9 @@ impl Customers for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
         let asked = call.get_ref();
-        let about = (asked, asked.idempotency_key.as_str(), asked.account.as_str());
-        self.change_customer(&grant, about, caller).await.map(Response::new)
+        self.change_customer(&grant, asked, &asked.idempotency_key, &asked.account, caller)
+            .await
+            .map(Response::new)
     }
 
     async fn set_password(

@@ -203,7 +203,7 @@ impl Api {
         deadline: Instant,
     ) -> Result<v1::EndpointSecret, Status> {
         self.callbacks()?;
-        self.secret_of(&self.reads.endpoint(grant.context(), (account, false), deadline).await?)
+        self.secret_of(&self.reads.endpoint(grant.context(), account, false, deadline).await?)
     }
 
     /// The keys that are in force for an endpoint.
@@ -306,7 +306,7 @@ impl Events for Api {
     ) -> Result<Response<v1::Endpoint>, Status> {
         let (grant, Caller { deadline, trace: _traced, .. }) = self.authorize_read(&call)?;
         let v1::GetEndpointRequest { account, stale_ok } = call.into_inner();
-        let found = self.reads.endpoint(grant.context(), (&account, stale_ok), deadline).await?;
+        let found = self.reads.endpoint(grant.context(), &account, stale_ok, deadline).await?;
         Ok(Response::new(shown(&grant, &found)))
     }
 

@@ -1,6 +1,6 @@
 //! The `Lending` service.
 
-use ledger::directory::LEVEL_3;
+use ledger::Feature;
 use ledger::{ChildScan, Order, OrderId, Rejection, codec};
 use products::bookmark;
 use products::credit::line::ImportedLoan;
@@ -16,6 +16,7 @@ use wire::status;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 use crate::reads::read;
 use crate::services::payments::is_rejected;
 
@@ -28,7 +29,7 @@ impl Lending for Api {
         call: Request<v1::GetPortfolioRequest>,
     ) -> Reply<v1::GetPortfolioResponse> {
         let (grant, caller) = self.authorize_read(&call)?;
-        self.reads.require_level(LEVEL_3, caller.deadline).await?;
+        self.reads.require(Feature::Lending, caller.deadline).await?;
         let now = self.now(caller.deadline).await?;
         let Page { rows, next_page_token, .. } =
             self.reads.list_at(now, grant.context(), call.get_ref(), caller.deadline).await?;
@@ -42,7 +43,7 @@ impl Lending for Api {
     ) -> Reply<v1::ListLendingWorkResponse> {
         let ((grant, caller), asked) = (self.authorize_read(&call)?, call.get_ref());
         let (context, query, deadline) = (grant.context(), asked.query.clone(), caller.deadline);
-        self.reads.require_level(LEVEL_3, deadline).await?;
+        self.reads.require(Feature::Lending, deadline).await?;
         let now = self.now(deadline).await?;
         let work = match asked.kind() {
             LendingWorkKind::Unspecified => {
@@ -73,7 +74,7 @@ impl Lending for Api {
     async fn import_loan(&self, call: Request<v1::ImportLoanRequest>) -> Reply<v1::ImportedLoan> {
         let (grant, caller) = self.authorize_lender(&call)?;
         let loan = LoanImport::read(call.get_ref(), grant.context()).map_err(refused)?;
-        self.reads.require_level(LEVEL_3, caller.deadline).await?;
+        self.reads.require(Feature::Lending, caller.deadline).await?;
         let importer = Importer { api: self, grant, loan, deadline: caller.deadline };
         Box::pin(importer.run(call.get_ref().validate_only, caller)).await.map(Response::new)
     }
@@ -98,8 +99,10 @@ struct Importer<'a> {
 impl Importer<'_> {
     async fn run(&self, validate_only: bool, caller: Caller) -> Result<v1::ImportedLoan, Status> {
         let Self { api, ref grant, ref loan, deadline } = *self;
-        let wallet = (grant.tenant, loan.line.account);
-        let (wallet, _) = api.reads.account_by_id(wallet, (false, deadline)).await?;
+        let (wallet, _) = api
+            .reads
+            .account_by_id(grant.tenant, loan.line.account, ReadOptions::fresh(deadline))
+            .await?;
         if wallet.currency != loan.currency {
             return Err(status::rejection(&Rejection::CurrencyMismatch, false));
         }
@@ -161,7 +164,12 @@ impl Importer<'_> {
     }
 
     async fn find(&self, id: OrderId) -> Result<Option<Order>, Status> {
-        match self.api.reads.order(self.grant.context(), id, (false, self.deadline)).await {
+        match self
+            .api
+            .reads
+            .order(self.grant.context(), id, ReadOptions::fresh(self.deadline))
+            .await
+        {
             Ok((order, ..)) => Ok(Some(order)),
             Err(status) if status.code() == Code::NotFound => Ok(None),
             Err(status) => Err(status),

@@ -14,6 +14,7 @@ use wire::status;
 use super::payments::is_rejected;
 use crate::api::{Api, refused};
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -29,7 +30,7 @@ impl Api {
         id: OrderId,
         deadline: Instant,
     ) -> Result<(Order, Time, v1::Position), Status> {
-        let found = self.reads.order(context, id, (false, deadline)).await;
+        let found = self.reads.order(context, id, ReadOptions::fresh(deadline)).await;
         found.map_err(|status| if status.code() == Code::NotFound { not_found() } else { status })
     }
 

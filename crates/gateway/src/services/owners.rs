@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::directory::LEVEL_3;
+use ledger::Feature;
 use ledger::{
     AccountId, AccountKind, ChildScan, Command, OrderId, OwnerRecord, Rejection, TenantId,
 };
@@ -19,6 +19,7 @@ use wire::{Failure, status};
 
 use crate::api::Api;
 use crate::auth::Grant;
+use crate::reads::ReadOptions;
 
 impl Api {
     /// Links the wallets that were opened with an `owner`.
@@ -63,7 +64,7 @@ impl Api {
             (_, Some(id))
                 if id.slot() == borrower.slot() && id.kind() == Some(AccountKind::Charge) =>
             {
-                match self.reads.order(grant.context(), id, (false, deadline)).await {
+                match self.reads.order(grant.context(), id, ReadOptions::fresh(deadline)).await {
                     Ok((charge, ..)) => Some(merchant::Body::of(&charge).terms.merchant),
                     Err(why) if why.code() == Code::NotFound => None,
                     Err(why) => return Err(why),
@@ -86,7 +87,7 @@ impl Api {
     ) -> Result<BTreeMap<AccountId, OwnerRecord>, Status> {
         let mut owners = BTreeMap::new();
         let slots: Vec<_> = accounts.iter().map(|it| it.slot()).collect();
-        if slots.is_empty() || !self.reads.has_level(LEVEL_3, &slots, deadline).await? {
+        if slots.is_empty() || !self.reads.has(Feature::Owners, &slots, deadline).await? {
             return Ok(owners);
         }
         let mut by_shard: BTreeMap<u16, BTreeSet<AccountId>> = BTreeMap::new();

@@ -22,6 +22,7 @@ use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::pool::TenantPool;
+use crate::reads::ReadOptions;
 use crate::services::payments::is_rejected;
 
 /// What one look at a password costs, as OWASP's Password Storage Cheat Sheet has it for Argon2id: 19 MiB, twice.
@@ -53,15 +54,16 @@ impl Passwords {
     /// A password's proof under each secret, the current one first.
     async fn proofs(
         &self,
-        owner: (TenantId, AccountId),
+        tenant: TenantId,
+        account: AccountId,
         password: Password,
         deadline: Instant,
     ) -> Result<Vec<Proof>, Status> {
-        let room = timeout_at(deadline, self.room.acquire(owner.0)).await;
+        let room = timeout_at(deadline, self.room.acquire(tenant)).await;
         let room = room.map_err(|_| status::failure(Failure::Overloaded, None))?;
         let secrets = self.secrets.clone();
         let made = tokio::task::spawn_blocking(move || {
-            let hash = hash(owner, &password);
+            let hash = hash(tenant, account, &password);
             drop(room);
             secrets.all().map(|secret| Proof(secret.derive(b"payment password", &hash))).collect()
         });
@@ -70,7 +72,7 @@ impl Passwords {
 }
 
 /// No two accounts have the same salt, so equal passwords do not look alike.
-fn hash((TenantId(tenant), account): (TenantId, AccountId), password: &Password) -> [u8; 32] {
+fn hash(TenantId(tenant): TenantId, account: AccountId, password: &Password) -> [u8; 32] {
     let salt = [&account.to_u128().to_be_bytes()[..], &tenant.to_be_bytes()].concat();
     let params = Params::new(MEMORY_KIB, PASSES, 1, Some(32)).expect("within Argon2's bounds");
     let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
@@ -116,8 +118,7 @@ impl Api {
         let passwords = self.passwords()?;
         let NewPassword { owner, old, new } =
             new_password(asked, grant.context()).map_err(refused)?;
-        let about = (asked.idempotency_key.as_str(), asked.account.as_str());
-        self.make_customer(grant, about, &caller).await?;
+        self.make_customer(grant, &asked.idempotency_key, &asked.account, &caller).await?;
         let olds = match old {
             Some(old) => {
                 let proofs = self.shown_proofs(owner, old, caller.deadline).await?;
@@ -128,7 +129,7 @@ impl Api {
         };
         let news = match new {
             Some(new) => {
-                let proofs = passwords.proofs((owner.tenant, owner.account), new, caller.deadline);
+                let proofs = passwords.proofs(owner.tenant, owner.account, new, caller.deadline);
                 proofs.await?.into_iter().map(Some).collect()
             }
             None => vec![None],
@@ -156,10 +157,13 @@ impl Api {
         if self.findings.lacks_password_secret() {
             return Err(refused(Refusal::NotConfigured("passwords.also_accept")));
         }
-        let mut proofs = self.passwords()?.proofs((tenant, account), password, deadline).await?;
+        let mut proofs = self.passwords()?.proofs(tenant, account, password, deadline).await?;
         if proofs.len() > 1 {
-            let read =
-                self.reads.order(tenant.into(), customer_of(tenant, account), (false, deadline));
+            let read = self.reads.order(
+                tenant.into(),
+                customer_of(tenant, account),
+                ReadOptions::fresh(deadline),
+            );
             let stored = match read.await {
                 Ok((order, ..)) => Body::of(&order).password,
                 Err(status) if status.code() == Code::NotFound => None,
@@ -178,8 +182,8 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         self.passwords()?;
-        let shown = shown_password(asked, grant.context()).map_err(refused)?;
-        self.ask_with_password(shown, Action::Prove, caller).await
+        let (owner, password) = shown_password(asked, grant.context()).map_err(refused)?;
+        self.ask_with_password(owner, password, Action::Prove, caller).await
     }
 
     /// Carries out a request, after recording the owner's consent to it if there is a password.
@@ -237,7 +241,8 @@ impl Api {
     /// Sends an action that carries the proof of a password.
     pub(crate) async fn ask_with_password(
         &self,
-        (owner, password): (PasswordOwner, Password),
+        owner: PasswordOwner,
+        password: Password,
         action: impl Fn(Proof) -> Action,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
@@ -298,8 +303,8 @@ mod tests {
         let clusters = [0, 1].map(|_| Passwords::new(MacKey::random().unwrap()));
         let soon = || Instant::now().checked_add(std::time::Duration::from_secs(60)).unwrap();
         let proof = async |cluster: &Passwords, tenant, account, password| {
-            let owner = (TenantId(tenant), AccountId::from_u128(account));
-            cluster.proofs(owner, read(password).unwrap(), soon()).await.unwrap()
+            let (tenant, account) = (TenantId(tenant), AccountId::from_u128(account));
+            cluster.proofs(tenant, account, read(password).unwrap(), soon()).await.unwrap()
         };
         let first = proof(&clusters[0], 1, 1, "834159").await;
         assert_eq!(proof(&clusters[0], 1, 1, "834159").await, first);

@@ -105,8 +105,8 @@ impl Api {
         new: NewPayment,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        self.know_payer(grant, (key, new.payer), &caller).await?;
-        let (paid, close) = self.charge_and_pay(("payee", new.order), caller).await?;
+        self.know_payer(grant, key, new.payer, &caller).await?;
+        let (paid, close) = self.charge_and_pay("payee", new.order, caller).await?;
         let code = is_rejected(&paid);
         // Under a key that was used before, the charge is an earlier request's. One that stays open waits for its payment as any other.
         if code.is_some_and(|code| code != Rejection::KeyReused.code()) {
@@ -161,8 +161,8 @@ impl Api {
             let make = new.order.make.as_ref();
             self.link_payee(grant, new.payer, new.payee(), make, caller.deadline).await?;
         }
-        self.know_payer(grant, (&asked.idempotency_key, new.payer), &caller).await?;
-        let (paid, close) = self.charge_and_pay(("merchant_account", new.order), caller).await?;
+        self.know_payer(grant, &asked.idempotency_key, new.payer, &caller).await?;
+        let (paid, close) = self.charge_and_pay("merchant_account", new.order, caller).await?;
         let code = is_rejected(&paid);
         if code.is_some() && !Plant::LeaveChargeOpen.is_on() {
             self.close_unpaid(close).await?;
@@ -184,19 +184,21 @@ impl Api {
     pub(crate) async fn know_payer(
         &self,
         grant: &Grant,
-        (key, payer): (&str, AccountId),
+        key: &str,
+        payer: AccountId,
         caller: &Caller,
     ) -> Result<(), Status> {
         if self.reads.has_customer(grant.context(), payer, caller.deadline).await? {
             return Ok(());
         }
-        self.make_customer(grant, (key, &account_name(payer)), caller).await
+        self.make_customer(grant, key, &account_name(payer), caller).await
     }
 
     /// Makes a charge, if there is to be one, and pays it: what became of the payment, and how to close the charge. An error is about the charge.
     async fn charge_and_pay(
         &self,
-        (merchant_field, order): (&'static str, NewOrder),
+        merchant_field: &'static str,
+        order: NewOrder,
         caller: Caller,
     ) -> Result<(Result<v1::Posted, Status>, Option<Intent>), Status> {
         let close = given_up(&order);
@@ -205,7 +207,7 @@ impl Api {
         let pay = self.judged(pay, &caller).await?;
         let mut is_reused = false;
         if let Some(make) = make {
-            self.check_merchant((merchant_field, &make), caller.deadline).await?;
+            self.check_merchant(merchant_field, &make, caller.deadline).await?;
             let made = self.send(make, caller.deadline.into()).await;
             is_reused = is_rejected(&made) == Some(Rejection::KeyReused.code());
             // What merchants agree to may have changed since the first attempt. Whoever repeats a payment hears what became of it all the same.

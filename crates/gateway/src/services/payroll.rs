@@ -26,7 +26,7 @@ impl Api {
         grant.charge_one().map_err(status::rate_limited)?;
         let transfers = new_payroll(asked, grant.context()).map_err(refused)?;
         let admitted = grant.charge(transfers.len().saturating_sub(1)).saturating_add(1);
-        self.check_payer(grant, (asked, &transfers), caller.deadline).await?;
+        self.check_payer(grant, asked, &transfers, caller.deadline).await?;
         let transfers = transfers.into_iter().enumerate().map(|(place, transfer)| {
             if place < admitted { Ok(transfer) } else { Err(Halt::Failed(Failure::RateLimited)) }
         });
@@ -37,7 +37,8 @@ impl Api {
     async fn check_payer(
         &self,
         grant: &Grant,
-        (asked, transfers): (&v1::SubmitPayrollRequest, &[Intent]),
+        asked: &v1::SubmitPayrollRequest,
+        transfers: &[Intent],
         deadline: Instant,
     ) -> Result<(), Status> {
         let payer = v1::GetAccountRequest { name: asked.payer_account.clone(), stale_ok: false };

@@ -59,8 +59,10 @@ pub(crate) struct Walk {
 impl Walk {
     /// A walk that has not begun, through a cut whose parts are all finished.
     pub(crate) fn new(
-        (reads, shards): (Arc<Reads>, Shards),
-        (cut, parts): (u64, BTreeMap<u16, Cut>),
+        reads: Arc<Reads>,
+        shards: Shards,
+        cut: u64,
+        parts: BTreeMap<u16, Cut>,
         wanted: Option<Currency>,
         reads_assets: bool,
         deadline: Instant,

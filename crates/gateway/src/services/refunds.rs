@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use ledger::directory::LEVEL_2;
+use ledger::Feature;
 use ledger::{
     AccountId, AccountKind, Answer, Buckets, OrderId, Posted, Rejection, ScopedKey, TransferId,
 };
@@ -16,6 +16,7 @@ use wire::{Failure, Reply, status};
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 use crate::reads::{Reads, read};
 
 impl Api {
@@ -34,7 +35,7 @@ impl Api {
             Box::pin(operator.attach(&mut refund, &self.reads, deadline)).await?;
         }
         let key = refund.request.scoped_key();
-        let began_at_level_2 = self.reads.is_level_proven(LEVEL_2);
+        let had_records = self.reads.is_proven(Feature::ChargeDetails);
         let first = self.answer(refund.clone(), caller).await?;
         let last = self.fund(&refund, first, deadline).await?;
         let Answer { outcome, replayed } = self.reads.original(&key, last, deadline).await?;
@@ -44,7 +45,7 @@ impl Api {
         let id = RefundId::new(charge, posted.transfer);
         let is_new = first.outcome.is_ok() && !replayed;
         let is_recorded = merchant.is_some()
-            || (is_new && began_at_level_2)
+            || (is_new && had_records)
             || self.reads.refund_record(id, deadline).await.is_ok();
         let resource = if is_recorded { convert::refund_name(id) } else { String::new() };
         Ok(v1::Posted { resource, ..convert::posted(&posted, replayed, None) })
@@ -61,7 +62,8 @@ impl Api {
         if !new.is_numbered() {
             return Ok(None);
         }
-        let found = self.reads.order(grant.context(), new.charge.order(), (false, deadline));
+        let found =
+            self.reads.order(grant.context(), new.charge.order(), ReadOptions::fresh(deadline));
         let (charge, ..) = found.await?;
         let merchant = Body::of(&charge).terms.merchant;
         if merchant.buckets() != Buckets::ONE {
@@ -145,7 +147,7 @@ impl Reads {
         if !FundedRefund::may_follow(first) || id.kind() != Some(AccountKind::Charge) {
             return Ok(None);
         }
-        let (charge, ..) = self.order(key.tenant.into(), id, (false, deadline)).await?;
+        let (charge, ..) = self.order(key.tenant.into(), id, ReadOptions::fresh(deadline)).await?;
         Ok(FundedRefund::of(&charge, *key))
     }
 

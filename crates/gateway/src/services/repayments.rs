@@ -16,6 +16,7 @@ use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::operator_write::OperatorWrite;
+use crate::reads::ReadOptions;
 use crate::services::payments::is_rejected;
 
 impl Api {
@@ -74,7 +75,7 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         grant.check_operates().map_err(refused)?;
-        let (context, fresh) = (grant.context(), (false, caller.deadline));
+        let (context, fresh) = (grant.context(), ReadOptions::fresh(caller.deadline));
         let new = NewCorrection::read(asked, context, &self.banks).map_err(refused)?;
         let (booked, ..) = self.reads.order(context, new.repayment, fresh).await?;
         let first = match self.reads.order(context, new.first, fresh).await {
@@ -120,7 +121,7 @@ impl Api {
     /// Finds what has booked a payment to suspense. That has ended, so what is read here cannot go stale.
     async fn clearing(&self, new: NewClearing, deadline: Instant) -> Result<[Intent; 2], Status> {
         for (tenant, id) in new.bookings {
-            match self.reads.order(tenant.into(), id, (false, deadline)).await {
+            match self.reads.order(tenant.into(), id, ReadOptions::fresh(deadline)).await {
                 Ok((booked, now, _)) => {
                     if let Some(intents) = new.after(&booked, now) {
                         return Ok(intents);
@@ -145,7 +146,7 @@ impl Api {
         let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
         // The verdict is in the log already, so no failure from here on may say that nothing was done.
         let unknown = |_| status::failure(Failure::OutcomeUnknown, None);
-        let read = self.reads.order(grant.context(), id, (false, deadline)).await;
+        let read = self.reads.order(grant.context(), id, ReadOptions::fresh(deadline)).await;
         let (order, ..) = read.map_err(unknown)?;
         let Some(book) = late_payment(key, &order, side) else { return Ok(()) };
         let booked = self.send(grant.attribute(book), deadline.into()).await;

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use ledger::directory::LEVEL_2;
+use ledger::Feature;
 use ledger::{Account, AccountId, ChildScan, Direction, RiskRecord};
 use products::customer::Body;
 use runtime::Instant;
@@ -14,6 +14,7 @@ use wire::proto::v1::security_server::Security;
 use wire::{Failure, convert, status};
 
 use crate::api::{Api, refused};
+use crate::reads::ReadOptions;
 
 /// Risk decisions in a status: one screen.
 const RISK_DECISIONS_MAX: u16 = 20;
@@ -89,16 +90,17 @@ impl Security for Api {
         let (context, deadline) = (grant.context(), caller.deadline);
         let id =
             convert::named_account("account", &call.get_ref().account, context).map_err(refused)?;
-        if self.follower.known().level() < LEVEL_2 {
+        if !self.follower.known().has(Feature::SecurityStatus) {
             self.follower.look(deadline).await?;
         }
         let directory = self.follower.known();
-        if directory.level() < LEVEL_2 {
+        if !directory.has(Feature::SecurityStatus) {
             return Err(status::failure(Failure::LevelTooLow, None));
         }
-        let (customer, how) = (convert::customer_of(context.tenant, id), (false, deadline));
-        let (account, position) = self.reads.account_by_id((context.tenant, id), how).await?;
-        let record = match self.reads.order(context, customer, how).await {
+        let (customer, options) =
+            (convert::customer_of(context.tenant, id), ReadOptions::fresh(deadline));
+        let (account, position) = self.reads.account_by_id(context.tenant, id, options).await?;
+        let record = match self.reads.order(context, customer, options).await {
             Ok((record, ..)) => Some(record),
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),

@@ -15,6 +15,7 @@ use super::passwords::no_record_as;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 
 type Answer<T> = Result<Response<T>, Status>;
 
@@ -48,7 +49,7 @@ impl Api {
         id: OrderId,
         caller: &Caller,
     ) -> Result<Option<(Order, Time)>, Status> {
-        match self.reads.order(grant.context(), id, (false, caller.deadline)).await {
+        match self.reads.order(grant.context(), id, ReadOptions::fresh(caller.deadline)).await {
             Ok((order, now, _)) => Ok(Some((order, now))),
             Err(status) if status.code() == Code::NotFound => Ok(None),
             Err(status) => Err(status),
@@ -86,8 +87,10 @@ impl Api {
         id: ServiceOrderId,
         caller: &Caller,
     ) -> Result<v1::ServiceOrder, Status> {
-        let (order, now, position) =
-            self.reads.order(grant.context(), id.order(), (false, caller.deadline)).await?;
+        let (order, now, position) = self
+            .reads
+            .order(grant.context(), id.order(), ReadOptions::fresh(caller.deadline))
+            .await?;
         convert::service_order(&order, now, position)
             .ok_or_else(|| rejected(Rejection::OrderNotFound))
     }
@@ -97,7 +100,8 @@ impl Api {
     async fn check_new_order(
         &self,
         grant: &Grant,
-        (make, terms): (&Intent, &Terms),
+        make: &Intent,
+        terms: &Terms,
         record: &ServiceRecord,
         caller: &Caller,
     ) -> Result<(), Status> {
@@ -129,7 +133,7 @@ impl Api {
     ) -> Answer<v1::Posted> {
         let account = named_account("account", &check.account, grant.context()).map_err(refused)?;
         if check.password.is_empty() {
-            self.make_customer(grant, (&check.idempotency_key, &check.account), &caller).await?;
+            self.make_customer(grant, &check.idempotency_key, &check.account, &caller).await?;
         }
         self.carry_out_with_consent(grant, intent, account, &check.password, caller)
             .await
@@ -148,7 +152,7 @@ impl ServiceOrders for Api {
         let (make, terms) =
             convert::new_service_order(asked, grant.context(), service.known(), self.tariff)
                 .map_err(refused)?;
-        self.check_new_order(&grant, (&make, &terms), &service, &caller).await?;
+        self.check_new_order(&grant, &make, &terms, &service, &caller).await?;
         self.carry_out(Ok(make), caller).await.map(Response::new)
     }
 

@@ -16,6 +16,7 @@ use wire::proto::v1;
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
+use crate::reads::ReadOptions;
 
 const OPERATOR: TenantId = TenantId(0);
 
@@ -70,7 +71,7 @@ impl Api {
         for shard in 0..shards.count() {
             for (kind, side) in ACCOUNTS {
                 let account = kind.system_id(currency, shards.first_slot(shard));
-                self.find_open((account, side), &mut oldest, deadline).await?;
+                self.find_open(account, side, &mut oldest, deadline).await?;
             }
         }
         let mut page = v1::ListSuspenseResponse::default();
@@ -87,7 +88,8 @@ impl Api {
     /// What is open on an account that grows by `side`. A statement has the newest first, so a clearing comes before what it clears.
     async fn find_open(
         &self,
-        (account, side): (AccountId, v1::Side),
+        account: AccountId,
+        side: v1::Side,
         oldest: &mut Oldest,
         deadline: Instant,
     ) -> Result<(), Status> {
@@ -130,7 +132,7 @@ impl Api {
         deadline: Instant,
     ) -> Result<Option<Order>, Status> {
         for of in [tenant, OPERATOR] {
-            match self.reads.order(of.into(), id.order(), (false, deadline)).await {
+            match self.reads.order(of.into(), id.order(), ReadOptions::fresh(deadline)).await {
                 Ok((order, ..)) => return Ok(Some(order)),
                 Err(status) if status.code() == Code::NotFound => {}
                 Err(status) => return Err(status),

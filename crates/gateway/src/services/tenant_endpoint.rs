@@ -15,6 +15,7 @@ use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
 use crate::operator_write::OperatorWrite;
+use crate::reads::ReadOptions;
 
 /// One call on a tenant's endpoint.
 pub(super) struct TenantEndpoint<'a> {
@@ -119,7 +120,8 @@ impl TenantEndpoint<'_> {
 
     async fn part(&self, slot: Slot) -> Result<(Order, v1::Position), Status> {
         let id = part_id(self.grant.tenant, slot);
-        let read = self.api.reads.order(self.grant.context(), id, (false, self.deadline)).await;
+        let read =
+            self.api.reads.order(self.grant.context(), id, ReadOptions::fresh(self.deadline)).await;
         read.map(|(order, _, position)| (order, position))
     }
 

@@ -1,6 +1,6 @@
 //! The service for transactions and reversals.
 
-use ledger::directory::LEVEL_3;
+use ledger::Feature;
 use ledger::{Rejection, TransactionAction, TransferId};
 use tonic::{Request, Response, Status};
 use wire::convert::{self, Intent, Refusal, ReversalRequest};
@@ -79,7 +79,7 @@ impl Transactions for Api {
     ) -> Result<Response<v1::Transaction>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
         let id = convert::transaction_id(&call.get_ref().name).map_err(refused)?;
-        self.reads.require_level(LEVEL_3, caller.deadline).await?;
+        self.reads.require(Feature::Transactions, caller.deadline).await?;
         let mut found =
             self.reads.transfers(grant.tenant, caller.deadline).transactions(&[id]).await?;
         let missing = || status::rejection(&Rejection::TransactionNotFound, false);
@@ -91,7 +91,7 @@ impl Transactions for Api {
         call: Request<v1::ListTransactionsRequest>,
     ) -> Result<Response<v1::ListTransactionsResponse>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        self.reads.require_level(LEVEL_3, caller.deadline).await?;
+        self.reads.require(Feature::Transactions, caller.deadline).await?;
         let reader = self.reads.transfers(grant.tenant, caller.deadline);
         reader.list_transactions(call.get_ref()).await.map(Response::new)
     }
@@ -106,7 +106,7 @@ impl Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let intent = intent.map_err(refused)?;
         let slot = ledger::Slot::of(intent.request.command.subject());
-        if !self.reads.has_level(LEVEL_3, &[slot], caller.deadline).await? {
+        if !self.reads.has(Feature::Transactions, &[slot], caller.deadline).await? {
             return Err(status::failure(wire::Failure::LevelTooLow, None));
         }
         self.carry_out(Ok(intent), caller).await.map(Response::new)

@@ -1,6 +1,6 @@
 //! The `Treasury` service: overdraft limits and caps, assets, merchants' fee rates, and payouts of income.
 
-use ledger::directory::LEVEL_3;
+use ledger::Feature;
 use ledger::{AccountId, Command, collected_income};
 use runtime::Instant;
 use tonic::{Request, Response, Status};
@@ -11,6 +11,7 @@ use wire::{Failure, status};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
+use crate::reads::ReadOptions;
 
 #[tonic::async_trait]
 impl Treasury for Api {
@@ -61,7 +62,7 @@ impl Treasury for Api {
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, deadline) = self.authorize_operator(&call)?;
         let mut intent = grant.read(call.get_ref()).map_err(refused)?;
-        self.reads.require_level(LEVEL_3, deadline).await?;
+        self.reads.require(Feature::IncomePayouts, deadline).await?;
         // One cut at a time: a shard keeps only a few, so many payouts at once would take them from each other.
         let turn = self.turns.take(deadline).await;
         let turn = turn.ok_or_else(|| status::failure(Failure::DeadlinePassed, None))?;
@@ -121,6 +122,6 @@ impl Api {
         deadline: Instant,
     ) -> Result<AccountId, Status> {
         let id = convert::named_account("account", name, grant.context()).map_err(refused)?;
-        self.reads.account_by_id((grant.tenant, id), (false, deadline)).await.map(|_| id)
+        self.reads.account_by_id(grant.tenant, id, ReadOptions::fresh(deadline)).await.map(|_| id)
     }
 }

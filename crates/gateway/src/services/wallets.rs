@@ -1,7 +1,8 @@
 //! The `Wallets` service.
 
+use ledger::Feature;
 use ledger::Rejection;
-use ledger::directory::{LEVEL_2, Name};
+use ledger::directory::Name;
 use products::customer::Action;
 use products::customer::wallet::WalletAction;
 use tonic::{Code, Request, Response, Status};
@@ -10,6 +11,7 @@ use wire::proto::v1;
 use wire::proto::v1::wallets_server::Wallets;
 
 use crate::api::{Api, refused};
+use crate::reads::ReadOptions;
 use crate::services::passwords::no_record_as;
 
 #[tonic::async_trait]
@@ -22,8 +24,9 @@ impl Wallets for Api {
         // Without passwords the wallet could neither pay nor be unprotected.
         self.passwords()?;
         let asked = call.get_ref();
-        let about = (asked, asked.idempotency_key.as_str(), asked.account.as_str());
-        self.change_customer(&grant, about, caller).await.map(Response::new)
+        self.change_customer(&grant, asked, &asked.idempotency_key, &asked.account, caller)
+            .await
+            .map(Response::new)
     }
 
     async fn unprotect_wallet(
@@ -31,9 +34,10 @@ impl Wallets for Api {
         call: Request<v1::UnprotectWalletRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
         let (grant, caller) = self.authorize_write(&call)?;
-        let shown = convert::unprotect_wallet(call.get_ref(), grant.context()).map_err(refused)?;
+        let (owner, password) =
+            convert::unprotect_wallet(call.get_ref(), grant.context()).map_err(refused)?;
         let action = |proof| Action::Wallet(WalletAction::Unprotect(proof));
-        self.ask_with_password(shown, action, caller).await.map(Response::new)
+        self.ask_with_password(owner, password, action, caller).await.map(Response::new)
     }
 
     async fn create_authorization(
@@ -47,14 +51,14 @@ impl Wallets for Api {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
         }
         if !new.orders.is_empty() {
-            self.reads.require_level(LEVEL_2, caller.deadline).await?;
+            self.reads.require(Feature::ProtectedWallets, caller.deadline).await?;
         }
         for order in &new.orders {
             self.send(order.clone(), caller.deadline.into()).await?;
         }
         let posted = if let Some(password) = new.password.clone() {
             let action = |proof| Action::Wallet(new.action(Some(proof)));
-            self.ask_with_password((new.owner, password), action, caller).await?
+            self.ask_with_password(new.owner, password, action, caller).await?
         } else {
             no_record_as(
                 Rejection::PasswordNotSet,
@@ -72,7 +76,7 @@ impl Wallets for Api {
         let new = NewStanding::read(call.get_ref(), grant.context()).map_err(refused)?;
         let action = |proof| Action::Wallet(new.action(proof));
         let posted =
-            self.ask_with_password((new.owner, new.password.clone()), action, caller).await?;
+            self.ask_with_password(new.owner, new.password.clone(), action, caller).await?;
         Ok(Response::new(new.created(&posted)))
     }
 
@@ -89,16 +93,19 @@ impl Wallets for Api {
         call: Request<v1::GetProtectionRequest>,
     ) -> Result<Response<v1::Protection>, Status> {
         let (grant, caller) = self.authorize_read(&call)?;
-        let (context, how) = (grant.context(), (false, caller.deadline));
+        let (context, options) = (grant.context(), ReadOptions::fresh(caller.deadline));
         let id =
             convert::named_account("account", &call.get_ref().account, context).map_err(refused)?;
-        let (account, _) = self.reads.account_by_id((context.tenant, id), how).await?;
-        let record =
-            match self.reads.order(context, convert::customer_of(context.tenant, id), how).await {
-                Ok((record, ..)) => Some(record),
-                Err(status) if status.code() == Code::NotFound => None,
-                Err(status) => return Err(status),
-            };
+        let (account, _) = self.reads.account_by_id(context.tenant, id, options).await?;
+        let record = match self
+            .reads
+            .order(context, convert::customer_of(context.tenant, id), options)
+            .await
+        {
+            Ok((record, ..)) => Some(record),
+            Err(status) if status.code() == Code::NotFound => None,
+            Err(status) => return Err(status),
+        };
         // Not the shard's log time, which stands still while it is idle.
         let now = self.now(caller.deadline).await?;
         let directory = self.reads.known(context)?;

@@ -4,8 +4,8 @@
 //! without asking anybody, and a retry finds it there. A bucket is named by its merchant's id in another slot; the first is the merchant's
 //! own, and the only one that ordinary accounts have.
 
-use crate::accounts::account::AccountKind;
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, TenantId};
 use crate::model::slots::{SHARDS_MAX, SLOTS, Slot};
 

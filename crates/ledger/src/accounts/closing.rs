@@ -3,16 +3,18 @@
 //! The *closing freeze* stops a wallet's payments while it waits for a forced close. Unlike other
 //! freezes, it lets the wallet pay its debts.
 
-use crate::accounts::account::{Account, AccountKind, Authority, Freezes};
+use crate::accounts::account::{Account, Freezes};
 use crate::ledger::Ledger;
-use crate::model::batch::Leg;
+use crate::model::account_kind::AccountKind;
 use crate::model::blockers::Blockers;
+use crate::model::freeze::Authority;
 use crate::model::id::{AccountId, OrderId};
 use crate::model::order_kind::SubKind;
-use crate::orders::mailbox::MessageKind;
 use crate::orders::movement::Payout;
 use crate::orders::order::Order;
 use crate::orders::product::Present;
+use crate::protocol::batch::Leg;
+use crate::protocol::message::MessageKind;
 
 /// A change to a wallet that is being closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

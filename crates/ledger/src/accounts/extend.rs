@@ -5,7 +5,7 @@ use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::{HoldId, TenantId};
-use crate::model::rejection::Rejection;
+use crate::protocol::rejection::Rejection;
 
 /// With [`Feature::NextRelease`], a hold that must last longer than 30 days has to be extended.
 pub const HOLD_MS_AT_ONCE_MAX: u64 = 30 * 86_400_000;
@@ -15,7 +15,8 @@ impl Ledger {
     pub(crate) fn extend_hold(
         &mut self,
         tenant: TenantId,
-        (id, timeout_ms): (HoldId, u64),
+        id: HoldId,
+        timeout_ms: u64,
         fetched: &Fetched,
     ) -> Result<(), Rejection> {
         if !self.has(Feature::NextRelease) {

@@ -13,11 +13,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::accounts::account::{AccountKind, Side};
-use crate::history::journal::{Journal, JournalKind, PostedLeg};
+use crate::history::journal::{Journal, PostedLeg};
 use crate::ledger::{Ledger, Totals};
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{AMOUNT_MAX, Amount, Currency};
-use crate::model::batch::LEGS_MAX;
+use crate::model::posting::JournalKind;
+use crate::protocol::batch::LEGS_MAX;
 
 /// The position of an entry's first funding journal, far beyond those of requests and timers.
 const FIRST_POSITION: u16 = 1 << 14;

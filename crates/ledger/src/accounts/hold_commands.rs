@@ -1,16 +1,17 @@
 //! Placing, posting and voiding holds. Expiry is decided on touch, before any of these runs.
 
-use crate::accounts::account::AccountKind;
 use crate::accounts::hold::{Hold, HoldChange, HoldState};
 use crate::accounts::protection::{Approval, Debit, DebitId};
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::fetched::Fetched;
-use crate::history::journal::{Journal, JournalKind, PostedLeg};
+use crate::history::journal::{Journal, PostedLeg};
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Amount;
-use crate::model::batch::{Command, HOLD_MS_MAX};
 use crate::model::id::{HoldId, TenantId};
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
+use crate::protocol::batch::{Command, HOLD_MS_MAX};
+use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     pub(crate) fn place_hold(

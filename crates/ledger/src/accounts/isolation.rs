@@ -9,27 +9,18 @@
 //! - An asset never leaves its tenant, whatever is permitted.
 //! - Refunds, returns and reversals are never refused because of a tenant.
 
-use bincode::{Decode, Encode};
-
 use crate::accounts::account::Account;
-use crate::directory::{Directory, Name, Record};
+use crate::directory::Directory;
 use crate::feature::Feature;
 use crate::ledger::Ledger;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, Time};
-use crate::model::rejection::Rejection;
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::message::payment::Origin;
+use crate::protocol::rejection::Rejection;
 
 /// The operator funds tenants' accounts and pays out unclaimed money, so it may pay anybody.
 pub(crate) const OPERATOR: TenantId = TenantId(0);
-
-/// The paying side of a payment, as tenant isolation sees it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub struct Origin {
-    /// The paying tenant.
-    pub tenant: TenantId,
-    /// When the hold or order that pays was opened. The end of time for a new payment.
-    pub agreed_at: Time,
-}
 
 impl Directory {
     fn allows(&self, origin: Origin, payee: TenantId) -> bool {

@@ -1,15 +1,18 @@
 //! Opening, freezing and closing accounts.
 
-use crate::accounts::account::{Account, AccountKind, Authority, FreezeScope, Side};
+use crate::accounts::account::Account;
 use crate::accounts::buckets::Buckets;
 use crate::feature::Feature;
-use crate::history::journal::{Journal, JournalKind, PostedLeg};
+use crate::history::journal::{Journal, PostedLeg};
 use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{Amount, Currency};
 use crate::model::blockers::{Blocker, Blockers};
+use crate::model::freeze::{Authority, FreezeScope};
 use crate::model::id::{AccountId, OrderId, TenantId};
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
 use crate::plant::Plant;
+use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     /// Opens an account. An opening balance is owed to its owner and comes from outside: the shard's opening account
@@ -17,10 +20,11 @@ impl Ledger {
     pub(crate) fn open(
         &mut self,
         position: u16,
-        tenant: TenantId,
-        (id, currency, kind): (AccountId, Currency, AccountKind),
-        (opening, protected): (Option<Amount>, Option<bool>),
+        mut account: Account,
+        opening: Option<Amount>,
+        protected: Option<bool>,
     ) -> Result<(), Rejection> {
+        let Account { id, tenant, currency, kind, .. } = account;
         let is_reserved = AccountKind::reserves(id) || OrderId::of_payee(id).is_some();
         if kind.is_system() || is_reserved || !self.is_here(&id) {
             return Err(Rejection::InvalidCommand);
@@ -28,12 +32,11 @@ impl Ledger {
         if self.accounts.contains(&id) {
             return Err(Rejection::AccountExists);
         }
-        let mut account = Account::new(id, tenant, currency, kind, self.now);
         if account.is_wallet() {
             account.protected =
                 protected.unwrap_or_else(|| self.directory.protects_by_default(tenant));
         } else {
-            self.admit_account(&account, (opening, protected))?;
+            self.admit_account(&account, opening, protected)?;
         }
         let Some(amount) = opening else {
             self.write_account(account, None);

@@ -4,11 +4,11 @@ use bincode::{Decode, Encode};
 
 use crate::codec;
 use crate::feature::Feature;
-use crate::history::children::{Family, Parent};
 use crate::ledger::Ledger;
 use crate::model::amount::Currency;
-use crate::model::batch::Request;
 use crate::model::id::{AccountId, TenantId};
+use crate::protocol::batch::Request;
+use crate::protocol::child::{Family, Parent};
 
 /// Whose an account is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

@@ -7,11 +7,13 @@
 //! From feature level 3 it counts only payments to others. An owner's accounts share a slot, so the
 //! meter tells them by that without a lookup. It thus also misses one stranger in 4,096.
 
-use crate::accounts::account::{Account, AccountKind};
+use crate::accounts::account::Account;
 use crate::feature::Feature;
-use crate::history::journal::{Journal, JournalKind, Posting};
+use crate::history::journal::{Journal, Posting};
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, OrderId};
+use crate::model::posting::JournalKind;
 
 /// A meter's count, which wraps around. It is kept as bytes because an aligned `u16` would add 16 bytes to every account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

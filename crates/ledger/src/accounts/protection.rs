@@ -11,16 +11,17 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::account::Account;
-use crate::directory::{Directory, Name, Record};
+use crate::directory::Directory;
 use crate::feature::Feature;
 use crate::history::journal::PostedLeg;
 use crate::ledger::Ledger;
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
-use crate::model::rejection::Rejection;
 use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::orders::step::Report;
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::rejection::Rejection;
 
 /// How long after a debit its return from another shard is expected at the latest.
 pub(crate) const RETURN_MS: u64 = 24 * 60 * 60 * 1_000;

@@ -1,17 +1,18 @@
 //! Undoing a transfer: whole, once, whatever the key.
 
-use crate::accounts::account::{AccountKind, Side};
 use crate::accounts::protection::Approval;
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::history::cold::{ColdName, ColdValue, Incoming};
 use crate::history::fetched::Fetched;
-use crate::history::journal::{Journal, JournalKind, PostedLeg, Row};
-use crate::history::retention::RETENTION_MS;
+use crate::history::journal::{Journal, PostedLeg, Row};
 use crate::ledger::{Ledger, single_credit};
-use crate::model::batch::Leg;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
-use crate::model::rejection::Rejection;
+use crate::model::key::RETENTION_MS;
+use crate::model::posting::JournalKind;
+use crate::protocol::batch::Leg;
+use crate::protocol::rejection::Rejection;
 
 /// A transfer that is to be undone.
 struct Undo {
@@ -27,12 +28,13 @@ impl Ledger {
         &mut self,
         position: u16,
         tenant: TenantId,
-        (credit, transfer): (AccountId, TransferId),
+        credit: AccountId,
+        transfer: TransferId,
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         self.owned(&credit, tenant)?;
         if transfer.shard != self.books.shard {
-            return self.reverse_incoming(position, (credit, transfer), fetched).map(Some);
+            return self.reverse_incoming(position, credit, transfer, fetched).map(Some);
         }
         if self.retention.forgets_index(transfer.index) {
             return Err(Rejection::TransferTooOld);
@@ -80,7 +82,8 @@ impl Ledger {
     fn reverse_incoming(
         &mut self,
         position: u16,
-        (credit, transfer): (AccountId, TransferId),
+        credit: AccountId,
+        transfer: TransferId,
         fetched: &Fetched,
     ) -> Result<Dispatch, Rejection> {
         let incoming = self.recent.incoming(&transfer).or_else(|| fetched.incoming(&transfer));

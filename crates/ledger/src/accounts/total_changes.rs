@@ -1,7 +1,7 @@
 //! Gathers a step's changes to the running totals. A shard has two totals for each peer, and searching them for every leg is slow.
 
-use crate::accounts::account::AccountKind;
 use crate::ledger::Totals;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 
 type Total = (Currency, AccountKind);
@@ -30,7 +30,7 @@ impl TotalChanges {
         match self.slots.get_mut(number).expect("room was made for it") {
             Some((known, sum)) if *known == total => *sum = sum.saturating_add(change),
             slot => match slot.replace((total, change)) {
-                Some(other) => book(other, totals),
+                Some((other, sum)) => book(other, sum, totals),
                 None => self.used.push(number),
             },
         }
@@ -39,7 +39,7 @@ impl TotalChanges {
     /// Brings the totals up to date: at the end of a step, and before a cut within one.
     pub(crate) fn flush(&mut self, totals: &mut Totals) {
         let changes = self.used.drain(..).filter_map(|number| self.slots.get_mut(number)?.take());
-        changes.for_each(|change| book(change, totals));
+        changes.for_each(|(total, change)| book(total, change, totals));
     }
 
     /// Whether a system account other than a due account has changed since the last call.
@@ -48,7 +48,7 @@ impl TotalChanges {
     }
 }
 
-fn book((total, change): (Total, i128), totals: &mut Totals) {
+fn book(total: Total, change: i128, totals: &mut Totals) {
     let total = totals.entry(total).or_default();
     *total = total.checked_add(change).expect("a total of 10^18 accounts fits");
 }

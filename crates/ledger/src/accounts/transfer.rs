@@ -1,22 +1,36 @@
 //! Transfers: of one leg, and of many.
 
-use crate::accounts::account::{Account, AccountKind};
-use crate::accounts::isolation::Origin;
+use crate::accounts::account::Account;
 use crate::accounts::protection::Approval;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
-use crate::history::journal::{Journal, JournalKind, PostedLeg};
+use crate::history::journal::{Journal, PostedLeg};
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
-use crate::model::batch::{LEGS_MAX, Leg};
 use crate::model::id::{AccountId, OrderId, TenantId, Time};
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
+use crate::protocol::batch::{LEGS_MAX, Leg};
+use crate::protocol::message::payment::Origin;
+use crate::protocol::rejection::Rejection;
+
+/// A payment whose payer is on this shard, and has been found.
+pub(crate) struct LocalPayment {
+    pub(crate) payer: Account,
+    pub(crate) credit: AccountId,
+    pub(crate) amount: Amount,
+    pub(crate) currency: Currency,
+    pub(crate) origin: Option<Origin>,
+    pub(crate) approval: Approval,
+}
 
 impl Ledger {
     /// Checks everything, then changes everything: below the blank line nothing can fail.
     pub(crate) fn transfer(
         &mut self,
         position: u16,
-        (tenant, agreed_at, approval): (TenantId, Option<Time>, Approval),
+        tenant: TenantId,
+        agreed_at: Option<Time>,
+        approval: Approval,
         currency: Currency,
         leg: Leg,
     ) -> Result<Option<Dispatch>, Rejection> {
@@ -26,15 +40,12 @@ impl Ledger {
         }
         let payer = self.owned(&debit, tenant)?;
         let origin = self.origin_in(tenant, agreed_at, currency);
+        let payment = || LocalPayment { payer, credit, amount, currency, origin, approval };
         if !self.is_here(&credit) {
-            return self
-                .transfer_remote(position, currency, (payer, origin, approval), (credit, amount))
-                .map(Some);
+            return self.transfer_remote(position, &payment()).map(Some);
         }
         if let Some(order) = OrderId::of_payee(credit) {
-            return self
-                .pay_order(position, (payer, currency), (order, credit, amount), (origin, approval))
-                .map(|()| None);
+            return self.pay_order(position, order, &payment()).map(|()| None);
         }
         let payee = self.payee(&credit)?;
         self.check_visible(origin, &payee)?;
@@ -54,14 +65,13 @@ impl Ledger {
     fn transfer_remote(
         &mut self,
         position: u16,
-        currency: Currency,
-        (payer, origin, approval): (Account, Option<Origin>, Approval),
-        (credit, amount): (AccountId, Amount),
+        payment: &LocalPayment,
     ) -> Result<Dispatch, Rejection> {
+        let LocalPayment { ref payer, credit, amount, currency, origin, approval } = *payment;
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
-        let debit = self.debited(&payer, amount)?;
+        let debit = self.debited(payer, amount)?;
         let legs = [self.remote_leg(debit, &self.due_to(&credit, currency), amount, credit)?];
         self.approve_legs(position, &legs, approval)?;
 
@@ -91,7 +101,8 @@ impl Ledger {
         &mut self,
         position: u16,
         tenant: TenantId,
-        (initiator, currency): (AccountId, Currency),
+        initiator: AccountId,
+        currency: Currency,
         legs: &[Leg],
     ) -> Result<Option<Dispatch>, Rejection> {
         if legs.is_empty() || !legs.iter().any(|leg| leg.debit == initiator) {

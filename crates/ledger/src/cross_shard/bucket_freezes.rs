@@ -11,27 +11,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bincode::{Decode, Encode};
-
-use crate::accounts::account::{Account, FreezeScope};
-use crate::cross_shard::channels::{Message, Pending};
+use crate::accounts::account::Account;
+use crate::cross_shard::channels::Pending;
 use crate::feature::Feature;
 use crate::ledger::Ledger;
+use crate::model::freeze::FreezeScope;
 use crate::model::id::{AccountId, TenantId, TransferId};
 use crate::model::key::ScopedKey;
-
-/// A merchant's freeze, as sent to the shard of one of its buckets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub struct BucketFreeze {
-    /// The merchant's account.
-    pub merchant: AccountId,
-    /// The merchant's tenant.
-    pub tenant: TenantId,
-    /// The widest of its freezes; `None` when the last one was lifted.
-    pub scope: Option<FreezeScope>,
-    /// The request that waits for the confirmation, if one does.
-    pub request: Option<TransferId>,
-}
+use crate::protocol::message::{BucketFreeze, Message};
 
 impl Ledger {
     /// The widest freeze that products must respect for an account of this shard, or for a merchant
@@ -70,7 +57,8 @@ impl Ledger {
     pub(crate) fn await_buckets(
         &mut self,
         position: u16,
-        (scoped, fingerprint): (ScopedKey, u128),
+        scoped: ScopedKey,
+        fingerprint: u128,
     ) -> bool {
         if !self.has(Feature::OrderFreezes) {
             return false;

@@ -22,27 +22,17 @@ use bincode::{Decode, Encode};
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 
-use crate::accounts::isolation::Origin;
-use crate::cross_shard::bucket_freezes::BucketFreeze;
 use crate::cross_shard::waiting::Waiting;
-use crate::directory::{Name, Record};
 use crate::hash::{self, Fixed};
-use crate::history::annotated::{Annotated, StoredAnnotation};
-use crate::history::journal::JournalKind;
-use crate::model::amount::{Amount, Currency};
-use crate::model::batch::LEGS_MAX;
-use crate::model::event::Notice;
-use crate::model::extended::extended;
-use crate::model::id::{AccountId, OrderId, Time, TransferId};
+use crate::model::id::{AccountId, OrderId, TransferId};
 use crate::model::key::ScopedKey;
-use crate::model::rejection::ReleasedRejection;
-use crate::model::value_date::ValueDate;
-use crate::orders::execution::Financing;
-use crate::orders::mailbox::OrderMessage;
+use crate::model::peer_set::PeerSet;
 #[cfg(feature = "planted")]
 use crate::plant::Plant;
-use crate::transactions::message::TransactionMessage;
-use crate::treasury::message::TreasuryMessage;
+use crate::protocol::batch::LEGS_MAX;
+use crate::protocol::message::payment::Payment;
+use crate::protocol::message::{Message, Numbered};
+use crate::protocol::rejection::cause::Refusal;
 
 /// Payments and notices on a channel that may be unsettled at once. The shard's leader proposes no more for that peer beyond this
 /// (`PEER_BEHIND`); what is in the log already is applied all the same.
@@ -50,213 +40,6 @@ pub const UNSETTLED_MAX: usize = 65_536;
 
 /// Refused payments that one answer lists at the most: their returns are the legs of one journal.
 pub(crate) const REFUSED_MAX: usize = LEGS_MAX;
-
-/// Some of a shard's peers, a bit for each.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct PeerSet(u128);
-
-impl PeerSet {
-    /// Adds a peer.
-    ///
-    /// # Panics
-    /// When there can be no shard of that number.
-    pub fn insert(&mut self, peer: u16) {
-        let bit = 1_u128.checked_shl(u32::from(peer));
-        self.0 |= bit.expect("a cluster has at most 64 shards and the meta group");
-    }
-
-    /// Whether there is none.
-    #[must_use]
-    pub const fn is_empty(self) -> bool {
-        self.0 == 0
-    }
-
-    /// Its peers, in the order of their numbers.
-    pub fn iter(self) -> impl Iterator<Item = u16> {
-        let mut rest = self.0;
-        std::iter::from_fn(move || {
-            let lowest = rest.trailing_zeros();
-            rest &= rest.checked_sub(1)?;
-            u16::try_from(lowest).ok()
-        })
-    }
-}
-
-impl FromIterator<u16> for PeerSet {
-    fn from_iter<I: IntoIterator<Item = u16>>(peers: I) -> Self {
-        let mut set = Self::default();
-        peers.into_iter().for_each(|peer| set.insert(peer));
-        set
-    }
-}
-
-/// Why a payment was refused on its payee's shard. Encoded: reasons are only ever added at the end (A10).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub enum Refusal {
-    /// There is no such account.
-    AccountNotFound,
-    /// The account is closed.
-    AccountClosed,
-    /// The account is frozen for credits.
-    AccountFrozen,
-    /// The account has another currency.
-    CurrencyMismatch,
-    /// The account would hold too much.
-    BalanceLimit,
-    /// There is no such order, or it takes no such payment.
-    OrderNotPayable,
-}
-
-impl Refusal {
-    /// Every reason, in the order of their numbers.
-    pub const ALL: [Self; 6] = [
-        Self::AccountNotFound,
-        Self::AccountClosed,
-        Self::AccountFrozen,
-        Self::CurrencyMismatch,
-        Self::BalanceLimit,
-        Self::OrderNotPayable,
-    ];
-
-    /// The rejection that the payer would have heard had the payee been on his shard.
-    #[must_use]
-    pub const fn rejection(self) -> ReleasedRejection {
-        match self {
-            Self::AccountNotFound => ReleasedRejection::AccountNotFound,
-            Self::AccountClosed => ReleasedRejection::AccountClosed,
-            Self::AccountFrozen => ReleasedRejection::AccountFrozen,
-            Self::CurrencyMismatch => ReleasedRejection::CurrencyMismatch,
-            Self::BalanceLimit => ReleasedRejection::BalanceLimit,
-            Self::OrderNotPayable => ReleasedRejection::OrderNotPayable,
-        }
-    }
-}
-
-/// Money for an account of the peer's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Payment {
-    /// The transfer it belongs to, by its name at home.
-    pub transfer: TransferId,
-    /// Who paid, at home.
-    pub debit: AccountId,
-    /// Who is paid.
-    pub credit: AccountId,
-    /// How much.
-    pub amount: Amount,
-    /// In what.
-    pub currency: Currency,
-    /// Why money moves.
-    pub kind: JournalKind,
-    /// Which of the transfer's legs it is.
-    pub leg: u8,
-    /// Whether it is the only one: only then can the payee's side undo it.
-    pub is_whole: bool,
-    /// The transfer that it undoes, if it does, by its name on the payee's shard.
-    pub reverses: Option<TransferId>,
-    /// The paying side, if the payee's shard must check tenant isolation. Never set at level 1.
-    pub origin: Option<Origin>,
-    /// The borrower, if a credit line pays. Never set at level 1.
-    pub financing: Option<Financing>,
-    /// Its value date, which applies to the accounts of the origin's tenant. Never set below level 3.
-    pub value_date: Option<ValueDate>,
-}
-
-extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing + value_date });
-
-impl Payment {
-    /// Whether it is an order's payout: then no key waits for what becomes of it.
-    pub(super) fn is_from_order(&self) -> bool {
-        OrderId::of_payee(self.debit).is_some() && self.financing.is_none()
-    }
-}
-
-/// What one shard tells another. Encoded: variants are only ever added at the end (A10).
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub enum Message {
-    /// Here is money.
-    Pay(Payment),
-    /// What became of the payments among the messages from one number to another: those listed were refused, the rest
-    /// were credited. Every payment is settled once, in order.
-    Settled {
-        /// The number of the first of them.
-        from: u64,
-        /// The number of the last of them.
-        to: u64,
-        /// Those refused, in order, and why; a bounded number.
-        refused: Vec<(u64, Refusal)>,
-    },
-    /// Here a consistent cut of this number was made: what comes before it belongs to the cut, what comes after does not.
-    Marker(u64),
-    /// The meta group to a shard: this is known from now on.
-    Record {
-        /// Under which name.
-        name: Name,
-        /// The version of the change.
-        version: u64,
-        /// What is known.
-        record: Record,
-    },
-    /// The meta group to a shard: it is this late, and everything published before was sent before.
-    Told(Time),
-    /// A shard to the meta group: what it has heard.
-    Heard {
-        /// It was told that it is this late.
-        at: Time,
-        /// The version of the last change that it was told of.
-        version: u64,
-    },
-    /// The same of a whole cut: whoever meets it keeps its accounts and holds too.
-    WholeMarker(u64),
-    /// The same of a state cut: whoever meets it keeps all of its state.
-    StateMarker {
-        /// The cut's number.
-        cut: u64,
-        /// The last message of the receiver's that the sender had applied when it made the cut.
-        inbox: u64,
-    },
-    /// An order has something to say to an account of the receiver's. It is settled like a payment, so that nothing of it is kept for long.
-    Notice(Notice),
-    /// A merchant with a bucket on the receiving shard was frozen or unfrozen.
-    Freeze(BucketFreeze),
-    /// The sender has applied the [`Self::Freeze`] of this request.
-    FreezeConfirmed(TransferId),
-    /// A copy of an annotation, for the receiver's statements and events. It is settled like a notice.
-    Annotation(Box<(Annotated, StoredAnnotation)>),
-    /// A message for an order on the receiving shard. It is settled like a notice.
-    Order(Box<OrderMessage>),
-    /// Something about overdraft caps or distributed income. Never sent below level 3.
-    Treasury(Box<TreasuryMessage>),
-    /// A step of a transaction, from feature level 3. It is settled like a notice.
-    Transaction(Box<TransactionMessage>),
-}
-
-impl Message {
-    /// Whether it is no payment but counts towards [`UNSETTLED_MAX`].
-    const fn is_notice(&self) -> bool {
-        matches!(
-            self,
-            Self::Notice(_)
-                | Self::Freeze(_)
-                | Self::Annotation(_)
-                | Self::Order(_)
-                | Self::Treasury(_)
-                | Self::Transaction(_)
-        )
-    }
-
-    const fn is_for_order(&self) -> bool {
-        matches!(self, Self::Order(_))
-    }
-}
-
-/// A message on its way: its number in the channel, from 1 on.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Numbered {
-    /// Its number.
-    pub number: u64,
-    /// What it says.
-    pub message: Message,
-}
 
 /// Both channels between this shard and one peer, as this end knows them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -430,7 +213,8 @@ impl Channel {
     /// was sent, or refuses what is no payment in it: no ledger sends such a one.
     pub(crate) fn answered(
         &self,
-        (from, to): (u64, u64),
+        from: u64,
+        to: u64,
         refused: &[(u64, Refusal)],
     ) -> Option<Vec<(u64, Payment)>> {
         if from <= self.cursors.settled || to < from || to > self.last() {

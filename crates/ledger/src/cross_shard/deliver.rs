@@ -2,22 +2,25 @@
 //!
 //! A message is applied when it is its turn, and then whole: its money, its cursor and its answer are one entry (A6).
 
-use crate::accounts::account::{Account, AccountKind, Side};
+use crate::accounts::account::Account;
 use crate::accounts::protection::DebitId;
 use crate::accounts::transfer::Draft;
-use crate::cross_shard::channels::{
-    Message, MessageOrdering, Payment, Pending, REFUSED_MAX, Refusal,
-};
+use crate::cross_shard::channels::{MessageOrdering, Pending, REFUSED_MAX};
 use crate::history::cold::{Incoming, KeptOutcome};
-use crate::history::journal::{BlockMode, Journal, JournalKind, PostedLeg, Remote};
+use crate::history::journal::{BlockMode, Journal, PostedLeg, Remote};
 use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::Amount;
 use crate::model::id::{OrderId, TenantId, TransferId};
-use crate::model::outcome::{Answer, Outcome, Posted};
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
 use crate::orders::movement::Payout;
 use crate::orders::product::Trigger;
 use crate::plant::Plant;
+use crate::protocol::message::Message;
+use crate::protocol::message::payment::Payment;
+use crate::protocol::outcome::{Answer, Outcome, Posted};
+use crate::protocol::rejection::Rejection;
+use crate::protocol::rejection::cause::Refusal;
 use crate::snapshot::cuts::Extent;
 
 impl Ledger {
@@ -27,7 +30,8 @@ impl Ledger {
         &mut self,
         position: u16,
         tenant: TenantId,
-        (from, acked): (u16, u64),
+        from: u16,
+        acked: u64,
         message: Option<&(u64, Message)>,
     ) -> Answer {
         let refused = Answer { outcome: Err(Rejection::InvalidCommand), replayed: false };
@@ -56,8 +60,7 @@ impl Ledger {
                 self.output.unanswered.push((from, *number, refusal));
             }
             Message::Settled { from: first, to: last, refused: back } => {
-                let run = (*first, *last);
-                let Some(payments) = self.channels.peer(from).answered(run, back) else {
+                let Some(payments) = self.channels.peer(from).answered(*first, *last, back) else {
                     return refused;
                 };
                 self.channels.peer(from).settle(*last, payments.len());
@@ -109,7 +112,7 @@ impl Ledger {
             OrderId::of_payee(payment.debit).filter(|_| payment.financing.is_none())
         {
             let payout = Payout { receiver: payment.credit, amount: payment.amount };
-            self.report_not_received(order, (payout, why.rejection().widen()));
+            self.report_not_received(order, payout, why.rejection().widen());
         }
         Some(why)
     }
@@ -124,7 +127,7 @@ impl Ledger {
     ) -> Result<(), Refusal> {
         let Payment { transfer, debit, credit, amount, currency, kind, reverses, .. } = *payment;
         if let Some(order) = OrderId::of_payee(credit).filter(|_| kind == JournalKind::Order) {
-            return self.take_paid(position, from, (order, payment)).map_err(refusal);
+            return self.take_paid(position, from, order, payment).map_err(refusal);
         }
         let payee = match OrderId::refunded_lender(credit, kind) {
             Some(_) => self.system_account(AccountKind::CreditClearing, currency),
@@ -153,7 +156,7 @@ impl Ledger {
         } else if kind == JournalKind::Refund
             && let Some(order) = OrderId::of_payee(debit)
         {
-            self.notify_refund((order, currency), Payout { receiver: credit, amount });
+            self.notify_refund(order, currency, Payout { receiver: credit, amount });
         } else if let Some(order) = OrderId::of_payee(debit) {
             self.report_received(order, Payout { receiver: credit, amount });
         }
@@ -235,7 +238,7 @@ impl Ledger {
             let Payment { transfer, leg, credit: receiver, amount, currency, .. } = payment;
             let payout = Payout { receiver, amount };
             self.record_paying_order(transfer, order);
-            self.keep_unclaimed((transfer, leg), (order, currency), (payout, why));
+            self.keep_unclaimed(transfer, leg, order, currency, payout, why);
         }
     }
 

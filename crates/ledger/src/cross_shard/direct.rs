@@ -6,19 +6,19 @@
 //! **Invariant:** a payment is direct only while no message is on its way between the two shards, in either direction. So it overtakes
 //! nothing. And since a cut sends its markers at once, both shards are on the same side of every cut.
 
-use crate::accounts::account::AccountKind;
-use crate::cross_shard::channels::{Message, Numbered};
 use crate::cross_shard::dispatch::Dispatch;
-use crate::history::journal::JournalKind;
 use crate::ledger::Ledger;
-use crate::model::batch::Command;
+use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, OrderId};
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
 use crate::orders::product::Input;
+use crate::protocol::batch::Command;
+use crate::protocol::message::{Message, Numbered};
+use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     /// The account that a transfer or an envelope claim may pay directly. An order cannot be paid so, because it may have to be fetched.
-    pub(super) fn direct_payee(&self, command: &Command) -> Option<AccountId> {
+    pub(crate) fn direct_payee(&self, command: &Command) -> Option<AccountId> {
         let mut payee = None;
         if let Command::Transfer { credit, .. } = command.bare() {
             payee = Some(*credit);
@@ -31,7 +31,7 @@ impl Ledger {
     }
 
     /// Whether no message is on its way between the two, and nothing from this one waits for an answer.
-    pub(super) fn is_settled_with(&self, other: &Self) -> bool {
+    pub(crate) fn is_settled_with(&self, other: &Self) -> bool {
         other.has_read_all(self)
             && self.has_read_all(other)
             && self.unsettled(other.books.shard) == 0

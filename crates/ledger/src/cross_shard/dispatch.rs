@@ -1,16 +1,17 @@
 //! Money that leaves the shard: the payer has paid, and the key waits for the payee's shard.
 
-use crate::accounts::account::{Account, AccountKind, Side};
-use crate::accounts::isolation::Origin;
-use crate::cross_shard::channels::{Payment, Pending, SpentBy};
-use crate::history::journal::{JournalKind, PostedLeg, Remote};
+use crate::accounts::account::Account;
+use crate::cross_shard::channels::{Pending, SpentBy};
+use crate::history::journal::{PostedLeg, Remote};
 use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, TransferId};
 use crate::model::key::ScopedKey;
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
 use crate::model::value_date::ValueDate;
-use crate::orders::execution::Financing;
+use crate::protocol::message::payment::{Financing, Origin, Payment};
+use crate::protocol::rejection::Rejection;
 
 /// Payments of one request to other shards, each with the leg that it is. Their money has left its payers when this is
 /// made, for the due accounts.
@@ -116,7 +117,8 @@ impl Ledger {
     pub(crate) fn dispatch(
         &mut self,
         position: u16,
-        (scoped, fingerprint): (ScopedKey, u128),
+        scoped: ScopedKey,
+        fingerprint: u128,
         dispatch: Dispatch,
     ) {
         let transfer = self.transfer_at(position);

@@ -8,13 +8,12 @@
 //! Channels are replicated state, and a shard applies only the next number. The transport may therefore lose, repeat or
 //! reorder messages, and each still takes effect once.
 //!
-//! The shards of one group take a `joint_step`, in which most payments are `direct` and wait for no message.
+//! The shards of one group take a joint step (`apply::joint_step`), in which most payments are `direct` and wait for no message.
 
 pub(crate) mod bucket_freezes;
 pub(crate) mod channels;
 pub(crate) mod deliver;
 mod direct;
 pub(crate) mod dispatch;
-pub(crate) mod joint_step;
 mod outbox;
 mod waiting;

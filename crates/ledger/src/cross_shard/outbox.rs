@@ -1,7 +1,9 @@
 //! What the shard transport reads: the messages to send, and how far each peer has come.
 
-use crate::cross_shard::channels::{Channel, Message, Numbered, PeerSet};
+use crate::cross_shard::channels::Channel;
 use crate::ledger::Ledger;
+use crate::model::peer_set::PeerSet;
+use crate::protocol::message::{Message, Numbered};
 use crate::{AccountId, Command, Key, Request, TenantId};
 
 impl Ledger {

@@ -5,16 +5,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::cross_shard::channels::Message;
-use crate::directory::{
-    Directory, Heard, Name, NodeRecord, Placement, Record, TABLE_NOTICE_MS, TELL_EVERY_MS,
-};
-use crate::feature::Feature;
+use crate::directory::{Directory, Heard, NodeRecord, Placement, TABLE_NOTICE_MS, TELL_EVERY_MS};
+use crate::feature::{self, Feature};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::{TenantId, Time};
-use crate::model::outcome::{Answer, Posted};
-use crate::model::rejection::Rejection;
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::message::Message;
+use crate::protocol::outcome::{Answer, Posted};
+use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     /// What the cluster knows of itself: all of it in the meta group, what concerns it in a shard.
@@ -85,7 +84,7 @@ impl Ledger {
                 Err(Rejection::InvalidCommand)
             }
             Name::Asset(tenant, asset) => self.directory.check_new_asset(*tenant, *asset),
-            Name::OverdraftCap(tenant, of) => self.directory.check_cap((*tenant, *of), record),
+            Name::OverdraftCap(tenant, of) => self.directory.check_cap(*tenant, *of, record),
             Name::ProtectedByDefault(_) if !self.has(Feature::ProtectedWallets) => {
                 Err(Rejection::InvalidCommand)
             }
@@ -169,7 +168,8 @@ impl Ledger {
         let known = self.directory.get(name);
         match (name, record, known) {
             (Name::Node(node), Record::Node(new), known) => {
-                let is_too_old = !new.is_retired && new.level_max < self.directory.level();
+                let is_too_old =
+                    !new.is_retired && !feature::knows(new.level_max, self.directory.level());
                 let is_kept = new.is_retired && self.directory.is_placed(*node);
                 let is_other = match known {
                     // Who has left for good has left for good.

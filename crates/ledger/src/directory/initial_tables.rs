@@ -3,13 +3,13 @@
 //! Every other table needs an hour's notice. One with the effective time 0 needs none, but only
 //! during the first minutes of a cluster that was created at feature level 2 or later.
 
-use crate::directory::Name;
 use crate::feature::Feature;
-use crate::history::children::{Family, Parent};
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::Time;
+use crate::protocol::child::{Family, Parent};
+use crate::protocol::directory::Name;
 
 /// How long after its creation a cluster accepts initial tables: enough for a provisioning script.
 const SETUP_MS: u64 = 10 * 60 * 1_000;

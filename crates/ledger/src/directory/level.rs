@@ -1,19 +1,19 @@
 //! The feature level: how a group gets one, when it may rise, and what it holds back.
-//!
-//! Old log entries are replayed by new code, and two releases apply the same entries during an
-//! upgrade. So the level in the state decides what apply does, and the build never does.
+//! [`crate::feature`] lists what each level brings.
 //!
 //! Invariant: below the level that introduces an action, terms or an event, apply has exactly the
 //! result that a release without them has.
 
 use std::sync::Arc;
 
-use crate::directory::{Name, Record};
-use crate::feature::{Feature, LEVEL_FIRST, LEVEL_MAX};
+use crate::feature::{self, Feature, LEVEL_FIRST, LEVEL_MAX};
 use crate::ledger::Ledger;
 use crate::model::id::{OrderId, Time};
-use crate::model::rejection::Rejection;
-use crate::orders::product::Input;
+use crate::orders::product::{Input, Products};
+use crate::protocol::audit::AuditEntry;
+use crate::protocol::batch::Command;
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::rejection::Rejection;
 
 /// A feature level that this release does not know: what was decided since it was raised would be read wrongly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -57,10 +57,10 @@ impl Ledger {
     /// # Errors
     /// When this release does not know the level. The replica must stop.
     pub fn start_at_level(&mut self, level: u32) -> Result<(), LevelUnknown> {
-        if level > LEVEL_MAX {
+        if !feature::is_known(level) {
             return Err(LevelUnknown { level });
         }
-        if level > LEVEL_FIRST {
+        if feature::is_recorded(level) {
             let record = Record::Level(level);
             if self.is_meta() {
                 // Before the level, so that no shard takes itself for part of an upgraded, open cluster.
@@ -74,10 +74,10 @@ impl Ledger {
         Ok(())
     }
 
-    /// The log time from which level 2 is in force, if it is.
+    /// The log time from which history is indexed for lists, if it is.
     #[must_use]
-    pub fn level_2_since(&self) -> Option<Time> {
-        (self.directory.level() > LEVEL_FIRST).then(|| self.lists_since().unwrap_or_default())
+    pub fn indexed_since(&self) -> Option<Time> {
+        self.has(Feature::Lists).then(|| self.lists_since().unwrap_or_default())
     }
 
     /// The level rises by one, and only when every node has reported a release that knows it.
@@ -87,9 +87,10 @@ impl Ledger {
             return Err(Rejection::InvalidCommand);
         }
         let mut nodes = self.directory.nodes().filter(|(_, node)| !node.is_retired).peekable();
-        let nobody = nodes.peek().is_none().then_some(0);
-        let too_old = nodes.find(|(_, node)| node.level_max < level).map(|(node, _)| node);
-        match too_old.or(nobody).or_else(|| self.unreported_member()) {
+        let no_node = nodes.peek().is_none().then_some(0);
+        let too_old =
+            nodes.find(|(_, node)| !feature::knows(node.level_max, level)).map(|(node, _)| node);
+        match too_old.or(no_node).or_else(|| self.unreported_member()) {
             Some(node) => Err(Rejection::LevelNotReady { level: level.into(), node }),
             None => Ok(()),
         }
@@ -105,16 +106,14 @@ impl Ledger {
     /// Makes apply stop after this request if the record is a level that this release lacks.
     pub(super) const fn note_level(&mut self, record: &Record) {
         if let Record::Level(level) = *record
-            && level > LEVEL_MAX
+            && !feature::is_known(level)
         {
             self.unknown_level = Some(LevelUnknown { level });
         }
     }
 
-    /// Whether something is in force. At the newest level all is, and nothing has to be decoded.
     fn is_in_force(&self, needs: impl FnOnce() -> u32) -> bool {
-        let level = self.directory.level();
-        level >= LEVEL_MAX || needs() <= level
+        feature::allows(self.directory.level(), needs)
     }
 
     /// An order's terms as its product may see them at the present level.
@@ -136,5 +135,70 @@ impl Ledger {
     /// of a new level later, and must keep the event all the same.
     pub(crate) fn is_event_in_force(&self, event: &[u8]) -> bool {
         self.is_in_force(|| self.products.event_level(event))
+    }
+}
+
+impl Command {
+    /// The feature level that it needs. Below that level, the leader does not propose it.
+    #[must_use]
+    pub fn level(&self, products: &dyn Products) -> u32 {
+        match self {
+            Self::SetLimit { .. } => Feature::Overdrafts.level(),
+            Self::PayIncome { .. } => Feature::IncomePayouts.level(),
+            Self::Direct { name, .. } if name.is_treasury() => Feature::Overdrafts.level(),
+            Self::Open { kind, .. } if kind.has_limit() => Feature::Overdrafts.level(),
+            Self::Open { currency, .. }
+            | Self::Transfer { currency, .. }
+            | Self::MultiTransfer { currency, .. }
+            | Self::Hold { currency, .. }
+            | Self::Make { currency, .. }
+                if currency.is_asset() =>
+            {
+                Feature::Assets.level()
+            }
+            Self::Make { order, terms, .. } => products.level(*order, Input::Terms(terms)),
+            Self::Act { order, action } => products.level(*order, Input::Action(action)),
+            Self::Allow(allowed) => allowed.command.level(products),
+            Self::Attached(attached) => {
+                attached.command.level(products).max(attached.attachments.level())
+            }
+            Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => {
+                Feature::OperatorWrites.level()
+            }
+            Self::Direct { name: Name::ClosedThrough(_), .. }
+            | Self::Direct { record: Record::Date(_), .. } => Feature::ValueDates.level(),
+            Self::Transaction { .. } => Feature::Transactions.level(),
+            Self::OperatorFreeze { .. } => Feature::OperatorFreezes.level(),
+            Self::Backfill { .. } => Feature::Journals.level(),
+            Self::Audit { .. } => Feature::AuditLog.level(),
+            Self::Direct { name: Name::ProtectedByDefault(_), .. }
+            | Self::Direct { record: Record::Switch(_), .. } => Feature::ProtectedWallets.level(),
+            Self::SetMetadata { .. } => Feature::Attachments.level(),
+            Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
+            | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => {
+                Feature::TenantIsolation.level()
+            }
+            Self::Open { .. }
+            | Self::Freeze { .. }
+            | Self::Unfreeze { .. }
+            | Self::Close { .. }
+            | Self::Transfer { .. }
+            | Self::MultiTransfer { .. }
+            | Self::Hold { .. }
+            | Self::Post { .. }
+            | Self::Void { .. }
+            | Self::Reverse { .. }
+            | Self::ForgetKeys { .. }
+            | Self::Deliver { .. }
+            | Self::Cut { .. }
+            | Self::Direct { .. }
+            | Self::Report { .. }
+            | Self::WholeCut { .. }
+            | Self::StateCut { .. }
+            | Self::Deny { .. }
+            | Self::Defer(_) => LEVEL_FIRST,
+            #[cfg(next_level)]
+            Self::Extend { .. } => Feature::NextRelease.level(),
+        }
     }
 }

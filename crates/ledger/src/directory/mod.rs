@@ -21,17 +21,16 @@
 mod changes;
 mod initial_tables;
 mod level;
-mod record;
 mod state;
 
 #[cfg(next_level)]
 pub use crate::feature::LEVEL_NEXT;
 pub use crate::feature::{LEVEL_2, LEVEL_3, LEVEL_FIRST, LEVEL_MAX};
-pub use level::LevelUnknown;
-pub use record::{
+pub use crate::protocol::directory::{
     ADDRESS_BYTES_MAX, ApiKeyRecord, MEMBERS_MAX, NAME_BYTES_MAX, Name, NodeRecord, Placement,
     Record, TABLE_BYTES_MAX, TenantRecord, is_name,
 };
+pub use level::LevelUnknown;
 pub use state::{
     ALIASES_MAX, ALIASES_OF_TENANT_MAX, Directory, Heard, RECORDS_MAX, TABLE_NOTICE_MS,
     TABLES_AGE_MS_MAX, TELL_EVERY_MS,

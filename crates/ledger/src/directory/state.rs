@@ -5,10 +5,11 @@ use std::ops::Bound;
 
 use bincode::{Decode, Encode};
 
-use super::{LEVEL_FIRST, Name, NodeRecord, Placement, Record};
+use super::{LEVEL_FIRST, NodeRecord, Placement};
 use crate::feature::Feature;
 use crate::hash;
 use crate::model::id::{TenantId, Time};
+use crate::protocol::directory::{Name, Record};
 
 /// Names that one directory knows at the most, those included that stand for nothing any more: some 30 MB.
 pub const RECORDS_MAX: usize = 100_000;

@@ -5,21 +5,19 @@
 //! payer of a charge on another shard, whose copy comes back just ahead of the payment's outcome.
 
 use crate::codec;
-use crate::cross_shard::channels::Message;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::feature::Feature;
-use crate::history::annotated::{
-    Annotated, IndexEntry, ObjectType, StoredAnnotation, metadata_index,
-};
+use crate::history::annotated::{IndexEntry, ObjectType, metadata_index};
 use crate::history::children::ChildScan;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
-use crate::history::journal::JournalKind;
 use crate::ledger::Ledger;
 use crate::model::annotation::Annotation;
-use crate::model::batch::{Attachments, Command, Request};
 use crate::model::id::{AccountId, OrderId, TenantId};
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
+use crate::protocol::batch::{Attachments, Command, Request};
+use crate::protocol::message::{Annotated, Message, StoredAnnotation};
+use crate::protocol::rejection::Rejection;
 
 /// The annotation of the request that is being executed.
 pub(crate) struct Annotating {
@@ -169,7 +167,7 @@ impl Ledger {
         if let (Ok(_), Some(index)) = (executed, index) {
             self.store_annotation(*object, stored);
             let entry = IndexEntry { object: *object, subject: request.command.subject() };
-            self.index_pairs((stored.tenant, *index), entry, stored.annotation.metadata());
+            self.index_pairs(stored.tenant, *index, entry, stored.annotation.metadata());
         }
     }
 
@@ -214,7 +212,7 @@ impl Ledger {
         let pairs = new.annotation.metadata().iter();
         let gained = pairs.filter(|(key, value)| old.annotation.get(key) != Some(value.as_str()));
         let entry = IndexEntry { object, subject };
-        self.index_pairs((tenant, ObjectType::Account), entry, gained);
+        self.index_pairs(tenant, ObjectType::Account, entry, gained);
         self.write_account(account.changed(), None);
         Ok(())
     }
@@ -236,7 +234,8 @@ impl Ledger {
 
     fn index_pairs<'a>(
         &mut self,
-        (tenant, kind): (TenantId, ObjectType),
+        tenant: TenantId,
+        kind: ObjectType,
         entry: IndexEntry,
         pairs: impl IntoIterator<Item = (&'a String, &'a String)>,
     ) {

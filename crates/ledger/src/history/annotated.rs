@@ -10,11 +10,13 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::AccountKind;
 use crate::codec;
-use crate::history::children::{ChildScan, Direction, Family, Parent};
+use crate::history::children::{ChildScan, Direction};
+use crate::model::account_kind::AccountKind;
 use crate::model::annotation::Annotation;
-use crate::model::id::{AccountId, HoldId, OrderId, TenantId, TransferId};
+use crate::model::id::{OrderId, TenantId, TransferId};
+use crate::protocol::child::{Family, Parent};
+use crate::protocol::message::{Annotated, StoredAnnotation};
 
 const OF_TRANSFER: Family = Family(30);
 const OF_HOLD: Family = Family(31);
@@ -25,21 +27,6 @@ const SPANS: Family = Family(34);
 
 /// A span has 65,536 log entries, so that most pages of a statement lie in a few of them.
 const SPAN_BITS: u32 = 16;
-
-/// Something that can have an annotation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub enum Annotated {
-    /// A request, by its place in the log: a transfer, a posted hold, a refund or an update.
-    Transfer(TransferId),
-    /// A hold.
-    Hold(HoldId),
-    /// An account as it is now.
-    Account(AccountId),
-    /// An account as it was opened.
-    Opening(AccountId),
-    /// A charge or an envelope.
-    Order(OrderId),
-}
 
 impl Annotated {
     /// An order, if it is of a kind that has annotations.
@@ -75,15 +62,6 @@ impl Annotated {
         let owner = TransferId { shard, index: index >> SPAN_BITS, position: 0 }.packed();
         Some(Parent { family: SPANS, owner })
     }
-}
-
-/// An annotation and its author.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub struct StoredAnnotation {
-    /// The tenant that wrote it.
-    pub tenant: TenantId,
-    /// The memo and the metadata.
-    pub annotation: Annotation,
 }
 
 impl StoredAnnotation {

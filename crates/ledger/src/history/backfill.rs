@@ -9,14 +9,15 @@ use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
-use crate::history::children::{Parent, Sequence};
 use crate::history::cold::{ColdName, ColdValue, Corrupt};
 use crate::ledger::Ledger;
-use crate::model::batch::{Command, PLAIN_RECORD_BYTES_MAX, Request};
 use crate::model::id::{AccountId, TenantId, Time};
 use crate::model::key::Key;
-use crate::model::outcome::{Answer, Posted};
-use crate::model::rejection::Rejection;
+use crate::protocol::backfill::{BackfillStep, NewChild};
+use crate::protocol::batch::{Command, PLAIN_RECORD_BYTES_MAX, Request};
+use crate::protocol::child::{Parent, Sequence};
+use crate::protocol::outcome::{Answer, Posted};
+use crate::protocol::rejection::Rejection;
 
 /// The key ranges that are indexed: events, ended holds, postings and ended orders.
 const RANGES: [(&[u8], &[u8]); 4] = [(b"e", b"f"), (b"h", b"i"), (b"p", b"q"), (b"s", b"t")];
@@ -26,9 +27,6 @@ const STEP_BYTES_MAX: usize = PLAIN_RECORD_BYTES_MAX - 256;
 
 /// The encoded size of a child without its value.
 const CHILD_HEAD_BYTES: usize = 45;
-
-/// A child record to be written, with its value.
-pub type NewChild = (Parent, Sequence, Vec<u8>);
 
 /// Where level 1 ended on a shard, and how much of its history is indexed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
@@ -49,17 +47,6 @@ impl Backfill {
             (cursor < upper).then(|| (cursor.max(lower), upper))
         })
     }
-}
-
-/// The children of the old records between two cursors.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct BackfillStep {
-    /// The cursor before it.
-    pub from: Vec<u8>,
-    /// The cursor after it.
-    pub to: Option<Vec<u8>>,
-    /// The children to write.
-    pub children: Vec<NewChild>,
 }
 
 impl BackfillStep {

@@ -21,18 +21,19 @@ use std::sync::Arc;
 use bincode::{Decode, Encode};
 
 use crate::accounts::hold::Hold;
-use crate::codec;
 use crate::codec::Short;
-use crate::hash;
-use crate::history::children::{Child, Family, Parent, Sequence};
-use crate::history::journal::{JournalKind, Posting, PostingKey};
+use crate::history::children::Child;
+use crate::history::journal::Posting;
 use crate::model::amount::Amount;
-use crate::model::batch::Leg;
 use crate::model::event::{Event, EventFilter, EventKey, EventPlace};
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::model::key::{Key, ScopedKey};
-use crate::model::outcome::Outcome;
+use crate::model::posting::{JournalKind, PostingKey};
 use crate::orders::order::Order;
+use crate::protocol::batch::Leg;
+use crate::protocol::child::{Family, Parent, Sequence};
+use crate::protocol::outcome::Outcome;
+use crate::{codec, hash};
 
 /// Stored bytes that are not what they should be. The node that reads them stops.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -263,7 +264,8 @@ pub fn posting_range(account: AccountId) -> (Vec<u8>, Vec<u8>) {
 #[must_use]
 pub fn event_ranges(
     account: AccountId,
-    (after, before): (EventPlace, EventPlace),
+    after: EventPlace,
+    before: EventPlace,
     filter: EventFilter,
 ) -> Vec<(Vec<u8>, Vec<u8>)> {
     let ends = [after.next(), before];
@@ -293,7 +295,7 @@ impl ColdRecord {
         codec::put_cold(content, &mut self.value);
     }
 
-    pub(crate) fn set_child(&mut self, (parent, sequence): (Parent, Sequence), value: &[u8]) {
+    pub(crate) fn set_child(&mut self, parent: Parent, sequence: Sequence, value: &[u8]) {
         self.set(&ColdName::Child(parent, sequence), &());
         self.value.extend_from_slice(value);
     }

@@ -9,42 +9,22 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::AccountKind;
+pub use crate::model::date::Date;
+pub use crate::protocol::audit::Seal;
+
 use crate::feature::Feature;
-use crate::history::children::{Family, Parent, Sequence};
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, Time};
-use crate::model::rejection::Rejection;
+use crate::protocol::child::{Family, Parent, Sequence};
+use crate::protocol::rejection::Rejection;
 use crate::{codec, hash};
 
 const DAY_ENDS: Family = Family(66);
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
-
-/// The business day is that of UTC+8, as in bills and limits.
-const OFFSET_MS: u64 = 8 * 60 * 60 * 1_000;
-
 /// Totals in one child record, which then has at most 6 KiB.
 const TOTALS_PER_CHILD: usize = 128;
-
-/// A business date, as days since 1970-01-01.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub struct Date(pub u64);
-
-impl Date {
-    /// The date at a log time.
-    #[must_use]
-    pub const fn at(time: Time) -> Self {
-        Self(time.0.saturating_add(OFFSET_MS) / DAY_MS)
-    }
-
-    /// The log time at which it begins.
-    #[must_use]
-    pub const fn start(self) -> Time {
-        Time(self.0.saturating_mul(DAY_MS).saturating_sub(OFFSET_MS))
-    }
-}
 
 /// One line of a trial balance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -76,22 +56,6 @@ impl DayEnd {
     pub const fn parent(number: u64) -> Parent {
         Parent { family: DAY_ENDS, owner: number as u128 }
     }
-}
-
-/// A day's link in the hash chain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Seal {
-    /// The day's number.
-    pub number: u64,
-    /// Its date.
-    pub date: Date,
-    /// The SHA-256 hash, which covers the seal before it.
-    pub hash: [u8; 32],
-}
-
-impl Seal {
-    /// The parent of all seals. Each is backdated to the start of its date.
-    pub const PARENT: Parent = Parent { family: Family(67), owner: 0 };
 }
 
 /// How far a group's books are closed and sealed.

@@ -4,11 +4,11 @@ use hashbrown::HashMap;
 
 use crate::accounts::hold::Hold;
 use crate::hash::Fixed;
-use crate::history::children::Parent;
 use crate::history::cold::{ColdName, ColdValue, Corrupt, Incoming, KeptOutcome};
 use crate::model::id::{HoldId, OrderId, TransferId};
 use crate::model::key::ScopedKey;
 use crate::orders::order::Order;
+use crate::protocol::child::Parent;
 
 /// The cold records that one batch names.
 ///

@@ -1,9 +1,9 @@
 //! Forgetting: the operator moves the cut-off, and what lies before it decides nothing any more.
 
-use crate::history::retention::RETENTION_MS;
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, TenantId, Time};
-use crate::model::rejection::Rejection;
+use crate::model::key::RETENTION_MS;
+use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     pub(crate) fn forget_keys(

@@ -12,52 +12,15 @@ mod settlement;
 use std::hash::{Hash, Hasher};
 use std::num::NonZeroU32;
 
-use bincode::{Decode, Encode};
-
 pub use self::blocks::JournalBlock;
 pub(crate) use self::blocks::{BlockMode, BlockWriter};
 pub use self::booked::{BookedJournal, BookedLeg, BookedSide};
 pub use self::settlement::{RefusedLeg, ReturnedLeg};
-use crate::accounts::account::{Account, AccountKind};
+use crate::accounts::account::Account;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, Time, TransferId};
-
-/// Why money moved. Encoded: kinds are only ever added at the end (A10).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub enum JournalKind {
-    /// An opening balance.
-    Opening,
-    /// A transfer, of one leg or many.
-    Transfer,
-    /// Held money that was posted.
-    Post,
-    /// The undoing of a transfer.
-    Reversal,
-    /// Money that another shard refused, back from it.
-    Return,
-    /// Money for an order, or from one.
-    Order,
-    /// Money from an order, back with whoever had paid it. No freeze stops it.
-    Refund,
-    /// One shard's part of a transaction. From feature level 3.
-    Transaction,
-}
-
-impl JournalKind {
-    /// Whether [`crate::Command::Reverse`] may undo it.
-    #[must_use]
-    pub const fn is_reversible(self) -> bool {
-        match self {
-            Self::Transfer | Self::Post => true,
-            Self::Opening
-            | Self::Reversal
-            | Self::Return
-            | Self::Order
-            | Self::Refund
-            | Self::Transaction => false,
-        }
-    }
-}
+use crate::model::posting::{JournalKind, PostingKey};
 
 /// One leg: both accounts as they are after it.
 #[derive(Clone, Copy, Debug)]
@@ -216,27 +179,6 @@ impl LinePlace {
             Some(row) => Some((row, self.0 % 2 == 1)),
             None => None,
         }
-    }
-}
-
-/// Where a posting stands: its account, and its place in the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub struct PostingKey {
-    /// The account.
-    pub account: AccountId,
-    /// The log index of the batch.
-    pub index: u64,
-    /// The request's place in the batch.
-    pub position: u16,
-    /// The line in the journal: twice the leg, plus one for a credit.
-    pub line: u8,
-}
-
-impl PostingKey {
-    /// Whether it is a credit.
-    #[must_use]
-    pub const fn is_credit(&self) -> bool {
-        self.line % 2 == 1
     }
 }
 

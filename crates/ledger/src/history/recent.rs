@@ -14,24 +14,28 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 
-use crate::accounts::account::AccountKind;
 use crate::accounts::hold::Hold;
 use crate::collections::index::{Index, Place};
 use crate::collections::list::List;
 use crate::collections::series::Series;
 use crate::collections::small_bytes::SmallBytes;
 use crate::hash::{self, Fixed};
-use crate::history::children::{Child, ChildScan, Direction, Parent, Sequence};
-use crate::history::cold::{ColdName, ColdValue, Incoming, KeptOutcome, child_part, posting_part};
-use crate::history::cold::{event_part, incoming_part, outcome_part};
+use crate::history::children::{Child, ChildScan, Direction};
+use crate::history::cold::{
+    ColdName, ColdValue, Incoming, KeptOutcome, child_part, event_part, incoming_part,
+    outcome_part, posting_part,
+};
 use crate::history::frozen::HistoryBytes;
-use crate::history::journal::{JournalKind, LinePlace, Links, PostingKey, Remote, Row};
+use crate::history::journal::{LinePlace, Links, Remote, Row};
 use crate::history::retention::Retention;
+use crate::model::account_kind::AccountKind;
 use crate::model::event::{Event, EventKey, EventPlace};
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
 use crate::model::key::{Key, Operation, ScopedKey};
-use crate::model::outcome::Outcome;
+use crate::model::posting::{JournalKind, PostingKey};
 use crate::orders::order::Order;
+use crate::protocol::child::{Parent, Sequence};
+use crate::protocol::outcome::Outcome;
 
 /// Rows that are looked at for an account's line near by.
 const ROWS_NEAR: usize = 4_096;

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use crate::accounts::hold::{Hold, HoldChange};
-use crate::cross_shard::channels::Message;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::amount::Amount;
-use crate::model::batch::{Command, Request};
 use crate::model::event::{Event, EventKey, EventPlace, Notice};
 use crate::model::id::{AccountId, OrderId, TenantId};
-use crate::model::outcome::Posted;
-use crate::model::rejection::Rejection;
 use crate::orders::movement::Payout;
 use crate::orders::order::Order;
 use crate::orders::step::Report;
+use crate::protocol::batch::{Command, Request};
+use crate::protocol::message::Message;
+use crate::protocol::outcome::Posted;
+use crate::protocol::rejection::Rejection;
 
 impl Command {
     /// Whether products are asked what to report when it is done.
@@ -80,11 +80,7 @@ impl Ledger {
     /// The same where the account could not take the money. An event is read in its account's currency, so another has none.
     /// An account that is hidden from the paying tenant gets no event either.
     #[cold]
-    pub(crate) fn report_not_received(
-        &mut self,
-        order: OrderId,
-        (payout, why): (Payout, Rejection),
-    ) {
+    pub(crate) fn report_not_received(&mut self, order: OrderId, payout: Payout, why: Rejection) {
         if !matches!(why, Rejection::CurrencyMismatch | Rejection::AccountNotFound)
             && let Some(report) = self.products.not_received(order, payout)
         {

@@ -15,12 +15,8 @@ use std::collections::VecDeque;
 
 use bincode::{Decode, Encode};
 
+use crate::model::date::DAY_MS;
 use crate::model::id::Time;
-
-/// How long keys, ended holds and transfers are remembered at the least: 400 days, a year and a month to notice.
-pub const RETENTION_MS: u64 = 400 * DAY_MS;
-
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The log index at which a day began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]

@@ -9,10 +9,7 @@ use std::num::NonZeroU64;
 use bincode::de::Decoder;
 use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
-use rust_decimal::Decimal;
-use rust_decimal::prelude::ToPrimitive;
 
-use crate::model::rejection::ReleasedRejection;
 use crate::model::{asset, currencies};
 
 /// The largest amount a request may name, in minor units: ten trillion yuan. It leaves room for nine thousand of them
@@ -24,28 +21,9 @@ pub const AMOUNT_MAX: u64 = 1_000_000_000_000_000;
 pub struct Amount(NonZeroU64);
 
 impl Amount {
-    /// Reads whole minor units.
-    ///
-    /// # Errors
-    /// [`ReleasedRejection::InvalidAmount`] outside 1 … [`AMOUNT_MAX`].
-    pub fn from_minor(minor: u64) -> Result<Self, ReleasedRejection> {
-        NonZeroU64::new(minor)
-            .filter(|minor| minor.get() <= AMOUNT_MAX)
-            .map(Self)
-            .ok_or(ReleasedRejection::InvalidAmount)
-    }
-
-    /// Reads an amount a person wrote. Too many digits is a refusal, never a rounding.
-    ///
-    /// # Errors
-    /// [`ReleasedRejection::InvalidAmount`] when it is not positive, too large, or finer than the currency's minor unit.
-    pub fn from_decimal(written: Decimal, currency: Currency) -> Result<Self, ReleasedRejection> {
-        let minor = written
-            .checked_mul(Decimal::from(currency.minor_units()))
-            .filter(Decimal::is_integer)
-            .and_then(|minor| minor.to_u64())
-            .ok_or(ReleasedRejection::InvalidAmount)?;
-        Self::from_minor(minor)
+    #[inline]
+    pub(crate) fn checked(minor: u64) -> Option<Self> {
+        NonZeroU64::new(minor).filter(|minor| minor.get() <= AMOUNT_MAX).map(Self)
     }
 
     /// The amount in minor units.
@@ -64,7 +42,7 @@ impl bincode::Encode for Amount {
 impl<C> bincode::Decode<C> for Amount {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
         let minor = u64::decode(decoder)?;
-        Self::from_minor(minor).map_err(|_| DecodeError::Other("amount out of range"))
+        Self::checked(minor).ok_or(DecodeError::Other("amount out of range"))
     }
 }
 
@@ -81,27 +59,19 @@ impl Currency {
     /// Sorts before every currency, and is none.
     pub(crate) const MIN: Self = Self(0);
 
-    /// Reads a code in capitals: a currency's, such as `CNY`, or an asset's with its scale, such as `PTS/0`.
-    ///
-    /// # Errors
-    /// [`ReleasedRejection::UnknownCurrency`] when ISO 4217 has no such code, or it has no minor unit (gold, test codes).
-    pub fn from_code(code: &str) -> Result<Self, ReleasedRejection> {
-        let number = currencies::number_of(code).or_else(|| asset::number_of(code));
-        number.map(Self).ok_or(ReleasedRejection::UnknownCurrency)
+    pub(crate) fn by_code(code: &str) -> Option<Self> {
+        currencies::number_of(code).or_else(|| asset::number_of(code)).map(Self)
     }
 
-    /// Reads a [`Self::number`].
-    ///
-    /// # Errors
-    /// [`ReleasedRejection::UnknownCurrency`] as for [`Self::from_code`].
-    pub fn from_number(number: u16) -> Result<Self, ReleasedRejection> {
-        // The one that nearly every record names costs no look-up.
+    #[inline]
+    pub(crate) fn by_number(number: u16) -> Option<Self> {
+        // Nearly every record names this one, so it skips the look-up.
         if number == Self::CNY.0 {
-            return Ok(Self::CNY);
+            return Some(Self::CNY);
         }
         let is_known =
             currencies::by_number(number).is_some() || (asset::FIRST..asset::END).contains(&number);
-        is_known.then_some(Self(number)).ok_or(ReleasedRejection::UnknownCurrency)
+        is_known.then_some(Self(number))
     }
 
     /// Whether it is a tenant's own asset, such as points.
@@ -183,55 +153,8 @@ impl<C> bincode::Decode<C> for Currency {
         if number == Self::CNY.0 {
             return Ok(Self::CNY);
         }
-        Self::from_number(number).map_err(|_| DecodeError::Other("unknown currency"))
+        Self::by_number(number).ok_or(DecodeError::Other("unknown currency"))
     }
 }
 
 bincode::impl_borrow_decode!(Currency);
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn written(text: &str, currency: &str) -> Result<u64, ReleasedRejection> {
-        let currency = Currency::from_code(currency)?;
-        Amount::from_decimal(text.parse().expect("a decimal"), currency).map(Amount::minor)
-    }
-
-    #[test]
-    fn decimals_are_read_by_the_currency_or_refused() {
-        assert_eq!(written("8.88", "CNY"), Ok(888));
-        assert_eq!(written("8.880", "CNY"), Ok(888));
-        assert_eq!(written("8.8800000000000000000000000000", "CNY"), Ok(888));
-        assert_eq!(written("8", "JPY"), Ok(8));
-        assert_eq!(written("1.234", "KWD"), Ok(1234));
-        assert_eq!(written("10000000000000.00", "CNY"), Ok(AMOUNT_MAX));
-        for (text, currency) in [
-            ("8.881", "CNY"),
-            ("8.5", "JPY"),
-            ("0", "CNY"),
-            ("-1", "CNY"),
-            ("10000000000000.01", "CNY"),
-            ("79228162514264337593543950335", "CNY"),
-            // More digits than a product of decimals can keep.
-            ("1.0000000000000000000000000001", "CNY"),
-            ("0.0000000000000000000000000001", "CNY"),
-        ] {
-            assert_eq!(
-                written(text, currency),
-                Err(ReleasedRejection::InvalidAmount),
-                "{text} {currency}"
-            );
-        }
-        assert_eq!(written("1", "XAU"), Err(ReleasedRejection::UnknownCurrency));
-        assert_eq!(written("1", "cny"), Err(ReleasedRejection::UnknownCurrency));
-    }
-
-    #[test]
-    fn minor_units_are_shown_with_the_currencys_digits() {
-        assert_eq!(Currency::CNY.display(888), "8.88");
-        assert_eq!(Currency::CNY.display(-5), "-0.05");
-        let yen = Currency::from_code("JPY").unwrap();
-        assert_eq!(yen.display(-120), "-120");
-    }
-}

@@ -16,9 +16,9 @@ use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
-use crate::history::journal::PostingKey;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, IdError, OrderId, TenantId, Time};
+use crate::model::posting::PostingKey;
 
 /// Bytes of a report at the most.
 pub const REPORT_BYTES_MAX: usize = 256;

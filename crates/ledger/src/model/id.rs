@@ -8,7 +8,7 @@ use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::AccountKind;
+use crate::model::account_kind::AccountKind;
 use crate::model::order_kind::{OrderKind, SubKind};
 use crate::model::slots::{SLOT_BITS, Slot};
 

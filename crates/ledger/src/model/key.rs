@@ -8,6 +8,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::model::date::DAY_MS;
 use crate::model::id::{TenantId, Time};
 use crate::model::released::growing_enum;
 
@@ -134,6 +135,9 @@ pub struct ScopedKey {
     /// What it does.
     pub operation: Operation,
 }
+
+/// How long keys, ended holds and transfers are remembered at the least: 400 days, a year and a month to notice.
+pub const RETENTION_MS: u64 = 400 * DAY_MS;
 
 #[cfg(test)]
 mod tests {

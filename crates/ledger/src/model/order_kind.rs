@@ -3,7 +3,7 @@
 //! Four bits of the id hold the number of a control account, which stands for the product too. That
 //! leaves room for few products, so one number means that the next eight bits hold a *sub-kind*.
 
-use crate::accounts::account::AccountKind;
+use crate::model::account_kind::AccountKind;
 
 /// The product of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,10 +3,9 @@
 //! Programs match the SDK's enums without a wildcard, so those can never gain a variant, while the ledger's must.
 //! `growing_enum!` declares both from one list. The copy's methods all delegate to the ledger's enum.
 
-use crate::accounts::account::{AccountKind, ReleasedAccountKind, Side};
+use crate::model::account_kind::{AccountKind, ReleasedAccountKind, Side};
 use crate::model::amount::Currency;
 use crate::model::id::AccountId;
-use crate::model::rejection::ReleasedRejection;
 use crate::model::slots::Slot;
 
 /// Declares an enum with all its variants, a copy with only the released ones, and the conversions between them.
@@ -69,14 +68,6 @@ macro_rules! growing_enum {
 }
 
 pub(crate) use growing_enum;
-
-impl ReleasedRejection {
-    /// The public error code. It never changes.
-    #[must_use]
-    pub const fn code(&self) -> &'static str {
-        self.widen().code()
-    }
-}
 
 impl ReleasedAccountKind {
     /// The control accounts: the balance of each is the sum of its orders' balances.

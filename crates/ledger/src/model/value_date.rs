@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 
-use crate::history::days::Date;
+use crate::model::date::Date;
 use crate::model::id::Time;
 
 const FIRST_YEAR: u16 = 1970;

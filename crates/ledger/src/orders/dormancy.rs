@@ -20,20 +20,19 @@ use bincode::{Decode, Encode};
 
 use self::deadlines::Deadline;
 pub(crate) use self::deadlines::Deadlines;
-use crate::apply::TIMERS_PER_BATCH_MAX;
 use crate::codec;
-use crate::cross_shard::channels::Message;
 use crate::feature::Feature;
-use crate::history::children::{Family, Parent};
 use crate::history::cold::{ColdName, Corrupt};
 use crate::history::fetched::Fetched;
-use crate::history::journal::JournalKind;
-use crate::ledger::Ledger;
-use crate::model::batch::{Batch, Command};
+use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
 use crate::model::id::{AccountId, OrderId, Time};
 use crate::model::order_kind::SubKind;
+use crate::model::posting::JournalKind;
 use crate::orders::order::Order;
 use crate::orders::product::Input;
+use crate::protocol::batch::{Batch, Command};
+use crate::protocol::child::{Family, Parent};
+use crate::protocol::message::Message;
 use crate::query::lists::LiveEntry;
 
 /// An order stays awake if it is due within 30 seconds. One that waits a minute for a full channel does not.
@@ -149,12 +148,12 @@ impl Ledger {
             } else if let Command::Make { order, terms, .. } = command {
                 name(order.payee());
                 if let Some(product) = self.products.of(*order) {
-                    self.name_reached(product, (request.tenant, Input::Terms(terms)), &mut name);
+                    self.name_reached(product, request.tenant, Input::Terms(terms), &mut name);
                 }
             } else if let Command::Act { order, action } = command {
                 name(order.payee());
                 if let Some(product) = self.products.of(*order) {
-                    self.name_reached(product, (request.tenant, Input::Action(action)), &mut name);
+                    self.name_reached(product, request.tenant, Input::Action(action), &mut name);
                 }
             }
         }
@@ -185,7 +184,8 @@ impl Ledger {
     fn name_reached(
         &self,
         product: &dyn crate::Product,
-        (tenant, input): (crate::TenantId, Input<'_>),
+        tenant: crate::TenantId,
+        input: Input<'_>,
         name: &mut impl FnMut(AccountId),
     ) {
         product.recipients(input, name);

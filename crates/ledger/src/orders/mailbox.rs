@@ -7,15 +7,12 @@
 //! entry, which fetches the targets at the front of the mailbox before it begins.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::Arc;
-
-use bincode::{Decode, Encode};
 
 use crate::hash;
-use crate::model::amount::Currency;
-use crate::model::id::{OrderId, TenantId};
-use crate::model::rejection::Rejection;
+use crate::model::id::OrderId;
 use crate::orders::product::Trigger;
+use crate::protocol::message::{MessageKind, OrderMessage};
+use crate::protocol::rejection::Rejection;
 
 /// Maximum bytes of a message: with its envelope, it fits into one record of the log.
 pub const MESSAGE_BYTES_MAX: usize = 2 << 10;
@@ -26,28 +23,6 @@ pub const MESSAGES_MAX: u64 = 32_768;
 
 /// Messages that one entry delivers: twice as many as it can take from channels.
 const MESSAGES_PER_ENTRY: usize = 4_096;
-
-/// A message from one order to another.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub struct OrderMessage {
-    pub(crate) from: OrderId,
-    pub(crate) to: OrderId,
-    pub(crate) tenant: TenantId,
-    pub(crate) currency: Currency,
-    pub(crate) kind: MessageKind,
-    pub(crate) bytes: Arc<[u8]>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub(crate) enum MessageKind {
-    Sent,
-    /// On its way back to the sender. It is never returned again.
-    Returned(Rejection),
-    /// An [`crate::Effect::Tell`] whose target may be dormant.
-    Told,
-    /// The amount of a refund that waits in credit clearing. It reaches a line of any tenant.
-    Refund,
-}
 
 impl OrderMessage {
     pub(crate) fn trigger(&self) -> Trigger<'_> {

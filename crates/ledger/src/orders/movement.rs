@@ -1,11 +1,11 @@
 //! The money that one step moves into and out of its order.
 
-use crate::accounts::account::AccountKind;
-use crate::history::journal::JournalKind;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Amount;
-use crate::model::batch::LEGS_MAX;
 use crate::model::id::{AccountId, Time};
+use crate::model::posting::JournalKind;
 use crate::orders::execution::FinancedPayment;
+use crate::protocol::batch::LEGS_MAX;
 
 /// A payment out of an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

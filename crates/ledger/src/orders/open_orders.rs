@@ -7,10 +7,11 @@ use std::sync::Arc;
 use hashbrown::hash_map::Entry;
 use hashbrown::{HashMap, HashSet};
 
-use crate::accounts::account::{Account, AccountKind};
+use crate::accounts::account::Account;
 use crate::accounts::buckets::Unsettled;
 use crate::collections::table::{Page, Record, Table};
 use crate::hash::{self, Fixed};
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, OrderId, TenantId, Time};
 use crate::orders::order::Order;

@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::accounts::account::AccountKind;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::extended::extended;
 use crate::model::id::{OrderId, TenantId, Time};

@@ -4,25 +4,26 @@
 
 use std::fmt::Debug;
 
-use crate::accounts::account::{AccountKind, FreezeScope};
 use crate::accounts::hold::{Hold, HoldChange};
 use crate::accounts::protection::Guard;
 use crate::directory::{Directory, LEVEL_FIRST};
 use crate::feature::Feature;
-use crate::history::audit_log::Privileged;
-use crate::history::children::{Family, Parent};
 use crate::history::journal::Posting;
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
-use crate::model::batch::Command;
+use crate::model::freeze::FreezeScope;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::order_kind::OrderKind;
-use crate::model::outcome::Posted;
-use crate::model::rejection::Rejection;
 use crate::orders::movement::Payout;
 use crate::orders::order::Order;
 use crate::orders::step::{Report, Step};
 use crate::orders::unclaimed::Unclaimed;
+use crate::protocol::audit::Privileged;
+use crate::protocol::batch::Command;
+use crate::protocol::child::{Family, Parent};
+use crate::protocol::outcome::Posted;
+use crate::protocol::rejection::Rejection;
 use crate::query::lists::Listing;
 
 /// The rules for one kind of order.
@@ -114,7 +115,8 @@ pub trait Product {
     fn made_again(
         &self,
         _order: &Order,
-        _asked: (Currency, &[u8]),
+        _currency: Currency,
+        _terms: &[u8],
         _present: Present<'_>,
     ) -> Result<(), Rejection> {
         Err(Rejection::OrderExists)

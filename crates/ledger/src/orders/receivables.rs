@@ -12,8 +12,8 @@ use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::AccountKind;
 use crate::ledger::{Ledger, Totals};
+use crate::model::account_kind::AccountKind;
 use crate::orders::movement::Clearing;
 use crate::orders::order::Order;
 

@@ -3,17 +3,18 @@
 //! The ledger runs a step whole or not at all. [`Step::is_valid`] holds every rule about which effects
 //! may occur when, and is checked before anything is written, so a faulty step cannot stop a replica.
 
-use crate::history::children::{CHILD_BYTES_MAX, Parent};
+use crate::history::children::CHILD_BYTES_MAX;
 use crate::model::amount::Amount;
 use crate::model::event::REPORT_BYTES_MAX;
 use crate::model::id::{AccountId, OrderId, Time, TransferId};
 use crate::model::order_kind::OrderKind;
-use crate::model::rejection::Rejection;
 use crate::orders::mailbox::MESSAGE_BYTES_MAX;
 use crate::orders::movement::{Draw, Movement};
 use crate::orders::order::{BODY_BYTES_MAX, Order};
 use crate::orders::product::Trigger;
 use crate::orders::receivables::Receivables;
+use crate::protocol::child::Parent;
+use crate::protocol::rejection::Rejection;
 
 /// Maximum bytes of [`Spending::note`], which stays in memory while the transfer is pending.
 pub const NOTE_BYTES_MAX: usize = 256;

@@ -5,20 +5,19 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::AccountKind;
 use crate::accounts::isolation::OPERATOR;
-use crate::codec;
 use crate::directory::LEVEL_FIRST;
-use crate::hash;
-use crate::history::audit_log::{AuditAction, Privileged};
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, Time, TransferId};
-use crate::model::rejection::Rejection;
 use crate::orders::movement::{Movement, Payout};
 use crate::orders::order::{Order, RETRY_MS};
 use crate::orders::product::{Input, Links, Present, Product, Trigger};
 use crate::orders::step::Step;
+use crate::protocol::audit::{AuditAction, Privileged};
+use crate::protocol::rejection::Rejection;
+use crate::{codec, hash};
 
 /// What the operator asks of unclaimed money. Encoded: it only grows at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -46,9 +45,12 @@ impl Ledger {
     /// Keeps a refused payout in an order of its own.
     pub(crate) fn keep_unclaimed(
         &mut self,
-        (transfer, leg): (TransferId, u8),
-        (from, currency): (OrderId, Currency),
-        (Payout { receiver, amount }, why): (Payout, Rejection),
+        transfer: TransferId,
+        leg: u8,
+        from: OrderId,
+        currency: Currency,
+        Payout { receiver, amount }: Payout,
+        why: Rejection,
     ) {
         let mut name = Vec::with_capacity(24);
         codec::put_hot(&(transfer, leg), &mut name);

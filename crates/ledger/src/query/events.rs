@@ -7,10 +7,11 @@ use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
 use crate::accounts::account::Account;
-use crate::history::journal::{Posting, PostingKey};
+use crate::history::journal::Posting;
 use crate::ledger::Ledger;
 use crate::model::event::{Event, EventFilter, EventKey, EventPlace};
 use crate::model::id::{AccountId, OrderId};
+use crate::model::posting::PostingKey;
 use crate::orders::order::Order;
 use crate::query::lists::{Slice, Window};
 
@@ -25,7 +26,8 @@ impl Ledger {
         &self,
         account: AccountId,
         after: EventPlace,
-        (filter, limit): (EventFilter, usize),
+        filter: EventFilter,
+        limit: usize,
     ) -> Vec<(EventPlace, Event)> {
         let reports = self.recent.events(account, after).take(limit);
         let mut events: Vec<_> = reports.map(|(place, event)| (place, event.clone())).collect();

@@ -2,12 +2,13 @@
 
 use crate::accounts::account::Account;
 use crate::accounts::hold::{Hold, HoldState};
-use crate::history::journal::{LinePlace, Posting, PostingKey};
+use crate::history::journal::{LinePlace, Posting};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, HoldId, Time, TransferId};
 use crate::model::key::ScopedKey;
-use crate::model::outcome::Outcome;
+use crate::model::posting::PostingKey;
 use crate::plant::Plant;
+use crate::protocol::outcome::Outcome;
 
 impl Ledger {
     /// An account as of log time: what has expired is no longer held.

@@ -6,11 +6,11 @@ use bincode::{Decode, Encode};
 
 use crate::codec;
 use crate::feature::Feature;
-use crate::history::children::{Family, Parent};
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::model::key::Key;
 use crate::orders::step::Report;
+use crate::protocol::child::{Family, Parent};
 
 const RISK_DECISIONS: Family = Family(55);
 

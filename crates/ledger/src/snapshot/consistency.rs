@@ -8,11 +8,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::accounts::account::AccountKind;
-use crate::cross_shard::channels::{Channel, Message, Payment};
+use crate::cross_shard::channels::Channel;
 use crate::ledger::{Books, Ledger};
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::id::Time;
+use crate::protocol::message::Message;
+use crate::protocol::message::payment::Payment;
 use crate::snapshot::cuts::Cut;
 
 /// What one group's state says of its sums and its channels.
@@ -114,7 +116,8 @@ impl Standing {
     fn answers<'a>(
         &'a self,
         peer: &'a Self,
-    ) -> impl Iterator<Item = (u64, u64, &'a [(u64, crate::cross_shard::channels::Refusal)])> {
+    ) -> impl Iterator<Item = (u64, u64, &'a [(u64, crate::protocol::rejection::cause::Refusal)])>
+    {
         let heard = peer.inbox(self.books.shard);
         self.kept(peer.books.shard).filter(move |(number, _)| *number > heard).filter_map(
             |(_, message)| match message {
@@ -163,7 +166,7 @@ impl Standing {
 #[must_use]
 pub fn parts(standings: &BTreeMap<u16, Standing>) -> BTreeMap<u16, Cut> {
     let part = |(number, standing): (&u16, &Standing)| {
-        let mut part = Cut::new((standing.at, standing.index), standing.totals.clone(), Vec::new());
+        let mut part = Cut::new(standing.at, standing.index, standing.totals.clone(), Vec::new());
         for (peer, other) in standings.iter().filter(|(peer, _)| *peer != number) {
             let applied = standing.inbox(*peer);
             for (_, payment) in other.payments(*number).filter(|(number, _)| *number > applied) {

@@ -13,10 +13,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use crate::accounts::account::{Account, AccountKind};
+use crate::accounts::account::Account;
 use crate::accounts::hold::Hold;
 use crate::collections::table::{Page, in_row, rows};
 use crate::ledger::StoredAccount;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, HoldId, Time};
 use crate::snapshot::cuts::{Cut, Discrepancy};
@@ -50,7 +51,8 @@ struct Order {
 
 impl CutImage {
     pub(crate) const fn new(
-        (number, at): (u64, Time),
+        number: u64,
+        at: Time,
         accounts: Vec<Arc<Page<StoredAccount>>>,
         holds: Vec<Arc<Page<Hold>>>,
         limits: Limits,

@@ -30,11 +30,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::{AccountKind, Side};
-use crate::cross_shard::channels::PeerSet;
 use crate::hash;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::Currency;
 use crate::model::id::Time;
+use crate::model::peer_set::PeerSet;
 
 /// Cuts that are kept at once; the oldest goes when another begins.
 pub const CUTS_MAX: usize = 8;
@@ -65,7 +65,8 @@ pub struct Cut {
 
 impl Cut {
     pub(crate) const fn new(
-        (at, index): (Time, u64),
+        at: Time,
+        index: u64,
         totals: BTreeMap<(Currency, AccountKind), i128>,
         waits_for: Vec<u16>,
     ) -> Self {
@@ -155,7 +156,7 @@ pub enum Discrepancy {
 pub fn compare(parts: &BTreeMap<u16, Cut>) -> Vec<Discrepancy> {
     let books = parts.iter().flat_map(|(shard, part)| trial_balance(*shard, part));
     let pairs = parts.keys().flat_map(|from| parts.keys().map(move |to| (*from, *to)));
-    let channels = pairs.flat_map(|pair| channel(parts, pair));
+    let channels = pairs.flat_map(|(from, to)| channel(parts, from, to));
     books.chain(channels).collect()
 }
 
@@ -172,7 +173,7 @@ fn trial_balance(shard: u16, part: &Cut) -> Vec<Discrepancy> {
     off.map(|(currency, by)| Discrepancy::TrialBalance { shard, currency, by }).collect()
 }
 
-fn channel(parts: &BTreeMap<u16, Cut>, (from, to): (u16, u16)) -> Vec<Discrepancy> {
+fn channel(parts: &BTreeMap<u16, Cut>, from: u16, to: u16) -> Vec<Discrepancy> {
     let (Some(home), Some(away)) = (parts.get(&from), parts.get(&to)) else { return Vec::new() };
     let total =
         |part: &Cut, currency, kind| part.totals.get(&(currency, kind)).copied().unwrap_or(0);

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::cross_shard::channels::Message;
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, TenantId};
-use crate::model::rejection::Rejection;
+use crate::protocol::message::Message;
+use crate::protocol::rejection::Rejection;
 use crate::snapshot::cut_image::CutImage;
 use crate::snapshot::cuts::{self, Cut, Extent, Marked};
 
@@ -51,7 +51,7 @@ impl Ledger {
         }
         let peers = cuts::peers(self.books.shard, end);
         let waits_for = peers.iter().filter(|peer| Some(*peer) != brought_by).collect();
-        let cut = Cut::new((self.now, self.index), self.reclassified_totals(), waits_for);
+        let cut = Cut::new(self.now, self.index, self.reclassified_totals(), waits_for);
         self.cuts.begin(number, cut);
         for peer in peers.iter() {
             let marker = match extent {
@@ -82,7 +82,8 @@ impl Ledger {
         let (accounts, holds) = (self.accounts.image(), self.holds.image());
         let prepared = self.transactions.held().collect();
         self.cut_image = Some(Arc::new(CutImage::new(
-            (number, self.now),
+            number,
+            self.now,
             accounts,
             holds,
             self.limits.clone(),

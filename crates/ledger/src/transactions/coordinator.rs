@@ -1,22 +1,22 @@
 //! The coordinator: it takes a request, collects the votes, decides, and gives the request's key its outcome.
 
-use crate::apply::TIMERS_PER_BATCH_MAX;
 use crate::cross_shard::dispatch::Dispatch;
 use crate::feature::Feature;
-use crate::history::children::Parent;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
-use crate::ledger::Ledger;
+use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
 use crate::model::amount::Currency;
-use crate::model::batch::{HOLD_MS_MAX, LEGS_MAX};
 use crate::model::id::{AccountId, TenantId, TransferId};
-use crate::model::outcome::Posted;
-use crate::model::rejection::Rejection;
+use crate::model::transaction_state::TransactionState;
 use crate::plant::Plant;
-use crate::transactions::command::{TransactionAction, TransactionMode};
-use crate::transactions::message::{Kind, Part, Veto};
+use crate::protocol::batch::{HOLD_MS_MAX, LEGS_MAX};
+use crate::protocol::child::Parent;
+use crate::protocol::message::two_phase::{Kind, Part, Veto};
+use crate::protocol::outcome::Posted;
+use crate::protocol::rejection::Rejection;
+use crate::protocol::transaction::{TransactionAction, TransactionMode};
 use crate::transactions::open::{Coordinated, Phase, Vote, shard_bit, shards_in};
-use crate::transactions::record::{TransactionRecord, TransactionState};
+use crate::transactions::record::TransactionRecord;
 
 impl Ledger {
     /// Asks for the records that an action needs and memory lacks.
@@ -47,7 +47,8 @@ impl Ledger {
         &mut self,
         position: u16,
         tenant: TenantId,
-        (subject, action): (u128, &TransactionAction),
+        subject: u128,
+        action: &TransactionAction,
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         let is_addressed = subject == action.subject(self.books.shards)

@@ -3,11 +3,11 @@
 //! The shards run the same steps as for messages from a channel. As for a [direct payment](crate::cross_shard), nothing may be on
 //! its way between the coordinator and the others, so that all of them are on the same side of every cut.
 
-use crate::history::annotated::{Annotated, StoredAnnotation};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
-use crate::model::batch::Request;
-use crate::model::outcome::{Answer, Said};
+use crate::protocol::batch::Request;
+use crate::protocol::message::{Annotated, StoredAnnotation};
+use crate::protocol::outcome::{Answer, Said};
 
 /// The ledgers of a joint step.
 pub(crate) trait Neighbours {
@@ -18,16 +18,18 @@ pub(crate) trait Neighbours {
 /// Applies a transaction's request on its coordinator, and runs the protocol to its end.
 pub(crate) fn apply(
     shards: &mut impl Neighbours,
-    (coordinator, position): (u16, u16),
-    item: (&Request, u128),
+    coordinator: u16,
+    position: u16,
+    request: &Request,
+    fingerprint: u128,
     fetched: &Fetched,
 ) -> Said {
     let own = shards.ledger(coordinator);
     own.output.direct = Some(Vec::new());
-    let said = own.apply_once(position, item, fetched, None);
+    let said = own.apply_once(position, request, fingerprint, fetched, None);
     let object = Annotated::Transfer(own.transfer_at(position));
     let stored =
-        item.0.command.attachments().and_then(|_| own.recent.newest_child(object.parent()));
+        request.command.attachments().and_then(|_| own.recent.newest_child(object.parent()));
     let mut annotation = stored.and_then(StoredAnnotation::read);
     loop {
         let messages = shards.ledger(coordinator).output.direct.replace(Vec::new());
@@ -46,7 +48,7 @@ pub(crate) fn apply(
     let output = &mut shards.ledger(coordinator).output;
     output.direct = None;
     if said == (Said::Later { replayed: false })
-        && let Some((_, outcome)) = output.finals.pop_if(|(key, _)| *key == item.0.scoped_key())
+        && let Some((_, outcome)) = output.finals.pop_if(|(key, _)| *key == request.scoped_key())
     {
         return Said::Now(Answer { outcome, replayed: false });
     }

@@ -1,81 +1,10 @@
-//! What a coordinator and the other shards of a transaction tell each other.
+//! Sends and handles the messages of two-phase commit.
 
-use bincode::{Decode, Encode};
-
-use crate::accounts::isolation::Origin;
-use crate::cross_shard::channels::Message;
 use crate::ledger::Ledger;
-use crate::model::amount::Currency;
-use crate::model::batch::LEGS_MAX;
-use crate::model::id::{TenantId, TransferId};
-use crate::model::rejection::Rejection;
-use crate::model::value_date::ValueDate;
-use crate::transactions::command::{LegCause, TransactionLeg, TransactionMode};
-
-/// A transaction, or the legs of it that concern one shard.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub(crate) struct Part {
-    pub(super) tenant: TenantId,
-    /// The paying side, if tenant isolation applies.
-    pub(super) origin: Option<Origin>,
-    pub(super) mode: TransactionMode,
-    pub(super) reverses: Option<TransferId>,
-    pub(super) value_date: Option<ValueDate>,
-    /// In the order of posting, each with its index in the request. A reversal's legs have those of the legs that they undo.
-    pub(super) legs: Vec<(u8, TransactionLeg)>,
-}
-
-/// A leg that a shard cannot accept.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub(crate) struct Veto {
-    leg: u8,
-    cause: LegCause,
-}
-
-impl Veto {
-    pub(super) const fn debit(leg: u8, why: Rejection) -> Self {
-        Self { leg, cause: LegCause { number: why.number(), is_credit: false } }
-    }
-
-    pub(super) const fn credit(leg: u8, why: Rejection) -> Self {
-        Self { leg, cause: LegCause { number: why.number(), is_credit: true } }
-    }
-}
-
-impl From<Veto> for Rejection {
-    fn from(Veto { leg, cause }: Veto) -> Self {
-        Self::LegRejected { leg: leg.into(), cause }
-    }
-}
-
-/// A step of the commit protocol.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub struct TransactionMessage {
-    pub(super) id: TransferId,
-    pub(super) kind: Kind,
-}
-
-/// Encoded: variants are only ever added at the end (A10).
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub(super) enum Kind {
-    Prepare(Part),
-    /// Asks whether a held part may be posted.
-    Confirm,
-    /// The answer to `Prepare` and `Confirm`.
-    Vote(Option<Veto>),
-    /// With what the receiver's accounts gain together, in minor units of each currency.
-    Commit(Vec<(Currency, i64)>),
-    Abort,
-    /// The answer to `Commit` and `Abort`.
-    Done,
-}
-
-impl TransactionMessage {
-    /// The money that the sender has booked as due to the receiver, and that is under way in this message.
-    pub(crate) fn money(&self) -> &[(Currency, i64)] {
-        if let Kind::Commit(money) = &self.kind { money } else { &[] }
-    }
-}
+use crate::model::id::TransferId;
+use crate::protocol::batch::LEGS_MAX;
+use crate::protocol::message::Message;
+use crate::protocol::message::two_phase::{Kind, TransactionMessage};
 
 impl Ledger {
     pub(super) fn send_transaction(&mut self, peer: u16, id: TransferId, kind: Kind) {

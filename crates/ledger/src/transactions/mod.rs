@@ -21,7 +21,6 @@
 //! - A prepared part never expires, keeps its accounts open, and is posted whatever has happened to them since.
 //! - The reversals of a leg, with those in progress, never exceed what it paid.
 
-pub(crate) mod command;
 mod coordinator;
 pub(crate) mod direct;
 pub(crate) mod message;

@@ -6,8 +6,8 @@ use bincode::{Decode, Encode};
 
 use crate::hash;
 use crate::model::id::{AccountId, Time, TransferId};
-use crate::transactions::command::TransactionMode;
-use crate::transactions::message::{Part, Veto};
+use crate::protocol::message::two_phase::{Part, Veto};
+use crate::protocol::transaction::TransactionMode;
 
 /// Transactions in one page of an image: at most 200 KiB.
 const PAGE_TRANSACTIONS: usize = 32;

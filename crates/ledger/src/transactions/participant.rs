@@ -1,18 +1,21 @@
 //! One shard's part of a transaction: prepared, and then posted or released. The coordinator has a part too.
 
-use crate::accounts::account::{Account, AccountKind, Authority, BALANCE_MAX, Side};
+use crate::accounts::account::{Account, BALANCE_MAX};
 use crate::accounts::hold::HOLDS_PER_ACCOUNT_MAX;
 use crate::accounts::protection::{Debit, DebitId, RETURN_MS};
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::deliver::credited;
-use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
+use crate::history::journal::{Journal, PostedLeg, Remote};
 use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{Amount, Currency};
+use crate::model::freeze::Authority;
 use crate::model::id::{AccountId, HoldId, TransferId};
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
 use crate::plant::Plant;
-use crate::transactions::command::{TransactionLeg, TransactionMode};
-use crate::transactions::message::{Part, Veto};
+use crate::protocol::message::two_phase::{Part, Veto};
+use crate::protocol::rejection::Rejection;
+use crate::protocol::transaction::{TransactionLeg, TransactionMode};
 use crate::transactions::open::{Claim, Prepared};
 use crate::value_dates::booking::Dated;
 

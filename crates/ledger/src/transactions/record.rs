@@ -1,15 +1,14 @@
 //! What history keeps of transactions: a child record for each state, and the indexes of their lists.
 
-use std::fmt;
-
 use bincode::{Decode, Encode};
 
 use crate::codec;
-use crate::history::children::{Family, Parent};
 use crate::ledger::Ledger;
 use crate::model::id::{OrderId, TenantId, Time, TransferId};
+use crate::model::transaction_state::TransactionState;
 use crate::model::value_date::ValueDate;
-use crate::transactions::command::TransactionLeg;
+use crate::protocol::child::{Family, Parent};
+use crate::protocol::transaction::TransactionLeg;
 
 impl Parent {
     /// The versions of a [`TransactionRecord`], on the shard that its name gives. A rejected transaction has none.
@@ -34,41 +33,6 @@ impl Parent {
     #[must_use]
     pub fn reversals_of(original: TransferId) -> Self {
         Self { family: Family(183), owner: original.packed() }
-    }
-}
-
-/// The state of a transaction. All but the first are final.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub enum TransactionState {
-    /// Its debits are held.
-    Held,
-    /// Its legs are posted.
-    Posted,
-    /// It was held, and the caller released it.
-    Voided,
-    /// It was held until its time ran out.
-    Expired,
-}
-
-impl TransactionState {
-    /// Every state.
-    pub const ALL: [Self; 4] = [Self::Held, Self::Posted, Self::Voided, Self::Expired];
-
-    /// Its public name.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Held => "held",
-            Self::Posted => "posted",
-            Self::Voided => "voided",
-            Self::Expired => "expired",
-        }
-    }
-}
-
-impl fmt::Display for TransactionState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

@@ -6,43 +6,16 @@
 use bincode::{Decode, Encode};
 
 use crate::codec;
-use crate::history::children::Parent;
 use crate::history::fetched::Fetched;
-use crate::history::retention::RETENTION_MS;
 use crate::ledger::Ledger;
 use crate::model::amount::Amount;
-use crate::model::id::{TenantId, Time, TransferId};
-use crate::model::rejection::Rejection;
-use crate::model::slots::Shards;
-use crate::transactions::command::{TransactionLeg, TransactionMode};
-use crate::transactions::message::Part;
+use crate::model::id::{TenantId, TransferId};
+use crate::model::key::RETENTION_MS;
+use crate::protocol::child::Parent;
+use crate::protocol::message::two_phase::Part;
+use crate::protocol::rejection::Rejection;
+use crate::protocol::transaction::{Portion, Reversal, TransactionLeg, TransactionMode};
 use crate::transactions::open::Coordinated;
-
-/// A request to pay something back. No one shard knows all of a transfer, so the gateway reads the original, once it is final.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Reversal {
-    /// The transaction or transfer.
-    pub original: TransferId,
-    /// When it was posted.
-    pub posted_at: Time,
-    /// All its legs.
-    pub legs: Vec<TransactionLeg>,
-    /// Those that another shard returned, and that so paid nothing: a bit for each.
-    pub returned: u64,
-    /// What to pay back.
-    pub portion: Portion,
-}
-
-/// How much a reversal pays back.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Portion {
-    /// All that is left of every leg.
-    Rest,
-    /// This much, from the legs in proportion to what is left of them. They must all have the same payer.
-    Amount(Amount),
-    /// These amounts, from the legs with these indexes.
-    Legs(Vec<(u8, Amount)>),
-}
 
 /// A posted reversal, as a child of [`Parent::reversals_of`].
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -62,12 +35,6 @@ impl Reversed {
 }
 
 impl Reversal {
-    /// The shard that coordinates the reversals of an original: the payee's if there is one leg, and else the one that names it.
-    #[must_use]
-    pub fn shard(original: TransferId, legs: &[TransactionLeg], shards: Shards) -> u16 {
-        if let [only] = legs { shards.shard(only.credit.slot()) } else { original.shard }
-    }
-
     /// What to pay back of each leg, given what is left of it.
     fn amounts(&self, left: &[u64]) -> Result<Vec<u64>, Rejection> {
         let all = left.iter().copied().fold(0, u64::saturating_add);

@@ -7,12 +7,13 @@
 //! - An asset is paid only between accounts of its tenant, and has no opening balances. So these accounts sum to zero.
 //! - No order holds an asset, so none reaches a bank.
 
-use crate::accounts::account::AccountKind;
-use crate::directory::{Directory, Name};
+use crate::directory::Directory;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::id::{OrderId, TenantId};
 use crate::model::order_kind::{OrderKind, SubKind};
-use crate::model::rejection::Rejection;
+use crate::protocol::directory::Name;
+use crate::protocol::rejection::Rejection;
 
 /// Assets of one tenant at the most, so that none takes the others' room.
 const ASSETS_OF_TENANT_MAX: usize = 16;

@@ -5,12 +5,13 @@
 //!
 //! Invariant: the sum of the limits on all shards ≤ what is reserved ≤ the cap.
 
-use crate::directory::{Directory, Name, Record};
+use crate::directory::Directory;
 use crate::ledger::Ledger;
 use crate::model::amount::Currency;
 use crate::model::id::TenantId;
-use crate::model::rejection::Rejection;
-use crate::treasury::message::LimitRaise;
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::rejection::Rejection;
+use crate::protocol::treasury::LimitRaise;
 
 impl Directory {
     /// A tenant's overdraft cap, and how much of it is in use, in minor units.
@@ -33,7 +34,8 @@ impl Directory {
     /// A cap cannot fall below what is in use.
     pub(crate) fn check_cap(
         &self,
-        (tenant, currency): (TenantId, Currency),
+        tenant: TenantId,
+        currency: Currency,
         record: &Record,
     ) -> Result<(), Rejection> {
         let (_, used) = self.overdraft_cap(tenant, currency);

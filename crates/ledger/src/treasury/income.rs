@@ -13,31 +13,17 @@
 //! Distributed income no longer covers its shard's write-offs and refunds, so those are
 //! [funded](crate::Funding) from own funds (I11).
 
-use bincode::{Decode, Encode};
-
-use crate::accounts::account::{AccountKind, Side};
 use crate::accounts::isolation::OPERATOR;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
 use crate::feature::Feature;
-use crate::history::journal::{Journal, JournalKind, PostedLeg};
+use crate::history::journal::{Journal, PostedLeg};
 use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{AMOUNT_MAX, Amount, Currency};
-use crate::model::id::{AccountId, OrderId, TenantId};
-use crate::model::rejection::Rejection;
-use crate::treasury::message::TreasuryMessage;
-
-/// What [`crate::Command::PayIncome`] pays.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct IncomePayout {
-    /// The account that is paid, of any tenant.
-    pub payee: AccountId,
-    /// How much.
-    pub amount: Amount,
-    /// In what.
-    pub currency: Currency,
-    /// Each shard's [`crate::collected_income`] in one cut. A retry may bring other figures.
-    pub collected: Vec<i64>,
-}
+use crate::model::id::{OrderId, TenantId};
+use crate::model::posting::JournalKind;
+use crate::protocol::rejection::Rejection;
+use crate::protocol::treasury::{IncomePayout, TreasuryMessage};
 
 impl IncomePayout {
     /// Each shard's part of a sum, in proportion to what it has collected. The parts are rounded up.

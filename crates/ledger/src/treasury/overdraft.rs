@@ -17,21 +17,22 @@ use bincode::enc::Encoder;
 use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::{Account, AccountKind, Side};
+use crate::accounts::account::Account;
 use crate::cross_shard::dispatch::Dispatch;
-use crate::directory::Name;
 use crate::feature::Feature;
 use crate::hash;
-use crate::history::audit_log::{Attribution, AuditAction, AuditRecord};
 use crate::ledger::{Ledger, Totals};
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{AMOUNT_MAX, Amount};
-use crate::model::batch::{Command, Request};
 use crate::model::id::{AccountId, OrderId, TransferId};
 use crate::model::order_kind::{OrderKind, SubKind};
-use crate::model::outcome::Posted;
-use crate::model::rejection::Rejection;
 use crate::orders::order::Order;
-use crate::treasury::message::{LimitRaise, TreasuryMessage};
+use crate::protocol::audit::{Attribution, AuditAction, AuditRecord};
+use crate::protocol::batch::{Command, Request};
+use crate::protocol::directory::Name;
+use crate::protocol::outcome::Posted;
+use crate::protocol::rejection::Rejection;
+use crate::protocol::treasury::{LimitRaise, TreasuryMessage};
 
 /// The limits above zero, in minor units. Images share them.
 #[derive(Clone, Debug, Default)]
@@ -174,7 +175,8 @@ impl Ledger {
     pub(crate) fn admit_account(
         &mut self,
         account: &Account,
-        (opening, protected): (Option<Amount>, Option<bool>),
+        opening: Option<Amount>,
+        protected: Option<bool>,
     ) -> Result<(), Rejection> {
         let Account { id, tenant, currency, kind, .. } = *account;
         if !self.has(Feature::Overdrafts) {
@@ -201,7 +203,8 @@ impl Ledger {
         &mut self,
         position: u16,
         Request { tenant, command, .. }: &Request,
-        (id, to): (AccountId, u64),
+        id: AccountId,
+        to: u64,
     ) -> Result<Option<Dispatch>, Rejection> {
         if !self.has(Feature::Overdrafts) || to > AMOUNT_MAX {
             return Err(Rejection::InvalidCommand);
@@ -229,7 +232,7 @@ impl Ledger {
             self.send_treasury(self.books.shards.meta(), TreasuryMessage::Reserve(raise));
             return Ok(Some(Dispatch::until_answered(currency)));
         }
-        self.change_limit(&account, to, (request, by));
+        self.change_limit(&account, to, request, by);
         self.release(&account, from.saturating_sub(to));
         Ok(None)
     }
@@ -245,7 +248,7 @@ impl Ledger {
             let is_due = is_open.is_ok() && (raise.from..raise.to).contains(&limit);
             let mut unused = raise.minor();
             if is_due {
-                self.change_limit(&account, raise.to, (raise.request, raise.by.clone()));
+                self.change_limit(&account, raise.to, raise.request, raise.by.clone());
                 unused = limit.saturating_sub(raise.from);
             }
             self.release(&account, unused);
@@ -276,7 +279,8 @@ impl Ledger {
         &mut self,
         account: &Account,
         limit: u64,
-        (request, by): (TransferId, Attribution),
+        request: TransferId,
+        by: Attribution,
     ) {
         let Account { id, tenant, currency, .. } = *account;
         let before = self.limits.of(&id);

@@ -14,14 +14,15 @@ use std::collections::BTreeMap;
 use bincode::{Decode, Encode};
 
 use crate::codec;
-use crate::history::children::{Child, ChildScan, Family, Parent, Sequence};
+use crate::history::children::{Child, ChildScan};
 use crate::history::cold::{ColdName, Corrupt};
 use crate::history::fetched::Fetched;
-use crate::history::journal::PostingKey;
 use crate::ledger::Ledger;
 use crate::model::event::EventPlace;
 use crate::model::id::{AccountId, Time};
+use crate::model::posting::PostingKey;
 use crate::model::value_date::ValueDate;
+use crate::protocol::child::{Family, Parent, Sequence};
 
 /// A node's entry covers `1 << shift` days. From the root to a leaf.
 const SHIFTS: [u32; 3] = [10, 5, 0];

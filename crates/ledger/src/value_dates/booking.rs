@@ -2,23 +2,26 @@
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::{Account, Side};
-use crate::accounts::isolation::Origin;
+use crate::accounts::account::Account;
 use crate::codec;
-use crate::cross_shard::channels::Payment;
 use crate::cross_shard::dispatch::Dispatch;
-use crate::directory::{Directory, Name, Record};
+use crate::directory::Directory;
 use crate::feature::Feature;
-use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
+use crate::history::children::{Child, ChildScan, Direction};
 use crate::history::cold::{ColdName, ColdRecord};
 use crate::history::fetched::Fetched;
-use crate::history::journal::{BlockMode, BookedJournal, Journal, JournalKind, Posting};
+use crate::history::journal::{BlockMode, BookedJournal, Journal, Posting};
 use crate::ledger::Ledger;
-use crate::model::batch::{Command, Request};
+use crate::model::account_kind::Side;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
 use crate::model::value_date::ValueDate;
-use crate::transactions::command::TransactionAction;
+use crate::protocol::batch::{Command, Request};
+use crate::protocol::child::{Family, Parent, Sequence};
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::message::payment::{Origin, Payment};
+use crate::protocol::rejection::Rejection;
+use crate::protocol::transaction::TransactionAction;
 use crate::value_dates::adjustments::Unindexed;
 
 /// A value date, and the tenant to whose accounts it applies.

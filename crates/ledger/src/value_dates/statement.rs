@@ -8,14 +8,16 @@ use std::collections::VecDeque;
 
 use bincode::{Decode, Encode};
 
-use crate::accounts::account::Side;
 use crate::codec;
-use crate::history::children::{Child, ChildScan, Direction, Sequence};
+use crate::history::children::{Child, ChildScan, Direction};
 use crate::history::cold::{ColdName, Corrupt};
-use crate::history::journal::{Posting, PostingKey};
+use crate::history::journal::Posting;
+use crate::model::account_kind::Side;
 use crate::model::event::EventPlace;
 use crate::model::id::{AccountId, Time};
+use crate::model::posting::PostingKey;
 use crate::model::value_date::ValueDate;
+use crate::protocol::child::Sequence;
 use crate::value_dates::adjustments::{BalanceQuery, runs_of};
 use crate::value_dates::booking::{PostingDates, by_date, dated_sequence, signed_amount};
 

@@ -208,7 +208,7 @@ fn an_acknowledgement_is_remembered() {
     for amount in 1..=3 {
         run.what(&What::Transfer((0, 0), (1, 0), amount));
     }
-    run.carry((0, 1), (0, 2), (false, false));
+    run.carry(0, 1, 0, 2, (false, false));
     let numbers = |run: &Run| -> Vec<u64> {
         run.shard(0).ledger.outbox(1, 0).map(|numbered| numbered.number).collect()
     };
@@ -294,7 +294,7 @@ impl Run {
             Step::Carry { from, to, skip, count, twice, backwards, acks } => {
                 let inbox = self.shard(*to).ledger.inbox(*from);
                 let after = inbox.saturating_sub(u64::from(*twice)).saturating_add(*skip);
-                self.carry((*from, *to), (after, *count), (*backwards, *acks));
+                self.carry(*from, *to, after, *count, (*backwards, *acks));
             }
             Step::Cut(shard, whole) => {
                 let cut = u64::try_from(self.cuts.len()).unwrap() + 1;
@@ -449,7 +449,7 @@ impl Run {
     }
 
     /// Carries messages, rightly or wrongly; what it does wrongly changes nothing.
-    fn carry(&mut self, (from, to): (u16, u16), (after, count): (u64, usize), how: (bool, bool)) {
+    fn carry(&mut self, from: u16, to: u16, after: u64, count: usize, how: (bool, bool)) {
         if from == to {
             return;
         }
@@ -504,7 +504,7 @@ impl Run {
         for _ in 0..8 {
             for (from, to) in pairs() {
                 let inbox = self.shard(to).ledger.inbox(from);
-                self.carry((from, to), (inbox, usize::MAX), (false, true));
+                self.carry(from, to, inbox, usize::MAX, (false, true));
             }
         }
     }

@@ -20,7 +20,7 @@ fn fen(minor: u64) -> Amount {
     Amount::from_minor(minor).unwrap()
 }
 
-fn pay(key: u64, tenant: TenantId, (debit, credit): (u128, u128)) -> Request {
+fn pay(key: u64, tenant: TenantId, debit: u128, credit: u128) -> Request {
     let (debit, credit, currency) = (account(debit), account(credit), Currency::CNY);
     Request {
         tenant,
@@ -51,8 +51,8 @@ fn history(first_entry: Vec<Request>) -> World {
         }
     });
     world.decide(opens.collect());
-    let mut batch: Vec<_> = (1..=300).map(|key| pay(key, LARGE, (1, 2))).collect();
-    batch[200] = pay(1, SMALL, (3, 4));
+    let mut batch: Vec<_> = (1..=300).map(|key| pay(key, LARGE, 1, 2)).collect();
+    batch[200] = pay(1, SMALL, 3, 4);
     world.decide(batch);
     let remote = AccountId::in_slot(account(9).to_u128(), Slot::new(0xf00).unwrap());
     let payees = [account(2), remote, remote, remote].into_iter().zip(1..);
@@ -140,7 +140,7 @@ fn a_backup_within_an_entry_has_the_journals_before_it() {
     let mut world = history(vec![raise()]);
     world.checkpoint();
     let cut = request(1, Command::StateCut { books: account(0), cut: 1 });
-    world.decide(vec![pay(7, SMALL, (3, 4)), cut, pay(8, SMALL, (3, 4))]);
+    world.decide(vec![pay(7, SMALL, 3, 4), cut, pay(8, SMALL, 3, 4)]);
     let (_, image) = world.ledger.take_state_image().unwrap();
     let prefix = ColdName::Newest(Parent::JOURNAL).key();
     assert_eq!(
@@ -163,7 +163,7 @@ fn the_backfill_gives_the_journals_of_level_2_through_restarts_and_stale_leaders
     let (mut new, mut old) = (history(vec![raise()]), history(Vec::new()));
     for world in [&mut new, &mut old] {
         (1..=3).for_each(|number| answer(world, number));
-        world.decide(vec![pay(7, SMALL, (3, 4)), raise(), pay(8, SMALL, (3, 4))]);
+        world.decide(vec![pay(7, SMALL, 3, 4), raise(), pay(8, SMALL, 3, 4)]);
     }
     old.checkpoint();
     assert_eq!(old.records(b"x", b"y").count(), 0, "level 1 writes no child records");

@@ -135,7 +135,7 @@ fn a_held_transaction_keeps_its_funds_and_its_accounts() {
 fn only_the_coordinator_times_out() {
     let mut net = net();
     let key = net.send(create(legs(&[(0, 2, 30), (1, 3, 5)]), TransactionMode::Post)).scoped_key();
-    net.carry(0, 1, (0, 9));
+    net.carry(0, 1, 0, 9);
     net.wait(PREPARE_MS_MAX);
     assert_eq!(net.outcomes[&key], Err(Rejection::TransactionTimedOut));
     assert_eq!(balances(&net)[..2], [(100, 0), (100, 5)]);

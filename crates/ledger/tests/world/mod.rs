@@ -241,7 +241,7 @@ impl World {
 
     /// What was reported to an account after a place, the oldest first, from volumes and memory.
     pub(crate) fn events(&self, account: AccountId, after: EventPlace) -> Vec<(EventPlace, Event)> {
-        self.events_of(account, after, (EventFilter::WithoutPostings, usize::MAX))
+        self.events_of(account, after, EventFilter::WithoutPostings, usize::MAX)
     }
 
     /// A page of an account's events.
@@ -249,9 +249,10 @@ impl World {
         &self,
         account: AccountId,
         after: EventPlace,
-        (filter, limit): (EventFilter, usize),
+        filter: EventFilter,
+        limit: usize,
     ) -> Vec<(EventPlace, Event)> {
-        let recent = self.ledger.events(account, after, (filter, limit));
+        let recent = self.ledger.events(account, after, filter, limit);
         let end = EventPlace { index: u64::MAX, number: 0 };
         let before = recent.first().map_or(end, |(place, _)| *place);
         let read = |(key, filed): (&Vec<u8>, &Filed)| {
@@ -261,7 +262,7 @@ impl World {
                 _ => self.ledger.event_of(&Posting::from_cold(key, &filed.value).unwrap()),
             }
         };
-        let ranges = event_ranges(account, (after, before), filter).into_iter();
+        let ranges = event_ranges(account, after, before, filter).into_iter();
         let mut old: Vec<_> =
             ranges.flat_map(|(from, to)| self.cold.range(from..to)).map(read).collect();
         old.sort_by_key(|(place, _)| *place);

@@ -3,12 +3,12 @@
 //! Every step has a fixed idempotency key, and an alias marks the end of each stage: the shop's that of the history, and a
 //! wallet's that of its protection. An interrupted start repeats only the stage that it was in.
 
+use ledger::Feature;
 use app::context::{self, Aliases};
 use app::exit::Failure;
 use app::output::Screen;
 use client::service_orders::ServiceOrderState;
 use client::{AccountId, AliasState, Client, Error, PasswordRequest, SetPayeeRequest};
-use ledger::directory::LEVEL_3;
 
 use super::history::{self, Customer, WAITING_ORDER};
 use super::services::{key, open_account, open_unnamed};
@@ -33,7 +33,7 @@ impl Customers {
     /// Opens what the demo's data lacks. Data below feature level 3 gets nothing.
     pub(super) async fn open(gateway: &str, screen: &Screen) -> Result<Option<Self>, Failure> {
         let client = &Client::connect(format!("http://{gateway}")).await?;
-        if client.directory().await?.level < LEVEL_3 {
+        if !Feature::Sessions.is_on_at(client.directory().await?.level) {
             return Ok(None);
         }
         // Kept data may have rules that reject a step, such as lower limits. The demo must still start.

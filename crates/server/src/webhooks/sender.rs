@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use access::{Callbacks, EndpointKeys};
 use futures::{StreamExt, stream};
-use ledger::directory::LEVEL_2;
+use ledger::Feature;
 use ledger::{EventId, Order, OrderId, Time};
 use products::ExternalResult;
 use products::endpoint::tenant::key_owner;
@@ -146,7 +146,7 @@ impl Sender {
 
 /// The action that records a round's outcomes, as far as the feature level can express them.
 fn report(body: &Body, lane: Lane, outcomes: &[Outcome], level: u32) -> Action {
-    if level < LEVEL_2 {
+    if !Feature::WebhookOptions.is_on_at(level) {
         let attempts = outcomes.iter().map(|&(event, response)| {
             let (status, pause_s) = response.map_or((0, 0), |it| (it.status, it.pause_s));
             Attempt { event, status, pause_s }

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use consensus::{ReadError, Replica};
+use ledger::Feature;
 use ledger::batch::LEGS_MAX;
-use ledger::directory::LEVEL_2;
 use ledger::{
     AccountId, BookedJournal, Child, ChildScan, ColdName, ColdValue, Direction, Ledger, Parent,
     ReturnedLeg, TransferId, codec,
@@ -45,7 +45,7 @@ pub(super) async fn answer(replica: &Replica, question: &[u8]) -> Result<Answer,
 /// Fails unless every journal from a log index on can be found.
 fn check_indexed(replica: &Replica, from: u64) -> Result<(), Failure> {
     replica.with_ledger(|ledger| {
-        if ledger.directory().level() < LEVEL_2 {
+        if !ledger.has(Feature::Journals) {
             return Err(Failure::LevelTooLow);
         }
         let is_old = ledger.backfill().is_some_and(|backfill| from <= backfill.index);

@@ -55,7 +55,7 @@ impl Roll {
         let is_meant = self.nodes.is_empty() || self.nodes.contains(&status.node_id);
         is_meant
             && match self.due {
-                Due::Below(level) => status.level_max < level,
+                Due::Below(level) => !ledger::feature::knows(status.level_max, level),
                 Due::Since(since) => {
                     let up = Duration::from_millis(status.up_ms);
                     asked_at.checked_sub(up).is_none_or(|began| began < SystemTime::from(since))

@@ -14,6 +14,7 @@ use wire::transfers::{LegState, TransferIndex, TransferQuestion, read_rows};
 
 use super::TransferReader;
 use crate::api::refused;
+use crate::reads::ReadOptions;
 use crate::reads::read;
 
 /// Statement lines in one read of the search for an earlier leg.
@@ -83,7 +84,9 @@ impl TransferReader<'_> {
             let shard = self.shard_of(account);
             shards = shard..shard.saturating_add(1);
         } else if let Some(account) = filter.account {
-            self.reads.account_by_id((self.tenant, account), (false, self.deadline)).await?;
+            self.reads
+                .account_by_id(self.tenant, account, ReadOptions::fresh(self.deadline))
+                .await?;
         }
         if let Source::Metadata(..) = filter.source() {
             // The index would be empty at level 1. This question fails there instead.
@@ -106,7 +109,7 @@ impl TransferReader<'_> {
     ) -> Result<Slice<v1::TransferDetails>, Status> {
         let Slice { rows: named, scanned_to } = match filter.source() {
             Source::Shard(index) => self.names(shard, index, window).await?,
-            Source::Metadata(key, value) => self.names_with((key, value), shard, window).await?,
+            Source::Metadata(key, value) => self.names_with(key, value, shard, window).await?,
         };
         let names: Vec<TransferId> = named.iter().map(|(_, id)| *id).collect();
         let found = self.annotated(&names).await?;
@@ -177,7 +180,8 @@ impl TransferReader<'_> {
 
     pub(super) async fn names_with(
         self,
-        (key, value): (&str, &str),
+        key: &str,
+        value: &str,
         shard: u16,
         window: Window,
     ) -> Result<Slice<TransferId>, Status> {

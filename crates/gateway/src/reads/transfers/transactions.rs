@@ -117,7 +117,7 @@ impl TransferReader<'_> {
         let pager = Pager::new(request.query.as_ref(), shards, &identity).map_err(refused)?;
         let slice = |shard, window| async move {
             let named = match pair {
-                Some(pair) => self.names_with(pair, shard, window).await?,
+                Some((key, value)) => self.names_with(key, value, shard, window).await?,
                 None => self.transaction_names(state, shard, window).await?,
             };
             let names: Vec<_> = named.rows.iter().map(|(_, id)| *id).collect();

@@ -5,7 +5,7 @@
 mod statements;
 
 use futures::{StreamExt, TryStreamExt, stream};
-use ledger::directory::{LEVEL_2, LEVEL_3};
+use ledger::Feature;
 use ledger::lists::Window;
 use ledger::{Child, ChildScan, Currency, Direction, OrderId, Rejection, Sequence};
 use products::credit::line::Record;
@@ -22,6 +22,7 @@ use wire::status;
 use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
+use crate::reads::ReadOptions;
 use crate::reads::read;
 
 /// A bill has two records, so this is a century of bills.
@@ -55,8 +56,8 @@ impl<'a> Reader<'a> {
         self.grant.context()
     }
 
-    const fn how(&self) -> (bool, Instant) {
-        (false, self.caller.deadline)
+    const fn options(&self) -> ReadOptions {
+        ReadOptions::fresh(self.caller.deadline)
     }
 
     pub(super) async fn named(&self, name: &str) -> Result<LineView, Status> {
@@ -65,17 +66,20 @@ impl<'a> Reader<'a> {
 
     pub(super) async fn line(&self, id: &LineId) -> Result<LineView, Status> {
         let tenant = self.context().tenant;
-        let (wallet, _) = self.api.reads.account_by_id((tenant, id.account), self.how()).await?;
+        let (wallet, _) = self.api.reads.account_by_id(tenant, id.account, self.options()).await?;
         self.order(id.order(tenant), wallet.available()).await
     }
 
     async fn order(&self, id: OrderId, spendable: u64) -> Result<LineView, Status> {
-        let (order, log_time, _) = self.api.reads.order(self.context(), id, self.how()).await?;
+        let (order, log_time, _) = self.api.reads.order(self.context(), id, self.options()).await?;
         // Log time stands still while a shard is idle, but interest does not.
         let now = self.api.now(self.caller.deadline).await?.max(log_time);
-        let is_level_3 =
-            self.api.reads.has_level(LEVEL_3, &[id.slot()], self.caller.deadline).await?;
-        read(LineView::new(&order, now, spendable, if is_level_3 { LEVEL_3 } else { LEVEL_2 }))
+        let level = self
+            .api
+            .reads
+            .level(Feature::CreditServicing, &[id.slot()], self.caller.deadline)
+            .await?;
+        read(LineView::new(&order, now, spendable, level))
     }
 
     async fn scan(&self, line: &LineView, scans: &[ChildScan]) -> Result<Vec<Child>, Status> {
@@ -152,7 +156,7 @@ impl<'a> Reader<'a> {
         let context = self.context();
         let account = named_account("account", account, context).map_err(refused)?;
         let (wallet, _) =
-            self.api.reads.account_by_id((context.tenant, account), self.how()).await?;
+            self.api.reads.account_by_id(context.tenant, account, self.options()).await?;
         // A product that this gateway has not heard of would hide a debt.
         self.api.follower.look(self.caller.deadline).await?;
         let ids: Vec<_> = line_ids(&self.api.follower.known(), context.tenant, account).collect();

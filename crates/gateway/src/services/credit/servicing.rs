@@ -1,6 +1,6 @@
 //! The `CreditServicing` service.
 
-use ledger::directory::LEVEL_3;
+use ledger::Feature;
 use products::credit::order::History;
 use tonic::{Request, Response};
 use wire::convert::credit::{LineId, LineView, PurchaseRefund};
@@ -67,7 +67,7 @@ impl CreditServicing for Api {
     ) -> Reply<v1::Posted> {
         let (grant, caller) = self.authorize_write(&call)?;
         let refund = PurchaseRefund::read(call.get_ref(), grant.context()).map_err(refused)?;
-        self.reads.require_level(LEVEL_3, caller.deadline).await?;
+        self.reads.require(Feature::CreditServicing, caller.deadline).await?;
         let transfers = self.reads.transfers(grant.tenant, caller.deadline);
         let (view, mut paying) = transfers.arrived(refund.transfer).await?;
         // At level 2, a payment to another shard did not record its line.

@@ -227,7 +227,7 @@ impl FakeNode {
                 let currency = ledger.account(&id)?.currency;
                 let after = EventPlace { index: asked.after_index, number: asked.after_number };
                 let filter = ledger::EventFilter::new(asked.without_postings);
-                let events = ledger.events(id, after, (filter, asked.limit as usize));
+                let events = ledger.events(id, after, filter, asked.limit as usize);
                 Some(Told::Events(EventsPage::from(&EventPage { events, shard: 0, currency })))
             }
             Question::Bucket(asked) => {

@@ -1,15 +1,16 @@
 //! Which commands are privileged, and how the audit log describes them.
 
-use super::{Attribution, AuditAction, AuditRecord, Privileged};
-use crate::accounts::account::{Authority, FreezeScope};
-use crate::directory::{Name, Placement, Record, TenantRecord};
+use crate::directory::{Placement, TenantRecord};
 use crate::feature::Feature;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
-use crate::model::batch::{Command, Request};
+use crate::model::freeze::{Authority, FreezeScope};
 use crate::model::id::{AccountId, OrderId, TenantId};
 use crate::orders::product::Input;
+use crate::protocol::audit::{Attribution, AuditAction, AuditRecord, Privileged};
+use crate::protocol::batch::{Command, Request};
+use crate::protocol::directory::{Name, Record};
 
 const CLUSTER: TenantId = TenantId(0);
 

@@ -12,17 +12,17 @@ use super::grouping::{Halves, by_group, lines_by_account, pages};
 use crate::accounts::hold::Hold;
 use crate::collections::prefetch::prefetch;
 use crate::collections::series::Series;
-use crate::history::children::{Parent, Sequence};
-use crate::history::cold::KeptOutcome;
-use crate::history::cold::{ColdName, ColdRecord, Incoming};
+use crate::history::cold::{ColdName, ColdRecord, Incoming, KeptOutcome};
 use crate::history::journal::Posting;
 use crate::history::recent::{Chunk, OutcomeRow};
-use crate::history::runs::{Packed, Packer, Stored};
-use crate::model::batch::Leg;
+use crate::history::runs::Packed;
+use crate::history::runs::{Packer, Stored};
 use crate::model::event::{Event, EventKey, EventPlace};
 use crate::model::id::{AccountId, TransferId};
 use crate::model::key::ScopedKey;
 use crate::orders::order::Order;
+use crate::protocol::batch::Leg;
+use crate::protocol::child::{Parent, Sequence};
 
 /// How many lines ahead a row is loaded. What the row points to is loaded halfway.
 const LINES_AHEAD: usize = 16;
@@ -43,7 +43,7 @@ impl Source<'_> {
 
     fn write(self, to: &mut ColdRecord) {
         match self {
-            Self::Child(parent, sequence, value) => to.set_child((*parent, *sequence), value),
+            Self::Child(parent, sequence, value) => to.set_child(*parent, *sequence, value),
             Self::Event(&account, &place, event) => {
                 to.set(&ColdName::Event(EventKey { account, place }), event);
             }

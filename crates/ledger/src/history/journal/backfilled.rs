@@ -5,17 +5,19 @@
 
 use bincode::{Decode, Encode};
 
+use super::Posting;
 use super::blocks::take;
 use super::booked::{BookedJournal, BookedLeg, BookedSide};
 use super::settlement::{ReturnedLeg, returned_sequence};
-use super::{JournalKind, Posting};
 use crate::codec;
-use crate::history::backfill::NewChild;
-use crate::history::children::{Child, ChildScan, Direction, Parent, Sequence};
+use crate::history::children::{Child, ChildScan, Direction};
 use crate::history::cold::Corrupt;
 use crate::ledger::Ledger;
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, Time, TransferId};
+use crate::model::posting::JournalKind;
+use crate::protocol::backfill::NewChild;
+use crate::protocol::child::{Parent, Sequence};
 
 const LINES: Parent = Parent { owner: 1, ..Parent::JOURNAL };
 

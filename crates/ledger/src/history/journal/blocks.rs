@@ -9,16 +9,17 @@
 
 use std::sync::Arc;
 
-use super::booked::put_transfer;
-use super::booked::{BookedJournal, BookedLeg};
-use super::{Journal, JournalKind};
+use super::Journal;
+use super::booked::{BookedJournal, BookedLeg, put_transfer};
 use crate::codec;
 use crate::codec::Short;
 use crate::feature::Feature;
-use crate::history::children::{Child, ChildScan, Direction, Family, Parent, Sequence};
+use crate::history::children::{Child, ChildScan, Direction};
 use crate::history::cold::Corrupt;
 use crate::ledger::Ledger;
 use crate::model::id::{TenantId, Time, TransferId};
+use crate::model::posting::JournalKind;
+use crate::protocol::child::{Family, Parent, Sequence};
 use crate::value_dates::booking::Dated;
 
 /// A block is closed at this size, about 64 legs. Four then fit into a block of a volume.

@@ -2,15 +2,17 @@
 
 use bincode::{Decode, Encode};
 
-use super::{JournalKind, PostedLeg, Posting, PostingKey};
-use crate::accounts::account::{Account, AccountKind};
+use super::{PostedLeg, Posting};
+use crate::accounts::account::Account;
 use crate::codec::Short;
-use crate::history::children::Sequence;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
 use crate::model::event::EventPlace;
 use crate::model::extended::extended;
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
+use crate::model::posting::{JournalKind, PostingKey};
 use crate::model::value_date::ValueDate;
+use crate::protocol::child::Sequence;
 
 /// The debited or the credited account of a leg.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

@@ -5,15 +5,17 @@
 
 use bincode::{Decode, Encode};
 
-use super::JournalKind;
 use super::booked::BookedLeg;
 use crate::codec;
-use crate::cross_shard::channels::{Payment, Refusal};
 use crate::feature::Feature;
-use crate::history::children::{Child, Family, Parent, Sequence};
+use crate::history::children::Child;
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::key::ScopedKey;
+use crate::model::posting::JournalKind;
+use crate::protocol::child::{Family, Parent, Sequence};
+use crate::protocol::message::payment::Payment;
+use crate::protocol::rejection::cause::Refusal;
 
 impl Parent {
     /// A [`ReturnedLeg`] for each leg of the transfer that another shard refused.

@@ -3,11 +3,12 @@
 use super::fields::{Reader, put_change, put_id, put_number, put_value};
 use crate::codec::Short;
 use crate::history::cold::{ColdName, ColdRecord, Incoming, KeptOutcome};
-use crate::history::journal::{JournalKind, Posting};
+use crate::history::journal::Posting;
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, Time, TransferId};
 use crate::model::key::{Key, ScopedKey};
-use crate::model::outcome::Posted;
+use crate::model::posting::JournalKind;
+use crate::protocol::outcome::Posted;
 
 /// A kind of record that is stored in runs.
 pub(crate) trait Packed: Copy {

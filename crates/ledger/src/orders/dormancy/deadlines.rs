@@ -12,13 +12,12 @@ use std::sync::Arc;
 
 use bincode::{Decode, Encode};
 
-use crate::apply::TIMERS_PER_BATCH_MAX;
-use crate::history::children::{Family, Parent};
 use crate::history::fetched::Fetched;
-use crate::ledger::Ledger;
-use crate::model::batch::Batch;
+use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
 use crate::model::id::{OrderId, Time};
 use crate::orders::execution::timer_budget;
+use crate::protocol::batch::Batch;
+use crate::protocol::child::{Family, Parent};
 use crate::{codec, hash};
 
 /// An hour, a minute and a second.

@@ -1,19 +1,28 @@
 //! The commands that create an order and act on it.
 
-use crate::accounts::account::AccountKind;
 use crate::cross_shard::dispatch::Dispatch;
-use crate::history::children::Parent;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
-use crate::model::batch::{Command, Request};
 use crate::model::id::{OrderId, TenantId};
-use crate::model::rejection::Rejection;
 use crate::orders::order::Order;
 use crate::orders::product::{Input, Present, Products, Trigger};
 use crate::orders::step::{Effect, Step};
+use crate::protocol::batch::{Command, Request};
+use crate::protocol::child::Parent;
+use crate::protocol::rejection::Rejection;
 use crate::treasury::assets;
+
+/// The fields of [`crate::Command::Make`].
+#[derive(Clone, Copy)]
+pub(crate) struct NewOrder<'a> {
+    pub(crate) id: OrderId,
+    pub(crate) currency: Currency,
+    pub(crate) terms: &'a [u8],
+    pub(crate) seed: &'a [u8; 32],
+}
 
 impl Ledger {
     /// Sets the products whose orders this ledger keeps.
@@ -79,9 +88,9 @@ impl Ledger {
 
     pub(crate) fn make_order(
         &mut self,
-        (position, tenant): (u16, TenantId),
-        (id, currency): (OrderId, Currency),
-        (terms, seed): (&[u8], &[u8; 32]),
+        position: u16,
+        tenant: TenantId,
+        NewOrder { id, currency, terms, seed }: NewOrder<'_>,
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         let is_products = id.product().is_some_and(|kind| kind != AccountKind::Unclaimed.into());
@@ -96,10 +105,7 @@ impl Ledger {
             if order.tenant != tenant {
                 return Err(Rejection::OrderExists);
             }
-            return self
-                .product(order)?
-                .made_again(order, (currency, terms), present)
-                .map(|()| None);
+            return self.product(order)?.made_again(order, currency, terms, present).map(|()| None);
         }
         let order = Order::new(id, tenant, currency);
         let step = self.decide_in(present, &order, Trigger::Made { terms, seed })?;
@@ -114,7 +120,8 @@ impl Ledger {
         position: u16,
         tenant: TenantId,
         is_operator: bool,
-        (id, action): (OrderId, &[u8]),
+        id: OrderId,
+        action: &[u8],
         fetched: &Fetched,
     ) -> Result<Option<Dispatch>, Rejection> {
         let order = self.any_order(&id, fetched).filter(|order| order.tenant == tenant);
@@ -166,7 +173,8 @@ impl Ledger {
     pub(crate) fn replay_share(
         &mut self,
         position: u16,
-        (id, action): (OrderId, &[u8]),
+        id: OrderId,
+        action: &[u8],
         fetched: &Fetched,
     ) {
         if let Some(order) = self.any_order(&id, fetched)

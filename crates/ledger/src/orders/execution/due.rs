@@ -1,19 +1,18 @@
 //! Orders whose deadline has come. No caller waits, so a step that cannot run is postponed.
 
-use crate::accounts::account::AccountKind;
-use crate::apply::TIMERS_PER_BATCH_MAX;
 use crate::cross_shard::channels::UNSETTLED_MAX;
 use crate::history::fetched::Fetched;
-use crate::ledger::Ledger;
+use crate::ledger::{Ledger, TIMERS_PER_BATCH_MAX};
+use crate::model::account_kind::AccountKind;
 use crate::model::id::{AccountId, OrderId};
 use crate::model::key::{Key, Operation, ScopedKey};
-use crate::model::outcome::Posted;
-use crate::model::rejection::Rejection;
 use crate::orders::mailbox::{MESSAGES_MAX, Round};
 use crate::orders::movement::Movement;
 use crate::orders::order::{Order, RETRY_MS};
 use crate::orders::product::Trigger;
 use crate::orders::step::{Effect, Step};
+use crate::protocol::outcome::Posted;
+use crate::protocol::rejection::Rejection;
 
 /// How long a due order waits for a shard that is behind.
 const PEER_WAIT_MS: u64 = 60 * 1_000;
@@ -108,7 +107,7 @@ impl Ledger {
             self.touch_account(draw.payer);
         }
         if let Some(away) = self.run_step(position, order, step)? {
-            self.dispatch(position, (self.timer_key(position, order), 0), away);
+            self.dispatch(position, self.timer_key(position, order), 0, away);
         }
         Ok(())
     }

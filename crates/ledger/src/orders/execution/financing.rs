@@ -4,19 +4,21 @@
 //! a payment that another shard refuses, and a refund. The line is told of both, and books them
 //! against its receivables. So it never holds money, and may be dormant when a refund arrives.
 
-use bincode::{Decode, Encode};
-
-use crate::accounts::account::{Account, AccountKind, Side};
+use crate::accounts::account::Account;
 use crate::accounts::transfer::Draft;
 use crate::cross_shard::dispatch::{Dispatch, RemoteLeg};
-use crate::history::journal::{JournalKind, PostedLeg, Remote};
+use crate::history::journal::{PostedLeg, Remote};
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::Amount;
-use crate::model::id::{AccountId, OrderId, TenantId, TransferId};
+use crate::model::id::{AccountId, OrderId, TransferId};
 use crate::model::order_kind::SubKind;
-use crate::model::rejection::Rejection;
+use crate::model::posting::JournalKind;
+use crate::orders::execution::paid::Receipt;
 use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::orders::step::Step;
+use crate::protocol::message::payment::Financing;
+use crate::protocol::rejection::Rejection;
 
 /// A payment with credit. A payee on this shard takes it, or the step is rejected. For any other, the
 /// caller's key waits as for a transfer, and the line gets [`crate::Trigger::Spent`].
@@ -32,33 +34,6 @@ pub struct FinancedPayment {
     pub fee: u64,
     /// As in [`crate::Spending::note`].
     pub note: Vec<u8>,
-}
-
-/// What a payment with credit carries to its payee. The fields are bytes, because padding would enlarge every command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub struct Financing {
-    borrower: [u8; 16],
-    tenant: [u8; 4],
-    fee: [u8; 8],
-}
-
-impl Financing {
-    const fn new(borrower: AccountId, TenantId(tenant): TenantId, fee: u64) -> Self {
-        let borrower = borrower.to_u128().to_be_bytes();
-        Self { borrower, tenant: tenant.to_be_bytes(), fee: fee.to_be_bytes() }
-    }
-
-    /// The fee that a tenant's order bears. A line cannot charge another tenant.
-    pub(crate) fn fee_for(self, TenantId(payee): TenantId) -> Result<u64, Rejection> {
-        let fee = u64::from_be_bytes(self.fee);
-        (fee == 0 || self.tenant == payee.to_be_bytes())
-            .then_some(fee)
-            .ok_or(Rejection::OrderNotPayable)
-    }
-
-    pub(crate) const fn borrower(self) -> AccountId {
-        AccountId::from_u128(u128::from_be_bytes(self.borrower))
-    }
 }
 
 /// What is left to do once a financed payment's leg is written.
@@ -122,8 +97,18 @@ impl Draft<'_> {
                 ..Dispatch::until_answered(currency)
             });
         } else if let Some(id) = OrderId::of_payee(payee) {
-            let (order, step) =
-                ledger.paid(transfer, (id, payee), (own, financing), (amount, currency), origin)?;
+            let (order, step) = ledger.paid(
+                id,
+                Receipt {
+                    transfer,
+                    payer: own,
+                    credit: payee,
+                    amount,
+                    currency,
+                    origin,
+                    financing,
+                },
+            )?;
             legs.push(leg_to(self.book(Side::Credit, order.kind(), amount, currency)?, payee));
             financed.paid = Some((order, step));
         } else {

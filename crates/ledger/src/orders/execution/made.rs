@@ -1,17 +1,18 @@
 //! An order that another order creates, and perhaps pays, within its own step.
 
-use crate::accounts::account::{Account, Side};
+use crate::accounts::account::Account;
 use crate::accounts::protection::Debit;
 use crate::history::journal::Remote;
 use crate::ledger::Ledger;
+use crate::model::account_kind::Side;
 use crate::model::amount::Amount;
 use crate::model::id::OrderId;
-use crate::model::outcome::Posted;
-use crate::model::rejection::Rejection;
 use crate::orders::movement::Draw;
 use crate::orders::order::Order;
 use crate::orders::product::{Purpose, Trigger};
 use crate::orders::step::{Making, Step};
+use crate::protocol::outcome::Posted;
+use crate::protocol::rejection::Rejection;
 
 /// The new order, checked but not yet written.
 #[derive(Debug)]
@@ -72,6 +73,6 @@ impl Ledger {
     pub(super) fn write_made(&mut self, position: u16, Made { order, step, paid }: Made) {
         let Some((debit, amount)) = paid else { return self.write_order(order, &step) };
         let remote = Remote { account: order.id.payee(), transfer: None };
-        self.write_paid(position, (order, step), (debit, amount, remote));
+        self.write_paid(position, order, step, debit, amount, remote);
     }
 }

@@ -1,17 +1,17 @@
 //! Sends messages between orders, and runs the steps that they trigger.
 
-use crate::cross_shard::channels::Message;
 use crate::feature::Feature;
 use crate::history::cold::ColdName;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
 use crate::model::id::OrderId;
 use crate::model::order_kind::OrderKind;
-use crate::model::rejection::Rejection;
-use crate::orders::mailbox::{MessageKind, OrderMessage, Round};
+use crate::orders::mailbox::Round;
 use crate::orders::order::Order;
 use crate::orders::product::Trigger;
 use crate::orders::step::Effect;
+use crate::protocol::message::{Message, MessageKind, OrderMessage};
+use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     /// How many messages between orders are in this shard's mailbox, or on their way from it.

@@ -13,5 +13,6 @@ mod paid;
 mod post;
 mod run;
 
+pub(crate) use calls::NewOrder;
 pub(crate) use due::timer_budget;
-pub use financing::{FinancedPayment, Financing};
+pub use financing::FinancedPayment;

@@ -1,41 +1,66 @@
 //! Transfers whose payee is an order.
 
-use crate::accounts::account::{Account, AccountKind, Side};
-use crate::accounts::isolation::{OPERATOR, Origin};
-use crate::accounts::protection::{Approval, Debit};
-use crate::cross_shard::channels::Payment;
+use crate::accounts::account::Account;
+use crate::accounts::isolation::OPERATOR;
+use crate::accounts::protection::Debit;
+use crate::accounts::transfer::LocalPayment;
 use crate::feature::Feature;
-use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
+use crate::history::journal::{Journal, PostedLeg, Remote};
 use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{AccountId, OrderId, TransferId};
-use crate::model::rejection::Rejection;
-use crate::orders::execution::Financing;
+use crate::model::posting::JournalKind;
 use crate::orders::order::Order;
 use crate::orders::product::{Purpose, Trigger};
 use crate::orders::step::Step;
+use crate::protocol::message::payment::{Financing, Origin, Payment};
+use crate::protocol::rejection::Rejection;
+
+/// A payment as the order that it pays sees it, from any shard.
+#[derive(Clone, Copy)]
+pub(super) struct Receipt {
+    pub(super) transfer: TransferId,
+    pub(super) payer: AccountId,
+    /// Which of the order's payee ids was named.
+    pub(super) credit: AccountId,
+    pub(super) amount: Amount,
+    pub(super) currency: Currency,
+    pub(super) origin: Option<Origin>,
+    pub(super) financing: Option<Financing>,
+}
 
 impl Ledger {
     /// Pays an order from an account of this shard.
     pub(crate) fn pay_order(
         &mut self,
         position: u16,
-        (payer, currency): (Account, Currency),
-        (id, credit, amount): (OrderId, AccountId, Amount),
-        (origin, approval): (Option<Origin>, Approval),
+        id: OrderId,
+        payment: &LocalPayment,
     ) -> Result<(), Rejection> {
+        let LocalPayment { ref payer, credit, amount, currency, origin, approval } = *payment;
         if payer.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
         let transfer = self.transfer_at(position);
-        let (order, step) =
-            self.paid(transfer, (id, credit), (payer.id, None), (amount, currency), origin)?;
-        let debit = self.debited(&payer, amount)?;
-        self.approve_debit(&payer, Debit::new(credit, amount), approval)?;
+        let (order, step) = self.paid(
+            id,
+            Receipt {
+                transfer,
+                payer: payer.id,
+                credit,
+                amount,
+                currency,
+                origin,
+                financing: None,
+            },
+        )?;
+        let debit = self.debited(payer, amount)?;
+        self.approve_debit(payer, Debit::new(credit, amount), approval)?;
 
         self.keep_payer(payer.id, id);
         let remote = Remote { account: id.payee(), transfer: None };
-        self.write_paid(position, (order, step), (debit, amount, remote));
+        self.write_paid(position, order, step, debit, amount, remote);
         Ok(())
     }
 
@@ -44,33 +69,24 @@ impl Ledger {
         &mut self,
         position: u16,
         from: u16,
-        (id, payment): (OrderId, &Payment),
+        id: OrderId,
+        payment: &Payment,
     ) -> Result<(), Rejection> {
-        let Payment { transfer, debit: payer, amount, currency, .. } = *payment;
-        let (order, step) = self.paid(
-            transfer,
-            (id, payment.credit),
-            (payer, payment.financing),
-            (amount, currency),
-            payment.origin,
-        )?;
+        let Payment { transfer, debit: payer, credit, amount, currency, origin, financing, .. } =
+            *payment;
+        let (order, step) = self
+            .paid(id, Receipt { transfer, payer, credit, amount, currency, origin, financing })?;
         let due = self.system_account(AccountKind::DueFrom(from), currency);
         let debit = due.moved(Side::Debit, amount)?;
 
         let remote = Remote { account: payer, transfer: Some(transfer) };
-        self.write_paid(position, (order, step), (debit, amount, remote));
+        self.write_paid(position, order, step, debit, amount, remote);
         Ok(())
     }
 
     /// What a payment makes of an order. The product's rejections, except a freeze, become "not payable".
-    pub(super) fn paid(
-        &self,
-        transfer: TransferId,
-        (id, credit): (OrderId, AccountId),
-        (payer, financing): (AccountId, Option<Financing>),
-        (amount, currency): (Amount, Currency),
-        origin: Option<Origin>,
-    ) -> Result<(Order, Step), Rejection> {
+    pub(super) fn paid(&self, id: OrderId, receipt: Receipt) -> Result<(Order, Step), Rejection> {
+        let Receipt { transfer, payer, credit, amount, currency, origin, financing } = receipt;
         let id =
             OrderId::credited_by(credit).filter(|_| self.has(Feature::RefundFunding)).unwrap_or(id);
         let order = self.orders.get(&id).ok_or(Rejection::OrderNotPayable)?;
@@ -108,8 +124,11 @@ impl Ledger {
     pub(super) fn write_paid(
         &mut self,
         position: u16,
-        (order, step): (Order, Step),
-        (debit, amount, remote): (Account, Amount, Remote),
+        order: Order,
+        step: Step,
+        debit: Account,
+        amount: Amount,
+        remote: Remote,
     ) {
         let control = self.system_account(order.kind(), order.currency);
         let credit = control.moved(Side::Credit, amount).expect("a control account has no bound");

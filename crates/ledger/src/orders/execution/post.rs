@@ -1,23 +1,25 @@
 //! Posts a step's movement as one journal, and delivers its payouts.
 
 use super::financing::Financed;
-use crate::accounts::account::{Account, AccountKind, Side};
-use crate::accounts::isolation::{OPERATOR, Origin};
+use crate::accounts::account::Account;
+use crate::accounts::isolation::OPERATOR;
 use crate::accounts::protection::Debit;
 use crate::accounts::transfer::Draft;
 use crate::codec;
-use crate::cross_shard::channels::Payment;
 use crate::cross_shard::deliver::credited;
 use crate::cross_shard::dispatch::Dispatch;
-use crate::history::journal::{Journal, JournalKind, PostedLeg, Remote};
+use crate::history::journal::{Journal, PostedLeg, Remote};
 use crate::ledger::Ledger;
+use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{Amount, Currency};
 use crate::model::id::{OrderId, TransferId};
-use crate::model::rejection::Rejection;
-use crate::orders::mailbox::{MessageKind, OrderMessage};
+use crate::model::posting::JournalKind;
 use crate::orders::movement::{Clearing, Draw, Movement, Payout};
 use crate::orders::order::Order;
 use crate::orders::product::Trigger;
+use crate::protocol::message::payment::{Origin, Payment};
+use crate::protocol::message::{MessageKind, OrderMessage};
+use crate::protocol::rejection::Rejection;
 
 /// A journal that is not written yet, and where its payouts go.
 #[derive(Default)]
@@ -108,8 +110,9 @@ impl Ledger {
             if movement.is_refund && self.return_to_closure(order, refused.0) {
                 continue;
             }
-            self.keep_unclaimed((transfer, leg), (order.id, order.currency), refused);
-            self.report_not_received(order.id, refused);
+            let (payout, why) = refused;
+            self.keep_unclaimed(transfer, leg, order.id, order.currency, payout, why);
+            self.report_not_received(order.id, payout, why);
         }
         // No key waits for these. One that is refused comes back as unclaimed money.
         for (leg, Payout { receiver, amount }) in away {
@@ -131,7 +134,7 @@ impl Ledger {
         }
         for payout in credited {
             if movement.is_refund {
-                self.notify_refund((order.id, order.currency), payout);
+                self.notify_refund(order.id, order.currency, payout);
             } else {
                 self.report_received(order.id, payout);
             }
@@ -192,7 +195,8 @@ impl Ledger {
     /// Tells the credit line that is refunded, or the order that watches for this refund.
     pub(crate) fn notify_refund(
         &mut self,
-        (of, currency): (OrderId, Currency),
+        of: OrderId,
+        currency: Currency,
         Payout { receiver, amount }: Payout,
     ) {
         let mut message = Vec::with_capacity(8);

@@ -3,14 +3,14 @@
 use crate::cross_shard::dispatch::Dispatch;
 use crate::feature::Feature;
 use crate::ledger::Ledger;
-use crate::model::batch::Leg;
 use crate::model::id::{OrderId, TransferId};
-use crate::model::outcome::Posted;
-use crate::model::rejection::Rejection;
-use crate::orders::mailbox::MessageKind;
 use crate::orders::order::Order;
 use crate::orders::product::{Present, Product, Trigger};
 use crate::orders::step::{Effect, Making, Next, Spending, Step};
+use crate::protocol::batch::Leg;
+use crate::protocol::message::MessageKind;
+use crate::protocol::outcome::Posted;
+use crate::protocol::rejection::Rejection;
 
 impl Ledger {
     pub(super) fn product(&self, order: &Order) -> Result<&'static dyn Product, Rejection> {
@@ -121,9 +121,10 @@ impl Ledger {
         }
         self.touch_account(payer);
         let leg = Leg { debit: payer, credit: payee, amount };
-        let by = (order.tenant, agreed_at, self.approval_of(order, payer));
-        let dispatch =
-            self.past_closing_freeze(leg, |it| it.transfer(position, by, order.currency, leg))?;
+        let approval = self.approval_of(order, payer);
+        let dispatch = self.past_closing_freeze(leg, |it| {
+            it.transfer(position, order.tenant, agreed_at, approval, order.currency, leg)
+        })?;
         let spent_by = || Some(Box::new((order.id, note.clone())));
         Ok(dispatch.map(|dispatch| Dispatch { spent_by: spent_by(), ..dispatch }))
     }

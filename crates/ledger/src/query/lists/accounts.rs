@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use super::listing::ListState;
 use super::window::{Slice, Window};
 use crate::accounts::account::Account;
-use crate::history::annotated::Annotated;
-use crate::history::children::{Direction, Sequence};
+use crate::history::children::Direction;
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, TenantId};
+use crate::protocol::child::Sequence;
+use crate::protocol::message::Annotated;
 
 /// Rows in one bitmap.
 const WORD_ROWS: u32 = u64::BITS;

@@ -2,11 +2,11 @@
 
 use super::listing::{Listing, event_index};
 use crate::hash;
-use crate::history::backfill::NewChild;
-use crate::history::children::Sequence;
 use crate::history::cold::{ColdName, ColdValue};
 use crate::ledger::Ledger;
 use crate::model::id::{TenantId, Time};
+use crate::protocol::backfill::NewChild;
+use crate::protocol::child::Sequence;
 
 impl Ledger {
     /// The child records that list an ended hold, an ended order or an event of level 1. Other records have
@@ -16,13 +16,13 @@ impl Ledger {
         if let ColdValue::Hold(hold) = value
             && let Some(ended) = hold.ended_at.filter(is_unlisted)
         {
-            ended_object((hold.tenant, hold.id.to_u128()), (ended, ended), hold.listing())
+            ended_object(hold.tenant, hold.id.to_u128(), ended, ended, hold.listing())
         } else if let ColdValue::Order(order) = value
             && let Some(ended) = order.ended_at.filter(is_unlisted)
             && let Some(listing) = self.order_listing(order)
         {
-            let times = (self.level_1_time(order), ended);
-            ended_object((order.tenant, order.id.to_u128()), times, listing)
+            let at = self.level_1_time(order);
+            ended_object(order.tenant, order.id.to_u128(), at, ended, listing)
         } else if let (ColdName::Event(key), ColdValue::Event(event)) = (name, value)
             && is_unlisted(&event.at)
             && let Ok(account) = self.payee(&key.account)
@@ -37,8 +37,10 @@ impl Ledger {
 
 /// The record does not say which entry created the object, so a hash orders those of one millisecond.
 fn ended_object(
-    (tenant, id): (TenantId, u128),
-    (at, ended): (Time, Time),
+    tenant: TenantId,
+    id: u128,
+    at: Time,
+    ended: Time,
     listing: Listing,
 ) -> Vec<NewChild> {
     let hash = hash::name([id, ended.0.into()].map(u128::to_be_bytes).as_flattened());

@@ -3,11 +3,11 @@
 use super::listing::{ListState, Listing, event_index};
 use super::live::LiveEntry;
 use crate::accounts::hold::Hold;
-use crate::history::children::{Parent, Sequence};
 use crate::ledger::Ledger;
 use crate::model::event::{EventKey, EventPlace};
 use crate::model::id::{TenantId, Time};
 use crate::orders::order::Order;
+use crate::protocol::child::{Parent, Sequence};
 
 impl EventPlace {
     /// The position in lists of the event that has this place and time.
@@ -36,7 +36,7 @@ impl Ledger {
         if self.is_indexing() && !self.relist(id, listing) {
             // Level 1 did not record when a hold was placed.
             let earlier = self.lists_since().filter(|_| self.holds.get(&hold.id).is_some());
-            self.list_new((hold.tenant, id), earlier.unwrap_or(self.now), listing);
+            self.list_new(hold.tenant, id, earlier.unwrap_or(self.now), listing);
         }
     }
 
@@ -46,12 +46,12 @@ impl Ledger {
             return;
         }
         let Some(listing) = self.order_listing(after) else { return };
-        let object = (after.tenant, after.id.to_u128());
+        let (tenant, id) = (after.tenant, after.id.to_u128());
         if !self.relist(after.id.to_u128(), listing) {
             if self.awaits_migration(before) {
-                self.list_new(object, self.level_1_time(before), listing);
+                self.list_new(tenant, id, self.level_1_time(before), listing);
             } else if !self.has_final_listing(before) {
-                self.list_new(object, self.now, listing);
+                self.list_new(tenant, id, self.now, listing);
             }
         }
         if listing.state.is_final() && after.ended_at.is_none() {
@@ -80,7 +80,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn list_new(&mut self, (tenant, id): (TenantId, u128), at: Time, listing: Listing) {
+    pub(super) fn list_new(&mut self, tenant: TenantId, id: u128, at: Time, listing: Listing) {
         let position = self.next_sequence(at);
         self.write_entry(LiveEntry { id, tenant, position, listing, stored_states: Some(0) });
     }

@@ -3,8 +3,8 @@
 use bincode::{Decode, Encode};
 
 use crate::accounts::hold::{Hold, HoldState};
-use crate::history::children::{Family, Parent};
 use crate::model::id::{AccountId, TenantId};
+use crate::protocol::child::{Family, Parent};
 
 /// The objects of one [`Scope`]. A child's value is an id, big-endian.
 const OBJECTS: Family = Family(75);

@@ -10,8 +10,8 @@ use super::listing::{ListKind, Listing, Scope};
 use super::window::{Slice, Window};
 use crate::collections::table::{Page, Record, Table};
 use crate::hash;
-use crate::history::children::Sequence;
 use crate::model::id::TenantId;
+use crate::protocol::child::Sequence;
 
 /// An object's position and listing.
 #[derive(Clone, Copy, Debug, Hash, Encode, Decode)]

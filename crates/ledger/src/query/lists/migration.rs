@@ -109,7 +109,7 @@ impl Ledger {
             && let Some(listing) = self.order_listing(order)
             && self.live_index.get(listing.kind, id.to_u128()).is_none()
         {
-            self.list_new((order.tenant, id.to_u128()), self.level_1_time(order), listing);
+            self.list_new(order.tenant, id.to_u128(), self.level_1_time(order), listing);
         }
         Sweep::Orders(deadline, id)
     }

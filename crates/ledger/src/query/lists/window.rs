@@ -4,7 +4,8 @@ use std::cmp::Ordering;
 
 use bincode::{Decode, Encode};
 
-use crate::history::children::{Child, ChildScan, Direction, Parent, Sequence};
+use crate::history::children::{Child, ChildScan, Direction};
+use crate::protocol::child::{Parent, Sequence};
 
 /// A range of positions in one shard's part of a list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

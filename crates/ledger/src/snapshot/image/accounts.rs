@@ -17,9 +17,10 @@
 //! first format, which is still read.
 
 use super::read_page;
-use crate::accounts::account::{Account, AccountKind, Freezes};
+use crate::accounts::account::{Account, Freezes};
 use crate::codec;
 use crate::history::cold::Corrupt;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, Time};
 
@@ -193,7 +194,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::accounts::account::{Authority, FreezeScope};
+    use crate::model::freeze::{Authority, FreezeScope};
 
     fn wallet(id: u128, opened_at: u64) -> Account {
         let id = AccountId::from_u128(id);

@@ -191,7 +191,7 @@ impl State {
                 Ok(())
             }
             Command::Reverse { credit, transfer: undone } => {
-                self.reverse(transfer, tenant, (*credit, *undone))
+                self.reverse(transfer, tenant, *credit, *undone)
             }
             Command::ForgetKeys { books, before } => self.forget(tenant, *books, *before),
             Command::Deliver { .. }
@@ -330,7 +330,8 @@ impl State {
         &mut self,
         transfer: TransferId,
         tenant: TenantId,
-        (credit, undone): (AccountId, TransferId),
+        credit: AccountId,
+        undone: TransferId,
     ) -> Result<(), Rejection> {
         self.owned(tenant, &credit)?;
         // Nothing ever came from another shard.

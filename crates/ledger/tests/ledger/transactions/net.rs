@@ -140,7 +140,7 @@ impl Net {
     }
 
     /// Carries some messages, beginning with `repeated` ones that have arrived before. Returns whether any was new.
-    pub(super) fn carry(&mut self, from: u16, to: u16, (repeated, count): (u64, usize)) -> bool {
+    pub(super) fn carry(&mut self, from: u16, to: u16, repeated: u64, count: usize) -> bool {
         let inbox = self.ledgers[usize::from(to)].inbox(from);
         let messages =
             self.ledgers[usize::from(from)].deliveries(to, inbox.saturating_sub(repeated));
@@ -153,7 +153,7 @@ impl Net {
 
     pub(super) fn drain(&mut self) {
         let pairs = || (0..SHARDS).flat_map(|from| (0..SHARDS).map(move |to| (from, to)));
-        while pairs().filter(|(from, to)| self.carry(*from, *to, (0, 2_048))).count() > 0 {}
+        while pairs().filter(|(from, to)| self.carry(*from, *to, 0, 2_048)).count() > 0 {}
     }
 
     /// Lets time pass. A shard takes a step only if it asks for one.

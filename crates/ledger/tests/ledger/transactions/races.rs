@@ -249,7 +249,8 @@ impl Run {
             35..85 => drop(self.net.carry(
                 from,
                 to,
-                (self.dice.below(2), 1 + usize::from(self.dice.small(5))),
+                self.dice.below(2),
+                1 + usize::from(self.dice.small(5)),
             )),
             85..88 => {
                 self.dice.pick(self.sent.iter()).into_iter().for_each(|it| self.net.submit(it));

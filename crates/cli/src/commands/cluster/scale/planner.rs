@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use ledger::directory::LEVEL_3;
+use ledger::feature::{self, Feature};
 use ledger::{GroupId, Shards};
 
 use super::step::{Run, ScaleStep};
@@ -31,12 +31,13 @@ impl Target {
         })?;
         view.shards.values().try_for_each(|group| check_replicas(view, group))?;
         let level = in_force(view);
-        if level < LEVEL_3 {
+        if !Feature::Scaling.is_on_at(level) {
+let needed = Feature::Scaling.level();
             let what = format!(
-                "scaling needs feature level {LEVEL_3}, and the cluster is at level {level}"
+                "scaling needs feature level {needed}, and the cluster is at level {level}"
             );
             return Err(Failure::coded("LEVEL_TOO_LOW", what)
-                .with_hint(format!("run `paycore cluster upgrade {LEVEL_3}` first")));
+                .with_hint(format!("run `paycore cluster upgrade {needed}` first")));
         }
         // With few groups a node may have no replica, and then only the topology names it.
         let mut nodes: BTreeSet<u64> = view.nodes.keys().copied().collect();
@@ -94,7 +95,7 @@ fn check_idle_node(view: &View, node: u64) -> Result<(), Failure> {
     let level = in_force(view);
     let what = if let Some(changed) = view.changed_setting(node) {
         format!("node {node}: {changed}")
-    } else if view.status(node).is_some_and(|status| status.level_max < level) {
+    } else if view.status(node).is_some_and(|status| !feature::knows(status.level_max, level)) {
         format!("node {node} runs a release that does not support feature level {level}")
     } else {
         return Ok(());

@@ -67,7 +67,8 @@ impl Reader<'_> {
     pub(in crate::services) async fn totals(
         &self,
         account: &str,
-        (since, until): (Time, Time),
+        since: Time,
+        until: Time,
     ) -> Result<Vec<v1::CreditTotal>, Status> {
         let mut all = Vec::new();
         if account_id("account", account).is_ok_and(AccountKind::reserves) {

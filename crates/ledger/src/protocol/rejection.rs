@@ -10,19 +10,20 @@
 //! | `action` | What the caller should do |
 //! | fields | At most two. Their names are public, as the keys of the error's metadata |
 
+mod amounts;
+pub(crate) mod cause;
 mod generate;
 
 use bincode::{Decode, Encode};
 
-use crate::cross_shard::channels::Refusal;
 use crate::model::blockers::Blockers;
 use crate::model::id::Time;
 use crate::model::limit::Limit;
 use crate::model::service_order_state::ServiceOrderState;
 use crate::model::service_stage::ServiceStage;
+use crate::model::transaction_state::TransactionState;
 use crate::model::value_date::ValueDate;
-use crate::transactions::command::LegCause;
-use crate::transactions::record::TransactionState;
+use crate::protocol::rejection::cause::{LegCause, Refusal};
 
 generate::rejections! {
     /// A deterministic "no". Each variant says what its reader can do about it.
@@ -922,5 +923,13 @@ generate::rejections! {
         #[error("no such session or merchant key")]
         #[action("Check the name in the account's list of credentials. It may have expired or been revoked.")]
         CredentialNotFound,
+    }
+}
+
+impl ReleasedRejection {
+    /// The public error code. It never changes.
+    #[must_use]
+    pub const fn code(&self) -> &'static str {
+        self.widen().code()
     }
 }

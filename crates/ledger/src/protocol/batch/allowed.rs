@@ -5,9 +5,9 @@ use bincode::de::read::Reader;
 use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 
-use crate::model::batch::attachments::ATTACHED;
-use crate::model::batch::{Command, Request};
 use crate::model::key::Operation;
+use crate::protocol::batch::attachments::ATTACHED;
+use crate::protocol::batch::{Command, Request};
 
 /// The number of [`Command::Allow`].
 const ALLOW: u32 = 20;
@@ -21,7 +21,7 @@ pub struct Allowed {
     pub(super) subject: u128,
     pub(super) operation: Operation,
     is_default: bool,
-    pub(super) command: Command,
+    pub(crate) command: Command,
 }
 
 impl Allowed {

@@ -1,16 +1,12 @@
 //! What a caller can ask of transactions, and why a leg is rejected.
 
-use std::fmt;
-
 use bincode::{Decode, Encode};
 
 use crate::model::amount::{Amount, Currency};
-use crate::model::batch::Command;
-use crate::model::id::{AccountId, TransferId};
+use crate::model::id::{AccountId, Time, TransferId};
 use crate::model::key::Operation;
-use crate::model::rejection::Rejection;
 use crate::model::slots::{SLOT_BITS, Shards};
-use crate::transactions::reversal::Reversal;
+use crate::protocol::batch::Command;
 
 /// One debit and one credit of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
@@ -65,7 +61,7 @@ impl TransactionAction {
     }
 
     /// The first payer of a new transaction. Otherwise the name of the existing one, in a slot of the coordinator.
-    pub(super) fn subject(&self, shards: Shards) -> u128 {
+    pub(crate) fn subject(&self, shards: Shards) -> u128 {
         let (id, shard) = match self {
             Self::Create { legs, .. } => return legs.first().map_or(0, |leg| leg.debit.to_u128()),
             Self::Post(id) | Self::Void(id) => (*id, id.shard),
@@ -116,32 +112,36 @@ impl TransactionAction {
     }
 }
 
-/// Why a leg was rejected: the rejection that a transfer would have got, and which account caused it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
-pub struct LegCause {
-    /// The rejection's [number](Rejection::number).
-    pub number: u16,
-    /// Whether the credited account caused it.
-    pub is_credit: bool,
+/// A request to pay something back. No one shard knows all of a transfer, so the gateway reads the original, once it is final.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Reversal {
+    /// The transaction or transfer.
+    pub original: TransferId,
+    /// When it was posted.
+    pub posted_at: Time,
+    /// All its legs.
+    pub legs: Vec<TransactionLeg>,
+    /// Those that another shard returned, and that so paid nothing: a bit for each.
+    pub returned: u64,
+    /// What to pay back.
+    pub portion: Portion,
 }
 
-impl LegCause {
-    /// The rejection's public code.
-    #[must_use]
-    pub fn code(self) -> &'static str {
-        let known = Rejection::CODES.iter().find(|(number, _)| *number == self.number);
-        known.map_or("UNKNOWN", |(_, code)| code)
-    }
-
-    /// `debit` or `credit`.
-    #[must_use]
-    pub const fn side(self) -> &'static str {
-        if self.is_credit { "credit" } else { "debit" }
-    }
+/// How much a reversal pays back.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Portion {
+    /// All that is left of every leg.
+    Rest,
+    /// This much, from the legs in proportion to what is left of them. They must all have the same payer.
+    Amount(Amount),
+    /// These amounts, from the legs with these indexes.
+    Legs(Vec<(u8, Amount)>),
 }
 
-impl fmt::Display for LegCause {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} on its {} account", self.code(), self.side())
+impl Reversal {
+    /// The shard that coordinates the reversals of an original: the payee's if there is one leg, and else the one that names it.
+    #[must_use]
+    pub fn shard(original: TransferId, legs: &[TransactionLeg], shards: Shards) -> u16 {
+        if let [only] = legs { shards.shard(only.credit.slot()) } else { original.shard }
     }
 }

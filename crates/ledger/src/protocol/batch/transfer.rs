@@ -2,9 +2,9 @@
 //! codec asks for each of its integers whether there is room.
 
 use crate::model::amount::{Amount, Currency};
-use crate::model::batch::{Command, Request};
 use crate::model::id::{AccountId, TenantId};
 use crate::model::key::Key;
+use crate::protocol::batch::{Command, Request};
 
 /// The command's number.
 const TRANSFER: u32 = 4;

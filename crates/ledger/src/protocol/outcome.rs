@@ -2,14 +2,13 @@
 
 use bincode::{Decode, Encode};
 
-use crate::codec;
-use crate::cross_shard::channels::PeerSet;
-use crate::hash;
 use crate::model::id::{AccountId, OrderId, TenantId, Time, TransferId};
 use crate::model::key::ScopedKey;
 use crate::model::order_kind::OrderKind;
-use crate::model::rejection::Rejection;
+use crate::model::peer_set::PeerSet;
 use crate::model::slots::Slot;
+use crate::protocol::rejection::Rejection;
+use crate::{codec, hash};
 
 /// What the ledger did.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]

@@ -11,13 +11,13 @@ use bincode::error::DecodeError;
 use bincode::{Decode, Encode};
 
 use crate::feature::{Feature, LEVEL_FIRST};
-use crate::history::audit_log::{Attribution, AuditRecord};
 use crate::model::annotation::Annotation;
-use crate::model::batch::{Command, Request};
 use crate::model::extended::extended;
 use crate::model::id::AccountId;
 use crate::model::key::Operation;
 use crate::model::value_date::ValueDate;
+use crate::protocol::audit::{Attribution, AuditRecord};
+use crate::protocol::batch::{Command, Request};
 use crate::{codec, hash};
 
 /// The number of [`Command::Attached`], as a record has it.
@@ -74,8 +74,8 @@ impl Attachments {
 pub struct Attached {
     pub(super) subject: u128,
     pub(super) operation: Operation,
-    pub(super) attachments: Attachments,
-    pub(super) command: Command,
+    pub(crate) attachments: Attachments,
+    pub(crate) command: Command,
 }
 
 impl Attached {
@@ -187,7 +187,7 @@ bincode::impl_borrow_decode!(Attached);
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::batch::{BatchError, Head, put_record};
+    use crate::protocol::batch::{BatchError, Head, put_record};
     use crate::{Batch, Currency, Key, OrderId, TenantId, Time};
 
     const ORDER: OrderId = OrderId::from_u128(7);

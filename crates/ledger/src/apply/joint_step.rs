@@ -9,11 +9,11 @@ use crate::collections::prefetch::prefetch;
 use crate::directory::LevelUnknown;
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
-use crate::model::batch::{Batch, BatchError, Command, Request};
 use crate::model::groups::GroupId;
 use crate::model::id::{AccountId, Time};
-use crate::model::outcome::{Decided, Said};
 use crate::model::slots::Slot;
+use crate::protocol::batch::{Batch, BatchError, Command, Request};
+use crate::protocol::outcome::{Decided, Said};
 use crate::transactions::direct::{self, Neighbours};
 
 /// A log entry, dealt out to the shards of a group. A shard is known by its *place* in the group. The buffers serve entry after entry.
@@ -214,9 +214,9 @@ impl GroupEntry {
             }
         };
         let own = own.as_mut().expect(TAKES_PART);
-        let request = own.next_request(self.part(route.own), ahead);
+        let (request, fingerprint) = own.next_request(self.part(route.own), ahead);
         let neighbour = neighbour.filter(|other| own.ledger.is_settled_with(other));
-        let said = own.ledger.apply_once(position, request, own.fetched, neighbour);
+        let said = own.ledger.apply_once(position, request, fingerprint, own.fetched, neighbour);
         own.ledger.unknown_level.map_or(Ok(said), Err)
     }
 
@@ -230,10 +230,10 @@ impl GroupEntry {
         ahead: usize,
     ) -> Said {
         let own = shards.get_mut(place).and_then(Option::as_mut).expect(TAKES_PART);
-        let item = own.next_request(self.part(place), ahead);
+        let (request, fingerprint) = own.next_request(self.part(place), ahead);
         let (books, fetched) = (own.ledger.books, own.fetched);
         let coordinator = books.shard;
-        for account in named_accounts(&item.0.command) {
+        for account in named_accounts(&request.command) {
             let shard = books.shards.shard(account.slot());
             if shard != coordinator {
                 let place = usize::from(shard.wrapping_sub(self.group.first()));
@@ -243,11 +243,11 @@ impl GroupEntry {
         }
         let mut group = Group { first: self.group.first(), shards };
         let own = group.get(coordinator);
-        let peers = named_accounts(&item.0.command).map(|account| own.shard_of(&account));
+        let peers = named_accounts(&request.command).map(|account| own.shard_of(&account));
         if peers.filter(|it| *it != coordinator).all(|it| own.is_settled_with(group.get(it))) {
-            direct::apply(&mut group, (coordinator, position), item, fetched)
+            direct::apply(&mut group, coordinator, position, request, fingerprint, fetched)
         } else {
-            group.ledger(coordinator).apply_once(position, item, fetched, None)
+            group.ledger(coordinator).apply_once(position, request, fingerprint, fetched, None)
         }
     }
 }

@@ -21,22 +21,19 @@ use bincode::{Decode, Encode};
 pub use self::allowed::Allowed;
 pub use self::attachments::{Attached, Attachments};
 pub use self::deferred::{Deferral, Deferred};
-use crate::accounts::account::{AccountKind, Authority, FreezeScope};
-use crate::codec;
 use crate::collections::prefetch::prefetch;
-use crate::cross_shard::channels::Message;
-use crate::directory::{Name, Record};
-use crate::feature::{Feature, LEVEL_FIRST};
-use crate::hash;
-use crate::history::audit_log::AuditEntry;
-use crate::history::backfill::BackfillStep;
-use crate::history::retention::RETENTION_MS;
+use crate::model::account_kind::AccountKind;
 use crate::model::amount::{Amount, Currency};
+use crate::model::freeze::{Authority, FreezeScope};
 use crate::model::id::{AccountId, HoldId, OrderId, TenantId, Time, TransferId};
-use crate::model::key::{Key, Operation, ScopedKey};
-use crate::orders::product::{Input, Products};
-use crate::transactions::command::TransactionAction;
-use crate::treasury::income::IncomePayout;
+use crate::model::key::{Key, Operation, RETENTION_MS, ScopedKey};
+use crate::protocol::audit::AuditEntry;
+use crate::protocol::backfill::BackfillStep;
+use crate::protocol::directory::{Name, Record};
+use crate::protocol::message::Message;
+use crate::protocol::transaction::TransactionAction;
+use crate::protocol::treasury::IncomePayout;
+use crate::{codec, hash};
 
 /// Requests in one batch at the most: where the price of a log entry has become small, and its delay has not yet.
 pub const BATCH_REQUESTS_MAX: usize = 2_048;
@@ -414,69 +411,6 @@ impl Command {
             }
             #[cfg(next_level)]
             Self::Extend { .. } => false,
-        }
-    }
-
-    /// The feature level that it needs. Below that level, nobody proposes it.
-    #[must_use]
-    pub fn level(&self, products: &dyn Products) -> u32 {
-        match self {
-            Self::SetLimit { .. } => Feature::Overdrafts.level(),
-            Self::PayIncome { .. } => Feature::IncomePayouts.level(),
-            Self::Direct { name, .. } if name.is_treasury() => Feature::Overdrafts.level(),
-            Self::Open { kind, .. } if kind.has_limit() => Feature::Overdrafts.level(),
-            Self::Open { currency, .. }
-            | Self::Transfer { currency, .. }
-            | Self::MultiTransfer { currency, .. }
-            | Self::Hold { currency, .. }
-            | Self::Make { currency, .. }
-                if currency.is_asset() =>
-            {
-                Feature::Assets.level()
-            }
-            Self::Make { order, terms, .. } => products.level(*order, Input::Terms(terms)),
-            Self::Act { order, action } => products.level(*order, Input::Action(action)),
-            Self::Allow(allowed) => allowed.command.level(products),
-            Self::Attached(attached) => {
-                attached.command.level(products).max(attached.attachments.level())
-            }
-            Self::Audit { entry, .. } if matches!(**entry, AuditEntry::OperatorWrite(_)) => {
-                Feature::OperatorWrites.level()
-            }
-            Self::Direct { name: Name::ClosedThrough(_), .. }
-            | Self::Direct { record: Record::Date(_), .. } => Feature::ValueDates.level(),
-            Self::Transaction { .. } => Feature::Transactions.level(),
-            Self::OperatorFreeze { .. } => Feature::OperatorFreezes.level(),
-            Self::Backfill { .. } => Feature::Journals.level(),
-            Self::Audit { .. } => Feature::AuditLog.level(),
-            Self::Direct { name: Name::ProtectedByDefault(_), .. }
-            | Self::Direct { record: Record::Switch(_), .. } => Feature::ProtectedWallets.level(),
-            Self::SetMetadata { .. } => Feature::Attachments.level(),
-            Self::Direct { name: Name::AllTenants | Name::TenantPair(..), .. }
-            | Self::Direct { record: Record::Allowed | Record::AllowedUntil(_), .. } => {
-                Feature::TenantIsolation.level()
-            }
-            Self::Open { .. }
-            | Self::Freeze { .. }
-            | Self::Unfreeze { .. }
-            | Self::Close { .. }
-            | Self::Transfer { .. }
-            | Self::MultiTransfer { .. }
-            | Self::Hold { .. }
-            | Self::Post { .. }
-            | Self::Void { .. }
-            | Self::Reverse { .. }
-            | Self::ForgetKeys { .. }
-            | Self::Deliver { .. }
-            | Self::Cut { .. }
-            | Self::Direct { .. }
-            | Self::Report { .. }
-            | Self::WholeCut { .. }
-            | Self::StateCut { .. }
-            | Self::Deny { .. }
-            | Self::Defer(_) => LEVEL_FIRST,
-            #[cfg(next_level)]
-            Self::Extend { .. } => Feature::NextRelease.level(),
         }
     }
 

@@ -1,0 +1,76 @@
+//! The messages of two-phase commit, between a transaction's coordinator and its other shards.
+
+use bincode::{Decode, Encode};
+
+use crate::model::amount::Currency;
+use crate::model::id::{TenantId, TransferId};
+use crate::model::value_date::ValueDate;
+use crate::protocol::message::payment::Origin;
+use crate::protocol::rejection::Rejection;
+use crate::protocol::rejection::cause::LegCause;
+use crate::protocol::transaction::{TransactionLeg, TransactionMode};
+
+/// A transaction, or the legs of it that concern one shard.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub(crate) struct Part {
+    pub(crate) tenant: TenantId,
+    /// The paying side, if tenant isolation applies.
+    pub(crate) origin: Option<Origin>,
+    pub(crate) mode: TransactionMode,
+    pub(crate) reverses: Option<TransferId>,
+    pub(crate) value_date: Option<ValueDate>,
+    /// In the order of posting, each with its index in the request. A reversal's legs have those of the legs that they undo.
+    pub(crate) legs: Vec<(u8, TransactionLeg)>,
+}
+
+/// A leg that a shard cannot accept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub(crate) struct Veto {
+    leg: u8,
+    cause: LegCause,
+}
+
+impl Veto {
+    pub(crate) const fn debit(leg: u8, why: Rejection) -> Self {
+        Self { leg, cause: LegCause { number: why.number(), is_credit: false } }
+    }
+
+    pub(crate) const fn credit(leg: u8, why: Rejection) -> Self {
+        Self { leg, cause: LegCause { number: why.number(), is_credit: true } }
+    }
+}
+
+impl From<Veto> for Rejection {
+    fn from(Veto { leg, cause }: Veto) -> Self {
+        Self::LegRejected { leg: leg.into(), cause }
+    }
+}
+
+/// A step of the commit protocol.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct TransactionMessage {
+    pub(crate) id: TransferId,
+    pub(crate) kind: Kind,
+}
+
+/// Encoded: variants are only ever added at the end (A10).
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
+pub(crate) enum Kind {
+    Prepare(Part),
+    /// Asks whether a held part may be posted.
+    Confirm,
+    /// The answer to `Prepare` and `Confirm`.
+    Vote(Option<Veto>),
+    /// With what the receiver's accounts gain together, in minor units of each currency.
+    Commit(Vec<(Currency, i64)>),
+    Abort,
+    /// The answer to `Commit` and `Abort`.
+    Done,
+}
+
+impl TransactionMessage {
+    /// The money that the sender has booked as due to the receiver, and that is under way in this message.
+    pub(crate) fn money(&self) -> &[(Currency, i64)] {
+        if let Kind::Commit(money) = &self.kind { money } else { &[] }
+    }
+}

@@ -1,0 +1,79 @@
+//! Why a leg failed on another shard. A rejection carries one of these.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use crate::protocol::rejection::{Rejection, ReleasedRejection};
+
+/// Why a payment was refused on its payee's shard. Encoded: reasons are only ever added at the end (A10).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub enum Refusal {
+    /// There is no such account.
+    AccountNotFound,
+    /// The account is closed.
+    AccountClosed,
+    /// The account is frozen for credits.
+    AccountFrozen,
+    /// The account has another currency.
+    CurrencyMismatch,
+    /// The account would hold too much.
+    BalanceLimit,
+    /// There is no such order, or it takes no such payment.
+    OrderNotPayable,
+}
+
+impl Refusal {
+    /// Every reason, in the order of their numbers.
+    pub const ALL: [Self; 6] = [
+        Self::AccountNotFound,
+        Self::AccountClosed,
+        Self::AccountFrozen,
+        Self::CurrencyMismatch,
+        Self::BalanceLimit,
+        Self::OrderNotPayable,
+    ];
+
+    /// The rejection that the payer would have heard had the payee been on his shard.
+    #[must_use]
+    pub const fn rejection(self) -> ReleasedRejection {
+        match self {
+            Self::AccountNotFound => ReleasedRejection::AccountNotFound,
+            Self::AccountClosed => ReleasedRejection::AccountClosed,
+            Self::AccountFrozen => ReleasedRejection::AccountFrozen,
+            Self::CurrencyMismatch => ReleasedRejection::CurrencyMismatch,
+            Self::BalanceLimit => ReleasedRejection::BalanceLimit,
+            Self::OrderNotPayable => ReleasedRejection::OrderNotPayable,
+        }
+    }
+}
+
+/// Why a leg was rejected: the rejection that a transfer would have got, and which account caused it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct LegCause {
+    /// The rejection's [number](Rejection::number).
+    pub number: u16,
+    /// Whether the credited account caused it.
+    pub is_credit: bool,
+}
+
+impl LegCause {
+    /// The rejection's public code.
+    #[must_use]
+    pub fn code(self) -> &'static str {
+        let known = Rejection::CODES.iter().find(|(number, _)| *number == self.number);
+        known.map_or("UNKNOWN", |(_, code)| code)
+    }
+
+    /// `debit` or `credit`.
+    #[must_use]
+    pub const fn side(self) -> &'static str {
+        if self.is_credit { "credit" } else { "debit" }
+    }
+}
+
+impl fmt::Display for LegCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} on its {} account", self.code(), self.side())
+    }
+}
