@@ -1,5 +1,6 @@
 //! The command tree and its dispatch.
 
+mod connection;
 pub(crate) mod groups;
 
 use std::process::ExitCode;
@@ -10,7 +11,7 @@ use clap::{ColorChoice, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use app::config::Flag;
 use app::exit::{Failure, USAGE};
-use app::options::Global;
+use app::options::{Connection, Global};
 use app::{Invocation, bare_screen};
 use cli::commands::{
     account, alias, asset, audit, balance, bill, card, charge, clock, closure, cluster, code,
@@ -29,12 +30,15 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 #[derive(Debug, Parser)]
 #[command(name = "paycore", version = VERSION.as_str())]
 #[command(subcommand_required = true, arg_required_else_help = true)]
+#[command(mut_subcommands(connection::add_flags))]
 #[command(after_help = "Example:\n  paycore transfer acc_lin acc_wang 8.88 --currency CNY")]
 pub(crate) struct Cli {
     #[command(flatten)]
     global: Global,
     #[command(subcommand)]
     command: Command,
+    #[arg(skip)]
+    connections: Vec<Connection>,
 }
 
 /// What can be asked for.
@@ -111,74 +115,14 @@ pub(crate) enum Command {
 impl Command {
     /// The command's own flags that are settings too; `None` for a command that has nothing to do with a person's
     /// context: a node must start whatever its operator called his accounts.
-    fn flags(&self) -> Option<Vec<Flag>> {
+    fn flags(&self, connections: &[Connection]) -> Option<Vec<Flag>> {
         match self {
-            Self::Account(args) => Some(args.reach().flags()),
-            Self::Alias(args) => Some(args.reach().flags()),
-            Self::Asset(args) => Some(args.reach().flags()),
-            Self::Audit(args) => Some(args.flags()),
-            Self::Balance(args) => Some(args.reach.flags()),
-            Self::Bill(args) => Some(args.reach().flags()),
-            Self::Card(args) => Some(args.reach().flags()),
-            Self::Refund(args) => Some(args.reach().flags()),
-            Self::Charge(args) => Some(args.reach().flags()),
-            Self::Clock(args) => Some(args.reach().flags()),
-            Self::Code(args) => Some(args.reach().flags()),
-            Self::Config(_) => Some(Vec::new()),
-            Self::Credit(args) => args.reach().map(|reach| reach.flags()),
-            Self::Customer(args) => Some(args.reach().flags()),
-            Self::Directory(args) => Some(args.reach().flags()),
-            Self::Envelope(args) => Some(args.reach().flags()),
-            Self::Event(args) => Some(args.reach().flags()),
-            Self::Feed(args) => Some(args.reach().flags()),
-            Self::Hold(args) => Some(args.reach().flags()),
             Self::Bench(args) => args.flags(),
+            Self::Config(_) => Some(Vec::new()),
             Self::Import(args) => Some(args.flags()),
-            Self::Keys(args) => Some(args.reach().flags()),
-            Self::List(args) => Some(args.reach().flags()),
-            Self::Lookup(args) => Some(args.reach.flags()),
-            Self::MultiTransfer(args) => Some(args.reach.flags()),
-            Self::Offer(args) => Some(args.reach().flags()),
-            Self::Password(args) => Some(args.reach().flags()),
-            Self::Pay(args) => Some(args.reach.flags()),
-            Self::Payroll(args) => Some(args.reach.flags()),
-            Self::ReadAll(args) => Some(args.reach.flags()),
-            Self::Repayment(args) => Some(args.reach().flags()),
-            Self::GetTransfer(args) => Some(args.reach.flags()),
-            Self::Reverse(args) => Some(args.reach.flags()),
-            Self::ServiceOrder(args) => Some(args.reach().flags()),
-            Self::Service(args) => Some(args.reach().flags()),
-            Self::Period(args) => Some(args.reach.flags()),
-            Self::Statement(args) => Some(args.reach.flags()),
-            Self::Tables(args) => Some(args.reach().flags()),
-            Self::Tenants(args) => Some(args.reach().flags()),
-            Self::Transfer(args) => Some(args.reach.flags()),
-            Self::Treasury(args) => Some(args.reach().flags()),
-            Self::Unclaimed(args) => Some(args.reach().flags()),
-            Self::Transaction(args) => Some(args.reach().flags()),
-            Self::Closure(args) => Some(args.reach().flags()),
-            Self::Score(args) => Some(args.reach().flags()),
-            Self::Credential(args) => Some(args.reach().flags()),
-            Self::MerchantKey(args) => Some(args.reach().flags()),
-            Self::Payee(args) => Some(args.reach().flags()),
-            Self::Session(args) => Some(args.reach().flags()),
-            Self::Wallet(args) => Some(args.reach().flags()),
-            Self::Webhook(args) => Some(args.reach().flags()),
-            Self::Wechatpay(args) => Some(args.connection.flags()),
-            Self::BankSim(args) => args.flags(),
-            Self::Cluster(_)
-            | Self::Completions(_)
-            | Self::Context(_)
-            | Self::Init(_)
-            | Self::Local(_)
-            | Self::Man(_)
-            | Self::Reference(_)
-            | Self::Log(_)
-            | Self::Demo(_)
-            | Self::Gateway(_)
-            | Self::Node(_)
-            | Self::Sandbox(_)
-            | Self::Verify(_) => None,
+            Self::BankSim(args) if !args.connects() => None,
+            _ if connections.is_empty() => None,
+            _ => Some(connections.iter().flat_map(Connection::flags).collect()),
         }
     }
 }
@@ -189,92 +133,96 @@ pub(crate) fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return shown(&error),
     };
-    let around = match Invocation::gather(&cli.global, cli.command.flags()) {
-        Ok(around) => around,
+    let flags = cli.command.flags(&cli.connections);
+    let connection = cli.connections.last().cloned().unwrap_or_default();
+    let invocation = match Invocation::gather(&cli.global, connection, flags) {
+        Ok(invocation) => invocation,
         Err(failure) => {
             bare_screen(&cli.global).fail(&failure);
             return ExitCode::from(failure.exit());
         }
     };
-    match dispatch(&cli.command, &around) {
+    match dispatch(&cli.command, &invocation) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             if !failure.message().is_empty() {
-                around.screen.fail(&failure);
+                invocation.screen.fail(&failure);
             }
             ExitCode::from(failure.exit())
         }
     }
 }
 
-fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
+fn dispatch(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
     match command {
-        Command::Account(args) => account::run(args, around),
-        Command::Alias(args) => alias::run(args, around),
-        Command::Asset(args) => asset::run(args, around),
-        Command::Audit(args) => audit::run(args, around),
-        Command::Balance(args) => balance::run(args, around),
-        Command::BankSim(args) => bank::sim::run(args, around),
-        Command::Bench(args) => loadtest::bench::run(args, around),
-        Command::Bill(args) => bill::run(args, around),
-        Command::Card(args) => card::run(args, around),
-        Command::Refund(args) => refund::run(args, around),
-        Command::Charge(args) => charge::run(args, around),
-        Command::Clock(args) => clock::run(args, around),
-        Command::Cluster(args) => cluster::run(args, around),
-        Command::Code(args) => code::run(args, around),
-        Command::Completions(args) => crate::completions::run(args, Cli::command(), &around.screen),
-        Command::Config(args) => config::run(args, around),
-        Command::Context(args) => named_context::run(args, around),
-        Command::Customer(args) => card::customer::run(args, around),
-        Command::Demo(args) => crate::demo::run(args, around),
-        Command::Directory(args) => directory::run(args, around),
-        Command::Envelope(args) => envelope::run(args, around),
-        Command::Event(args) => event::run(args, around),
-        Command::Feed(args) => feed::run(args, around),
-        Command::Gateway(args) => server::gateway::run(args, around),
-        Command::GetTransfer(args) => get_transfer::run(args, around),
-        Command::Hold(args) => hold::run(args, around),
-        Command::Import(args) => import::run(args, around),
-        Command::Init(args) => init::run(args, around),
-        Command::Keys(args) => keys::run(args, around),
-        Command::Credit(args) => credit::run(args, around),
-        Command::List(args) => list::run(args, around),
-        Command::Local(args) => local::run(args, around),
-        Command::Log(args) => log::run(args, around),
-        Command::Lookup(args) => lookup::run(args, around),
-        Command::Man(args) => crate::man::run(args, Cli::command(), &around.screen),
-        Command::MultiTransfer(args) => multi_transfer::run(args, around),
-        Command::Node(args) => server::node::run(args, around),
-        Command::Offer(args) => offer::run(args, around),
-        Command::Password(args) => password::run(args, around),
-        Command::Pay(args) => pay::run(args, around),
-        Command::Payroll(args) => payroll::run(args, around),
-        Command::ReadAll(args) => read_all::run(args, around),
-        Command::Reference(args) => crate::reference::run(args, Cli::command(), &around.screen),
-        Command::Repayment(args) => repayment::run(args, around),
-        Command::Reverse(args) => reverse::run(args, around),
-        Command::Sandbox(args) => sandbox::run(args, around),
-        Command::ServiceOrder(args) => service_order::run(args, around),
-        Command::Service(args) => service::run(args, around),
-        Command::Period(args) => period::run(args, around),
-        Command::Statement(args) => statement::run(args, around),
-        Command::Tables(args) => tables::run(args, around),
-        Command::Tenants(args) => tenants::run(args, around),
-        Command::Transfer(args) => transfer::run(args, around),
-        Command::Treasury(args) => treasury::run(args, around),
-        Command::Unclaimed(args) => unclaimed::run(args, around),
-        Command::Verify(args) => loadtest::verify::run(args, around),
-        Command::Transaction(args) => transaction::run(args, around),
-        Command::Closure(args) => closure::run(args, around),
-        Command::Score(args) => score::run(args, around),
-        Command::Credential(args) => credential::run(args, around),
-        Command::MerchantKey(args) => credential::run_merchant_key(args, around),
-        Command::Payee(args) => payee::run(args, around),
-        Command::Session(args) => credential::run_session(args, around),
-        Command::Wallet(args) => wallet::run(args, around),
-        Command::Webhook(args) => webhook::run(args, around),
-        Command::Wechatpay(args) => wechatpay::run(args, around),
+        Command::Account(args) => account::run(args, invocation),
+        Command::Alias(args) => alias::run(args, invocation),
+        Command::Asset(args) => asset::run(args, invocation),
+        Command::Audit(args) => audit::run(args, invocation),
+        Command::Balance(args) => balance::run(args, invocation),
+        Command::BankSim(args) => bank::sim::run(args, invocation),
+        Command::Bench(args) => loadtest::bench::run(args, invocation),
+        Command::Bill(args) => bill::run(args, invocation),
+        Command::Card(args) => card::run(args, invocation),
+        Command::Refund(args) => refund::run(args, invocation),
+        Command::Charge(args) => charge::run(args, invocation),
+        Command::Clock(args) => clock::run(args, invocation),
+        Command::Cluster(args) => cluster::run(args, invocation),
+        Command::Code(args) => code::run(args, invocation),
+        Command::Completions(args) => {
+            crate::completions::run(args, Cli::command(), &invocation.screen)
+        }
+        Command::Config(args) => config::run(args, invocation),
+        Command::Context(args) => named_context::run(args, invocation),
+        Command::Customer(args) => card::customer::run(args, invocation),
+        Command::Demo(args) => crate::demo::run(args, invocation),
+        Command::Directory(args) => directory::run(args, invocation),
+        Command::Envelope(args) => envelope::run(args, invocation),
+        Command::Event(args) => event::run(args, invocation),
+        Command::Feed(args) => feed::run(args, invocation),
+        Command::Gateway(args) => server::gateway::run(args, invocation),
+        Command::GetTransfer(args) => get_transfer::run(args, invocation),
+        Command::Hold(args) => hold::run(args, invocation),
+        Command::Import(args) => import::run(args, invocation),
+        Command::Init(args) => init::run(args, invocation),
+        Command::Keys(args) => keys::run(args, invocation),
+        Command::Credit(args) => credit::run(args, invocation),
+        Command::List(args) => list::run(args, invocation),
+        Command::Local(args) => local::run(args, invocation),
+        Command::Log(args) => log::run(args, invocation),
+        Command::Lookup(args) => lookup::run(args, invocation),
+        Command::Man(args) => crate::man::run(args, Cli::command(), &invocation.screen),
+        Command::MultiTransfer(args) => multi_transfer::run(args, invocation),
+        Command::Node(args) => server::node::run(args, invocation),
+        Command::Offer(args) => offer::run(args, invocation),
+        Command::Password(args) => password::run(args, invocation),
+        Command::Pay(args) => pay::run(args, invocation),
+        Command::Payroll(args) => payroll::run(args, invocation),
+        Command::ReadAll(args) => read_all::run(args, invocation),
+        Command::Reference(args) => crate::reference::run(args, Cli::command(), &invocation.screen),
+        Command::Repayment(args) => repayment::run(args, invocation),
+        Command::Reverse(args) => reverse::run(args, invocation),
+        Command::Sandbox(args) => sandbox::run(args, invocation),
+        Command::ServiceOrder(args) => service_order::run(args, invocation),
+        Command::Service(args) => service::run(args, invocation),
+        Command::Period(args) => period::run(args, invocation),
+        Command::Statement(args) => statement::run(args, invocation),
+        Command::Tables(args) => tables::run(args, invocation),
+        Command::Tenants(args) => tenants::run(args, invocation),
+        Command::Transfer(args) => transfer::run(args, invocation),
+        Command::Treasury(args) => treasury::run(args, invocation),
+        Command::Unclaimed(args) => unclaimed::run(args, invocation),
+        Command::Verify(args) => loadtest::verify::run(args, invocation),
+        Command::Transaction(args) => transaction::run(args, invocation),
+        Command::Closure(args) => closure::run(args, invocation),
+        Command::Score(args) => score::run(args, invocation),
+        Command::Credential(args) => credential::run(args, invocation),
+        Command::MerchantKey(args) => credential::run_merchant_key(args, invocation),
+        Command::Payee(args) => payee::run(args, invocation),
+        Command::Session(args) => credential::run_session(args, invocation),
+        Command::Wallet(args) => wallet::run(args, invocation),
+        Command::Webhook(args) => webhook::run(args, invocation),
+        Command::Wechatpay(args) => wechatpay::run(args, invocation),
     }
 }
 
@@ -286,9 +234,10 @@ fn parse(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Cli, clap
     } else {
         ColorChoice::Auto
     };
-    let matches =
-        groups::with_grouped_help(Cli::command()).color(color).try_get_matches_from(args)?;
-    Cli::from_arg_matches(&matches)
+    let mut root = groups::with_grouped_help(Cli::command()).color(color);
+    let matches = root.try_get_matches_from_mut(args)?;
+    let connections = connection::read_flags(&root, &matches)?;
+    Ok(Cli { connections, ..Cli::from_arg_matches(&matches)? })
 }
 
 /// Help and version are what was asked for; anything else is bad usage.

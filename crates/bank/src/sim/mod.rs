@@ -25,9 +25,7 @@ use self::tls::TlsArgs;
 use super::signature::Secret;
 use crate::clock::Clock;
 use app::Invocation;
-use app::config::Flag;
 use app::exit::Failure;
-use app::options::Connection;
 
 /// Run a simulated bank with configurable faults
 #[derive(Debug, clap::Args)]
@@ -65,21 +63,19 @@ pub struct Args {
     /// Use the test clock of the cluster at --endpoint instead of this machine's clock
     #[arg(long)]
     test_clock: bool,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 impl Args {
-    /// The flags that are settings too; none when the bank does not call a cluster.
+    /// Whether the bank calls a cluster.
     #[must_use]
-    pub fn flags(&self) -> Option<Vec<Flag>> {
-        self.test_clock.then(|| self.reach.flags())
+    pub const fn connects(&self) -> bool {
+        self.test_clock
     }
 }
 
 /// Runs the bank until it is asked to stop.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    app::logging::begin(&around.settings.log)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    app::logging::begin(&invocation.settings.log)?;
     app::private_files::restrict_new();
     let secret = Secret::read(&args.secret)?.accepting(&args.also_accept)?;
     let tls = args.tls.acceptor().map_err(|why| Failure::config(format!("{why:#}")))?;
@@ -95,7 +91,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         let bank = bank.with_notifier(notifier.unwrap_or_else(Notifier::new));
         let bank = bank.with_holders(holders::Holders::new(args.holder.clone()));
         let bank = if args.test_clock {
-            bank.with_clock(Clock::Cluster(Box::new(around.settings.client.connect_lazy()?)))
+            bank.with_clock(Clock::Cluster(Box::new(invocation.settings.client.connect_lazy()?)))
         } else {
             bank
         };

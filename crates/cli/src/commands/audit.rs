@@ -14,9 +14,7 @@ use self::credit::CreditBooks;
 use super::context::CliContext;
 use super::views::Amount;
 use app::Invocation;
-use app::config::Flag;
 use app::exit::{Failure, Verdict};
-use app::options::Connection;
 use app::output::{Paint, Show, duration};
 
 /// The shortest time between two audits.
@@ -39,9 +37,6 @@ pub struct Args {
     /// Keep repeating for this long
     #[arg(long = "for", value_name = "TIME", value_parser = duration, requires = "every", id = "length")]
     length: Option<Duration>,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -52,35 +47,22 @@ enum Command {
     Verify(verify::Verify),
 }
 
-impl Args {
-    /// The flags that are settings, before and after a subcommand.
-    pub fn flags(&self) -> Vec<Flag> {
-        let own = match &self.command {
-            Some(Command::Log(log)) => log.reach.flags(),
-            Some(Command::Seals(seals)) => seals.reach.flags(),
-            Some(Command::Export(export)) => export.reach.flags(),
-            Some(Command::Verify(_)) | None => Vec::new(),
-        };
-        self.reach.flags().into_iter().chain(own).collect()
-    }
-}
-
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
-        None => check(args, around),
+        None => check(args, invocation),
         Some(_) if args.every.is_some() => {
             Err(Failure::usage("--every repeats plain `paycore audit`; omit it with a subcommand"))
         }
-        Some(Command::Log(log)) => log.run(around),
-        Some(Command::Seals(seals)) => seals.run(around),
-        Some(Command::Export(export)) => export.run(around),
-        Some(Command::Verify(verify)) => verify.run(around),
+        Some(Command::Log(log)) => log.run(invocation),
+        Some(Command::Seals(seals)) => seals.run(invocation),
+        Some(Command::Export(export)) => export.run(invocation),
+        Some(Command::Verify(verify)) => verify.run(invocation),
     }
 }
 
-fn check(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+fn check(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     app::block_on(async {
         let client = context.connect().await?;
         let (Some(every), Some(length)) = (args.every, args.length) else {

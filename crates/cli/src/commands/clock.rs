@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use app::config::test_time;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, duration, time};
 use app::{Invocation, block_on};
 use clap::Subcommand;
@@ -22,10 +21,7 @@ pub struct Args {
 enum Command {
     /// Show the cluster's time, and whether it comes from a test clock
     #[command(after_help = "Example:\n  paycore clock show")]
-    Show {
-        #[command(flatten)]
-        reach: Connection,
-    },
+    Show,
     /// Advance a test clock and wait for all timers that come due
     ///
     /// Operators only. The cluster must have been created with a test clock. An advance cannot be undone.
@@ -37,18 +33,7 @@ enum Command {
         /// Advance to this time instead: a date (midnight UTC) or an RFC 3339 time. Safe to repeat
         #[arg(long, value_name = "TIME", value_parser = test_time, conflicts_with = "by")]
         to: Option<Time>,
-        #[command(flatten)]
-        reach: Connection,
     },
-}
-
-impl Args {
-    /// How the command reaches the cluster.
-    #[must_use]
-    pub const fn reach(&self) -> &Connection {
-        let (Command::Show { reach } | Command::Advance { reach, .. }) = &self.command;
-        reach
-    }
 }
 
 #[derive(Debug, Serialize)]
@@ -69,9 +54,9 @@ impl Show for Shown {
 ///
 /// # Errors
 /// When the cluster refuses or does not answer.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let reading = block_on(async {
-        let client = around.settings.client.connect().await?;
+        let client = invocation.settings.client.connect().await?;
         let before = client.clock().await?;
         let Command::Advance { by, to, .. } = &args.command else { return Ok(before) };
         let by_ms = by.map_or(0, |by| u64::try_from(by.as_millis()).unwrap_or(u64::MAX));
@@ -79,14 +64,14 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         let after = advance(&client, target).await?;
         if target <= before.time {
             let target = time(target);
-            around
+            invocation
                 .screen
                 .warn(format_args!("the clock is past {target} already, and cannot go back"));
         }
         Ok(after)
     })?;
     let (time_ms, is_test_clock) = (reading.time.0, reading.is_test_clock);
-    around.screen.show(&Shown { time: time(reading.time), time_ms, is_test_clock })
+    invocation.screen.show(&Shown { time: time(reading.time), time_ms, is_test_clock })
 }
 
 async fn advance(client: &Client, target: Time) -> Result<ClockReading, Failure> {

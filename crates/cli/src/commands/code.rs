@@ -11,7 +11,6 @@ use super::charge::read_charge;
 use super::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, time};
 
 /// Show payment QR codes
@@ -47,8 +46,6 @@ struct One {
     /// Account alias or id
     #[arg(value_name = "ACCOUNT")]
     account: String,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -56,23 +53,11 @@ struct OfCharge {
     /// Charge id
     #[arg(value_name = "CHARGE", value_parser = read_charge)]
     charge: ChargeId,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Merchant(args) | Command::Payer { args, .. } => &args.reach,
-            Command::Charge(args) => &args.reach,
-        }
-    }
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let (code, expire_time) = match &args.command {
         Command::Merchant(One { account, .. }) => {
             (format!("{CODE}{}", account_name(context.account(account)?)), None)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::duration;
 use app::{Invocation, block_on};
 use clap::Subcommand;
@@ -65,8 +65,6 @@ enum Command {
     List {
         /// Account alias or id
         account: String,
-        #[command(flatten)]
-        reach: Connection,
     },
     /// End a session or a merchant key on every gateway at once
     #[command(
@@ -77,8 +75,6 @@ enum Command {
         name: String,
         #[command(flatten)]
         key: KeyArg,
-        #[command(flatten)]
-        reach: Connection,
     },
 }
 
@@ -94,44 +90,18 @@ struct Create {
     label: Option<String>,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
-}
-
-impl SessionArgs {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let SessionCommand::Create(args) = &self.command;
-        &args.reach
-    }
-}
-
-impl MerchantKeyArgs {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let MerchantKeyCommand::Create(args) = &self.command;
-        &args.reach
-    }
-}
-
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        let (Command::List { reach, .. } | Command::Revoke { reach, .. }) = &self.command;
-        reach
-    }
 }
 
 /// Runs `paycore session`.
-pub fn run_session(args: &SessionArgs, around: &Invocation) -> Result<(), Failure> {
+pub fn run_session(args: &SessionArgs, invocation: &Invocation) -> Result<(), Failure> {
     let SessionCommand::Create(args) = &args.command;
-    create(args, around, async |client, request| client.create_customer_session(&request).await)
+    create(args, invocation, async |client, request| client.create_customer_session(&request).await)
 }
 
 /// Runs `paycore merchant-key`.
-pub fn run_merchant_key(args: &MerchantKeyArgs, around: &Invocation) -> Result<(), Failure> {
+pub fn run_merchant_key(args: &MerchantKeyArgs, invocation: &Invocation) -> Result<(), Failure> {
     let MerchantKeyCommand::Create(args) = &args.command;
-    create(args, around, async |client, request| {
+    create(args, invocation, async |client, request| {
         let v1::CreateCustomerSessionRequest { idempotency_key, account, ttl, label } = request;
         let request = v1::CreateMerchantKeyRequest { idempotency_key, account, ttl, label };
         client.create_merchant_key(&request).await
@@ -139,8 +109,8 @@ pub fn run_merchant_key(args: &MerchantKeyArgs, around: &Invocation) -> Result<(
 }
 
 /// Runs `paycore credential`.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::List { account, .. } => {
             let account = context.account(account)?;
@@ -164,13 +134,13 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
 /// Prints the secret alone, so that `KEY=$(paycore … create …)` works. Both kinds of request have the same fields.
 fn create(
     args: &Create,
-    around: &Invocation,
+    invocation: &Invocation,
     send: impl AsyncFnOnce(
         Client,
         v1::CreateCustomerSessionRequest,
     ) -> Result<IssuedCredential, client::Error>,
 ) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+    let context = CliContext::new(invocation)?;
     let key = args.key.idempotency_key.clone().unwrap_or_else(client::new_key);
     let ttl = args.ttl.map(TryInto::try_into).transpose();
     let request = v1::CreateCustomerSessionRequest {

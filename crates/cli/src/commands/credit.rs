@@ -17,7 +17,6 @@ mod view;
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 use super::context::CliContext;
 
@@ -42,31 +41,17 @@ enum Command {
     Lending(Box<lending::Command>),
 }
 
-impl Args {
-    /// The flags that say how to connect to the cluster, if the command needs one.
-    pub fn reach(&self) -> Option<&Connection> {
-        match &self.command {
-            Command::Change(command) => Some(&command.flags().0.line.reach),
-            Command::Read(command) => Some(command.reach()),
-            Command::Application(command) => Some(command.reach()),
-            Command::Refund(args) => Some(&args.reach),
-            Command::Quote(_) => None,
-            Command::Lending(command) => Some(command.reach()),
-        }
-    }
-}
-
 /// Runs the command.
 ///
 /// # Errors
 /// When a flag is invalid, or the call fails.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
-        Command::Change(command) => send::run(command, &CliContext::new(around)?),
-        Command::Read(command) => command.run(&CliContext::new(around)?),
-        Command::Application(command) => command.run(&CliContext::new(around)?),
-        Command::Refund(args) => refund::run(args, &CliContext::new(around)?),
-        Command::Quote(args) => quote::run(args, around),
-        Command::Lending(command) => command.run(&CliContext::new(around)?),
+        Command::Change(command) => send::run(command, &CliContext::new(invocation)?),
+        Command::Read(command) => command.run(&CliContext::new(invocation)?),
+        Command::Application(command) => command.run(&CliContext::new(invocation)?),
+        Command::Refund(args) => refund::run(args, &CliContext::new(invocation)?),
+        Command::Quote(args) => quote::run(args, invocation),
+        Command::Lending(command) => command.run(&CliContext::new(invocation)?),
     }
 }

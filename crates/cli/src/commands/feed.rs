@@ -16,7 +16,6 @@ use super::api_view::{View, field, id, money};
 use super::context::{CliContext, interrupted};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 /// Follow all events of a tenant, or send them to NATS or a webhook
 #[derive(Debug, clap::Args)]
@@ -44,8 +43,6 @@ struct Watch {
     /// Exit after this many events
     #[arg(long, value_name = "N")]
     count: Option<u64>,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -68,20 +65,9 @@ impl Selection {
     }
 }
 
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Watch(args) => &args.reach,
-            Command::Nats(args) => &args.reach,
-            Command::Webhook(args) => args.reach(),
-        }
-    }
-}
-
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Watch(args) => until_interrupted(watch(args, &context)),
         Command::Nats(args) => until_interrupted(nats::run(args, &context)),

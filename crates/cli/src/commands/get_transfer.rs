@@ -2,7 +2,6 @@
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 use app::output::{Paint, Show, time};
 use client::{AccountId, Transfer, TransferId, TransferLeg};
 use serde::Serialize;
@@ -20,14 +19,11 @@ pub struct Args {
     /// Transfer id
     #[arg(value_name = "TRANSFER", value_parser = read_transfer)]
     transfer: TransferId,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     app::block_on(async {
         let transfer = context.connect().await?.get_transfer(args.transfer).await?;
         context.screen().show(&TransferView::new(&transfer, &context))

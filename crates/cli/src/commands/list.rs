@@ -7,7 +7,6 @@ mod transfers;
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 use super::context::CliContext;
 
@@ -31,28 +30,12 @@ enum List {
     Events(objects::Events),
 }
 
-impl Args {
-    /// How to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.list {
-            List::Accounts(args) => &args.reach,
-            List::Transfers(args) => &args.reach,
-            List::Transactions(args) => &args.reach,
-            List::Holds(args) => &args.reach,
-            List::Charges(args) => &args.reach,
-            List::Refunds(args) => &args.reach,
-            List::Envelopes(args) => &args.reach,
-            List::Events(args) => &args.reach,
-        }
-    }
-}
-
 /// Prints one page of a list.
 ///
 /// # Errors
 /// When a filter is invalid, or the call fails.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.list {
         List::Accounts(args) => args.run(&context),
         List::Transfers(args) => args.run(&context),

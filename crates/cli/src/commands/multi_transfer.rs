@@ -13,7 +13,7 @@ use super::period::ValueDateArg;
 use super::views::{Done, Line, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use spreadsheet::Options;
 
 /// Make several transfers in one request, with atomic debits
@@ -47,9 +47,6 @@ pub struct Args {
     key: KeyArg,
     #[command(flatten)]
     format: Options,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// A leg as it is written.
@@ -61,8 +58,8 @@ struct Written {
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let currency = read_currency(&args.currency)?;
     let leg = |flag: &String| {
         let Written { debit, credit, amount } = from_flag(flag)?;

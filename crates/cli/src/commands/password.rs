@@ -7,7 +7,7 @@ use super::context::CliContext;
 use super::views::Done;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Set and check payment passwords
 ///
@@ -40,8 +40,6 @@ struct Set {
     change: bool,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 #[derive(Debug, clap::Args)]
@@ -51,15 +49,13 @@ struct One {
     account: String,
     #[command(flatten)]
     key: KeyArg,
-    #[command(flatten)]
-    reach: Connection,
 }
 
 // The flag by which a command carries the customer's consent.
 #[derive(Debug, clap::Args)]
 pub(super) struct Password {
     /// Read the customer's payment password from standard input
-    #[arg(long = "password", help_heading = None)]
+    #[arg(long = "password")]
     is_given: bool,
 }
 
@@ -70,19 +66,9 @@ impl Password {
     }
 }
 
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Set(args) => &args.reach,
-            Command::Check(args) => &args.reach,
-        }
-    }
-}
-
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Set(args) => {
             let account = context.account(&args.account)?;

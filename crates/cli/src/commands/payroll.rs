@@ -25,7 +25,6 @@ use super::payment_file::{Expected, FileRow, PaymentFile};
 use super::views::{Amount, units};
 use app::Invocation;
 use app::exit::{self, Failure};
-use app::options::Connection;
 use app::output::Screen;
 use spreadsheet::{HiddenRows, Options, plain, shown};
 
@@ -59,14 +58,11 @@ pub struct Args {
     dry_run: bool,
     #[command(flatten)]
     format: Options,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let total = read_money(&args.total, &args.currency)?;
     let file = read(args, total, context.screen())?;
     let payer = context.account(&args.payer)?;

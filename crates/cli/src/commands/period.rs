@@ -2,7 +2,7 @@
 
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 use app::output::{Paint, Show};
 use client::{Client, Request, ValueDate};
 use serde::Serialize;
@@ -19,14 +19,11 @@ pub struct Args {
     close_through: Option<ValueDate>,
     #[command(flatten)]
     key: KeyArg,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     app::block_on(async {
         if let Some(date) = args.close_through {
             let send = async |client: &Client, key: &str| client.close_period(date, key).await;

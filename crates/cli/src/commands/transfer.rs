@@ -8,7 +8,7 @@ use super::period::ValueDateArg;
 use super::views::{Done, Line, units};
 use app::Invocation;
 use app::exit::Failure;
-use app::options::{Connection, KeyArg};
+use app::options::KeyArg;
 
 /// Move money from one account to another
 #[derive(Debug, clap::Args)]
@@ -32,14 +32,11 @@ pub struct Args {
     date: ValueDateArg,
     #[command(flatten)]
     key: KeyArg,
-    /// How to connect to the cluster.
-    #[command(flatten)]
-    pub reach: Connection,
 }
 
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     let (debit, credit) = (context.account(&args.debit)?, context.account(&args.credit)?);
     let Money { amount, currency } = read_money(&args.amount, &args.currency)?;
     app::block_on(async {

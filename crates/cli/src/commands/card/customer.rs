@@ -6,7 +6,6 @@ use super::{Identify, Level, Limit, List};
 use crate::commands::context::CliContext;
 use app::Invocation;
 use app::exit::Failure;
-use app::options::Connection;
 
 /// Manage a customer's identity class, level and limits
 #[derive(Debug, clap::Args)]
@@ -30,21 +29,9 @@ enum Command {
     Limit(Limit),
 }
 
-impl Args {
-    /// The flags that say how to connect to the cluster.
-    pub const fn reach(&self) -> &Connection {
-        match &self.command {
-            Command::Show(args) => &args.reach,
-            Command::Identity(args) => &args.reach,
-            Command::Level(args) => &args.reach,
-            Command::Limit(args) => &args.reach,
-        }
-    }
-}
-
 /// Runs the command.
-pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
+pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
     match &args.command {
         Command::Show(args) => super::list(args, &context),
         Command::Identity(args) => super::set_identity(args, &context),

@@ -10,7 +10,6 @@ use super::super::context::CliContext;
 use app::Invocation;
 use app::config::Topology;
 use app::exit::{Failure, Verdict};
-use app::options::Connection;
 use app::output::{Paint, Show, money};
 use bank::{Reconciled, Reconciler};
 
@@ -36,13 +35,11 @@ pub(super) struct Args {
     /// Topology file with the bank's address
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
-    #[command(flatten)]
-    pub(super) reach: Connection,
 }
 
-pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
-    let context = CliContext::new(around)?;
-    let topology = args.topology.as_ref().unwrap_or(&around.settings.cluster.topology);
+pub(super) fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
+    let context = CliContext::new(invocation)?;
+    let topology = args.topology.as_ref().unwrap_or(&invocation.settings.cluster.topology);
     let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
     let bank = topology.banks.iter().find(|bank| bank.name == args.bank);
     let bank = bank.ok_or_else(|| {
