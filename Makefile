@@ -1,5 +1,5 @@
 # `cargo test --workspace` is the everyday test. These targets are what it leaves out; docs/testing.md describes them.
-.PHONY: fix lint format clippy lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
+.PHONY: fix lint format clippy shipped lint-scripts ignored failpoints simulator seeds sim loom planted jepsen-short chaos console sdks \
 	full doc release dist packages matrix-short next-level released upgrade membership instructions deny jepsen bench
 
 # Builds pass `--workspace`, so they share their dependencies with `cargo test --workspace`.
@@ -28,8 +28,10 @@ format:
 	cargo fmt --all --check
 
 # Clippy runs twice: on the tests and the simulator, and on the binary as it ships, without failpoints.
-clippy:
+clippy: shipped
 	cargo clippy --workspace --all-targets --features sim/run -- -D warnings
+
+shipped:
 	cargo clippy -- -D warnings
 
 lint-scripts:

@@ -10,6 +10,7 @@ mod encoding;
 
 use bincode::{Decode, Encode};
 
+use crate::accounts::payment_meter::MeterReading;
 use crate::model::account_kind::{AccountKind, Side};
 use crate::model::amount::{Amount, Currency};
 use crate::model::extended::extended;
@@ -145,7 +146,7 @@ pub struct Account {
     /// Whether every debit needs the approval of the [`crate::Guard`].
     pub protected: bool,
     /// Its payment meter, if a product has started one.
-    pub payments: Option<crate::MeterReading>,
+    pub payments: Option<MeterReading>,
 }
 
 impl Account {

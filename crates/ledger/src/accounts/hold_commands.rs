@@ -148,7 +148,7 @@ impl Ledger {
     /// How long a hold may last at the most, by the level in the state.
     fn hold_ms_max(&self) -> u64 {
         #[cfg(next_level)]
-        if self.has(crate::Feature::NextRelease) {
+        if self.has(crate::feature::Feature::NextRelease) {
             return super::extend::HOLD_MS_AT_ONCE_MAX;
         }
         HOLD_MS_MAX

@@ -4,7 +4,9 @@ use crate::cross_shard::channels::Channel;
 use crate::ledger::Ledger;
 use crate::model::peer_set::PeerSet;
 use crate::protocol::message::{Message, Numbered};
-use crate::{AccountId, Command, Key, Request, TenantId};
+use crate::model::id::{AccountId, TenantId};
+use crate::model::key::Key;
+use crate::protocol::batch::{Command, Request};
 
 impl Ledger {
     /// The messages to a peer after a number that it is not known to have applied, the oldest first.

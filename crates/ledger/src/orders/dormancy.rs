@@ -20,6 +20,9 @@ use bincode::{Decode, Encode};
 
 use self::deadlines::Deadline;
 pub(crate) use self::deadlines::Deadlines;
+use crate::model::id::TenantId;
+use crate::orders::product::Product;
+use crate::model::account_kind::AccountKind;
 use crate::codec;
 use crate::feature::Feature;
 use crate::history::cold::{ColdName, Corrupt};
@@ -58,7 +61,7 @@ impl OrderId {
     /// A few other charges have such an id by chance, which costs them one read.
     fn may_be_younger_than_watcher(self) -> bool {
         let maker = Self::of_kind(SubKind::ServiceOrder.into(), self.to_u128(), self.slot());
-        self == Self::new(crate::AccountKind::Charge, maker.to_u128(), self.slot())
+        self == Self::new(AccountKind::Charge, maker.to_u128(), self.slot())
     }
 }
 
@@ -183,8 +186,8 @@ impl Ledger {
 
     fn name_reached(
         &self,
-        product: &dyn crate::Product,
-        tenant: crate::TenantId,
+        product: &dyn Product,
+        tenant: TenantId,
         input: Input<'_>,
         name: &mut impl FnMut(AccountId),
     ) {

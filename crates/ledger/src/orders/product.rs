@@ -4,6 +4,8 @@
 
 use std::fmt::Debug;
 
+use crate::accounts::account::Account;
+use crate::model::transaction_state::TransactionState;
 use crate::accounts::hold::{Hold, HoldChange};
 use crate::accounts::protection::Guard;
 use crate::directory::{Directory, LEVEL_FIRST};
@@ -211,7 +213,7 @@ pub trait EventRules {
     fn transaction(
         &self,
         _id: TransferId,
-        _state: crate::TransactionState,
+        _state: TransactionState,
         _payer: AccountId,
     ) -> Option<Report> {
         None
@@ -394,7 +396,7 @@ impl<'a> Present<'a> {
 
     /// An account of this shard, of any tenant.
     #[must_use]
-    pub fn account(self, id: AccountId) -> Option<&'a crate::Account> {
+    pub fn account(self, id: AccountId) -> Option<&'a Account> {
         self.ledger.accounts.get(&id).map(|stored| &stored.account)
     }
 

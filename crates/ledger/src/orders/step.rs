@@ -3,6 +3,7 @@
 //! The ledger runs a step whole or not at all. [`Step::is_valid`] holds every rule about which effects
 //! may occur when, and is checked before anything is written, so a faulty step cannot stop a replica.
 
+use crate::accounts::closing::Closing;
 use crate::history::children::CHILD_BYTES_MAX;
 use crate::model::amount::Amount;
 use crate::model::event::REPORT_BYTES_MAX;
@@ -54,7 +55,7 @@ pub enum Effect {
     /// Counts a payment with credit on the borrower's meter, if there is one. Below feature level 3 it is dropped.
     CountPayment(AccountId),
     /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's money has moved.
-    Closing(AccountId, crate::Closing),
+    Closing(AccountId, Closing),
     /// Moves money into and out of the order.
     Post(Movement),
     /// Makes an ordinary transfer. Its outcome comes back as [`Trigger::Spent`].

@@ -160,7 +160,7 @@ impl Name {
                 (Self::OverdraftCap(..), Record::Number(cap)) => *cap <= AMOUNT_MAX,
                 (Self::MerchantFee(..), Record::Number(ppm)) => *ppm <= PPM_MAX,
                 (Self::Node(_), Record::Node(node)) => {
-                    (1..=ADDRESS_BYTES_MAX).contains(&node.address.len()) && node.level_max > 0
+                    (1..=ADDRESS_BYTES_MAX).contains(&node.address.len()) && node.level_max != 0
                 }
                 (Self::Shard(_), Record::Placement(placement)) => placement.is_sound(),
                 (Self::Tenant(_), Record::Tenant(tenant)) => tenant.is_sound(),

@@ -16,6 +16,7 @@ mod encoding;
 mod images;
 mod initial_tables;
 mod journal;
+mod layers;
 mod levels;
 mod limits;
 mod messages;

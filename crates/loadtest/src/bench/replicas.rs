@@ -14,7 +14,7 @@ use super::status;
 use crate::verify::Check;
 
 /// How long replicas are given to stand at the same entry, and how often they are asked.
-const LEVEL_MAX: Duration = Duration::from_secs(3);
+const CATCH_UP_MAX: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// The replicas of a shard in a cluster that the bench starts, if it has that many nodes.
@@ -30,8 +30,8 @@ pub(super) async fn caught_up(cluster: &Cluster) {
         }
         if let Some((_, leader)) = said.iter().find(|(_, status)| status.leads) {
             let goal = *goal.get_or_insert(leader.committed_index);
-            let level = said.iter().filter(|(_, status)| status.applied_index >= goal).count();
-            if level >= cluster.addresses().len().min(REPLICAS) {
+            let caught_up = said.iter().filter(|(_, status)| status.applied_index >= goal).count();
+            if caught_up >= cluster.addresses().len().min(REPLICAS) {
                 return;
             }
         }
@@ -49,7 +49,7 @@ pub(super) async fn check(cluster: &Cluster, shards: u16) -> Check {
         }
         let (check, places) = compare(&said);
         // A replica may answer between two steps of an entry, with a digest that is ahead of its index. A real difference lasts.
-        if (check.violations == 0 && places == shards.len()) || began.elapsed() > LEVEL_MAX {
+        if (check.violations == 0 && places == shards.len()) || began.elapsed() > CATCH_UP_MAX {
             return check;
         }
         tokio::time::sleep(LOOK_EVERY).await;

@@ -420,6 +420,11 @@ impl Stage<'_> {
             "{workload} · {pace} · {api}, {} connections × {} in flight × {} a frame · {} accounts · seed {}",
             plan.connections, plan.inflight, plan.batch, plan.accounts, plan.seed
         ));
+        if cfg!(debug_assertions) {
+            self.screen.say(format_args!(
+                "warning: this binary is not optimised; for real figures, use `cargo build --release`"
+            ));
+        }
     }
 }
 

@@ -114,3 +114,25 @@ fn what_must_be_absent_is() {
         }
     }
 }
+
+/// Each library that the binary needs, with its features, when cargo builds a selection.
+fn libraries(selection: &[&str]) -> BTreeSet<String> {
+    let mut tree = std::process::Command::new(env!("CARGO"));
+    tree.args(["tree", "--offline", "--prefix", "none", "--format", "{p} {f}"]).args(selection);
+    let output = tree.output().expect("cargo tree runs where cargo test does");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let text = String::from_utf8_lossy(&output.stdout);
+    let lines = text.lines().filter(|line| !line.starts_with("paycore"));
+    lines.map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
+/// A library with other features is compiled again, and so is everything that depends on it.
+#[test]
+fn the_tests_reuse_the_libraries_of_a_plain_build() {
+    let plain = libraries(&["--edges", "normal"]);
+    let tested = libraries(&["--workspace", "--edges", "normal,dev"]);
+    // Only our own crates depend on prost-reflect, and failpoints rebuild those anyway.
+    let rebuilt: Vec<_> =
+        plain.difference(&tested).filter(|it| !it.starts_with("prost-reflect ")).collect();
+    assert!(plain.len() > 100 && rebuilt.is_empty(), "add the tests' features in Cargo.toml: {rebuilt:#?}");
+}

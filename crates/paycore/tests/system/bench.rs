@@ -69,6 +69,9 @@ fn a_leader_and_a_gateway_killed_under_load_lose_nothing() {
     let stages: Vec<&str> = stages.iter().map(|stage| stage["name"].as_str().unwrap()).collect();
     assert_eq!(stages.join(" "), "gateway leader queue propose commit fsync apply reply");
 
+    let transcript = std::fs::read_to_string(out.join("console.log")).unwrap();
+    assert_eq!(transcript.contains("not optimised"), cfg!(debug_assertions), "{transcript}");
+
     let again = run(home.path(), &["verify", dir]);
     assert_eq!(again.status.code(), Some(0), "{}", errors(&again));
     let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
@@ -105,6 +108,9 @@ fn a_rush_for_envelopes_outlives_its_leader() {
     let page = std::fs::read_to_string(out.join("report.html")).unwrap();
     assert!(page.contains("\"share_sizes_expected\":[") && page.contains("\"applied\":[{"));
     assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
+
+    let transcript = std::fs::read_to_string(out.join("console.log")).unwrap();
+    assert_eq!(transcript.contains("not optimised"), cfg!(debug_assertions), "{transcript}");
 
     let again = run(home.path(), &["verify", dir]);
     assert_eq!(again.status.code(), Some(0), "{}", errors(&again));

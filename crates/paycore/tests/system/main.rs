@@ -24,6 +24,7 @@ mod directory;
 mod disks;
 mod envelopes;
 mod failpoints;
+mod features;
 mod feed;
 mod file_permissions;
 mod files;

@@ -9,7 +9,7 @@ use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
 use super::Account;
-use crate::MeterReading;
+use crate::accounts::payment_meter::MeterReading;
 
 const CLOSED: u8 = 0b01;
 const PROTECTED: u8 = 0b10;

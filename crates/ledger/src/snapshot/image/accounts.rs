@@ -17,6 +17,7 @@
 //! first format, which is still read.
 
 use super::read_page;
+use crate::accounts::payment_meter::MeterReading;
 use crate::accounts::account::{Account, Freezes};
 use crate::codec;
 use crate::history::cold::Corrupt;
@@ -115,7 +116,7 @@ fn take_account(bytes: &mut &[u8], before: &Before) -> Option<Account> {
     let later = i64::try_from(signed(take(bytes)?)).ok()?;
     let (held, holds) = if head & HAS_HOLDS == 0 { (0, 0) } else { (take(bytes)?, take(bytes)?) };
     let payments =
-        if head & HAS_METER == 0 { None } else { Some(crate::MeterReading::new(take(bytes)?)) };
+        if head & HAS_METER == 0 { None } else { Some(MeterReading::new(take(bytes)?)) };
     let (tenant, currency, kind, freezes, flags) = if head & HAS_TRAITS == 0 {
         before.traits?
     } else {
@@ -219,7 +220,7 @@ mod tests {
                     4 => Account { closed: true, ..plain },
                     5 => Account {
                         protected: true,
-                        payments: Some(crate::MeterReading::new(300)),
+                        payments: Some(MeterReading::new(300)),
                         ..plain
                     },
                     _ => plain,

@@ -1,0 +1,95 @@
+//! Rules name features, codecs keep layouts, and the upgrade page describes every feature.
+
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use ledger::Feature;
+
+/// The files that may compare levels: at most one in a crate.
+const COMPARING: [&str; 2] = ["ledger/src/feature.rs", "cli/src/commands/cluster/level.rs"];
+
+/// The heading of the upgrade page under which a level's features are described.
+const HEADINGS: [(u32, &str); 3] = [(2, "At level 1"), (3, "Below level 3"), (4, "Below level 4")];
+
+fn crates() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
+}
+
+/// Each line of code in the crates, with its file. Tests and comments are left out.
+fn code(directory: &Path) -> Vec<(String, String)> {
+    let mut lines = Vec::new();
+    for entry in std::fs::read_dir(directory).unwrap() {
+        let path = entry.unwrap().path();
+        let name = path.strip_prefix(crates()).unwrap().to_str().unwrap();
+        if path.file_stem().is_some_and(|stem| stem == "tests") {
+            continue;
+        }
+        if path.is_dir() {
+            lines.extend(code(&path));
+        } else if name.ends_with(".rs") {
+            let text = std::fs::read_to_string(&path).unwrap();
+            let text = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+            let code = text.lines().map(|line| line.split("//").next().unwrap());
+            lines.extend(code.map(|line| (name.to_owned(), line.trim().to_owned())));
+        }
+    }
+    lines
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty())
+}
+
+fn compares_levels(line: &str) -> bool {
+    let is_level = |operand: &str| {
+        words(operand).any(|it| matches!(it, "level" | "level_max") || it.starts_with("LEVEL_"))
+    };
+    let tokens: Vec<_> = line.split(' ').collect();
+    let is_ordered = tokens.windows(3).any(|three| {
+        matches!(three, [left, "<" | "<=" | ">" | ">=", right] if is_level(left) || is_level(right))
+    });
+    is_ordered || words(line).any(|word| matches!(word, "LEVEL_2" | "LEVEL_3"))
+}
+
+#[test]
+fn rules_do_not_compare_levels() {
+    let mut lines = code(&crates());
+    lines.retain(|(_, line)| compares_levels(line) && !line.starts_with("pub use"));
+    let (allowed, others): (Vec<_>, Vec<_>) =
+        lines.into_iter().partition(|(file, _)| COMPARING.contains(&file.as_str()));
+    assert!(others.is_empty(), "ask for a `Feature` instead: {others:#?}");
+    assert!(!allowed.is_empty());
+}
+
+#[test]
+fn only_codecs_know_layouts() {
+    let mut lines = code(&crates());
+    let is_layout = |word| matches!(word, "Appended" | "Version2" | "Level2" | "Level3");
+    lines.retain(|(_, line)| words(line).any(is_layout));
+    let (codecs, others): (Vec<_>, Vec<_>) =
+        lines.into_iter().partition(|(file, _)| file.ends_with("/stored.rs"));
+    assert!(others.is_empty(), "move these to a stored.rs: {others:#?}");
+    assert!(!codecs.is_empty());
+}
+
+#[test]
+fn the_upgrade_page_describes_each_feature_under_its_level() {
+    let page = std::fs::read_to_string(crates().join("../docs/upgrades.md")).unwrap();
+    let is_name = |word: &&str| {
+        word.starts_with(char::is_uppercase)
+            && word.contains(char::is_lowercase)
+            && word.chars().all(char::is_alphabetic)
+    };
+    for (level, heading) in HEADINGS {
+        let section = page.split("\n## ").find(|it| it.starts_with(heading)).unwrap_or_default();
+        let quoted = section.split('`').skip(1).step_by(2);
+        let described: BTreeSet<_> = quoted.filter(is_name).map(str::to_owned).collect();
+        let features = Feature::ALL.iter().filter(|feature| feature.level() == level);
+        let features: BTreeSet<_> = features.map(|feature| format!("{feature:?}")).collect();
+        let differences: Vec<_> = described.symmetric_difference(&features).collect();
+        assert!(differences.is_empty(), "under \"{heading}\": {differences:?}");
+    }
+    assert!(Feature::ALL.is_sorted_by_key(|feature| feature.level()));
+}
