@@ -142,20 +142,42 @@ features! {
 
         // Products.
 
+        /// A mark in the credit record cannot be amended, and an upheld appeal withdraws none.
+        AmendedMarks,
+        /// A line's autopay tries once for each bill.
+        AutopayRetries,
+        /// A bill shows only principal, interest and fees as its parts.
+        BillParts,
+        /// Refunds, overpaying cards and fee-free draws to a card can turn credit into cash.
+        CashControls,
         /// A charge does not list its transfers.
         ChargeTransfers,
-        /// There are no credit applications or amended marks.
+        /// There are no credit applications.
         CreditApplications,
+        /// An authorization names no credit line or plan, and can be used for credit all the same.
+        CreditAuthorizations,
         /// A line has no disputes, corrections, restructurings or purchase refunds.
         CreditServicing,
+        /// A plan's rate and cap count each period as a month, and a daily plan accrues like a draw.
+        DatedPlans,
+        /// A bounced repayment's debt returns to the open cycle, and paid bills stay paid.
+        ExactBounces,
+        /// What is payable omits older bills and the accrued penalty, and an overdue event has no amount.
+        FullArrears,
         /// There are no lender's keys, reports or loan imports.
         Lending,
+        /// The shipped credit products have no plans of 9 or 24 periods.
+        MorePlanPeriods,
         /// Arrears and sanctions stay with their line or score, and credit can pay its own owner.
         OnePerson,
         /// An authorization has no daily maximum or lifetime, and a completed order is final.
         ServiceOrderControls,
         /// There are no sessions, merchant keys, display names or quotes of card fees.
         Sessions,
+        /// A bill within the tolerance is always paid, and a bill of penalties can become overdue.
+        SmallBills,
+        /// Spending limits can stop the repayment of a line or of a service order's debt.
+        UnlimitedRepayments,
         /// An endpoint has one lane, and new events wait behind at most 128 retries.
         WebhookBacklog,
     }

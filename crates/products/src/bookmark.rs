@@ -2,8 +2,7 @@
 //!
 //! A bookmark is an order that ends in the entry that creates it, so it goes to disk like any other history.
 
-use ledger::directory::LEVEL_2;
-use ledger::{Input, Order, Present, Product, Rejection, Step, Trigger};
+use ledger::{Feature, Input, Order, Present, Product, Rejection, Step, Trigger};
 
 /// Maximum bytes of a bookmark. With its command it fits one log record.
 pub const CONTENT_BYTES_MAX: usize = 3_072;
@@ -37,6 +36,6 @@ impl Product for Bookmarks {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+        Feature::Bookmarks.level()
     }
 }

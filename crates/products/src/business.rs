@@ -9,8 +9,8 @@ use crate::event::EventKind;
 use crate::service_order::ServiceOrders;
 use crate::service_order::authorization::Authorizations;
 use crate::{
-    bookmark, credit, customer, endpoint, envelope, level, merchant, offer, repayment, risk, score,
-    service,
+    bookmark, credit, customer, endpoint, envelope, feature, merchant, offer, repayment, risk,
+    score, service,
 };
 
 /// Every product, by the kind of its orders.
@@ -53,7 +53,7 @@ impl Products for Business {
 
 impl EventRules for Business {
     fn event_level(&self, event: &[u8]) -> u32 {
-        level::of_event(event)
+        feature::of_event(event)
     }
 
     fn done(&self, command: &Command, posted: Posted, order: Option<&Order>) -> Vec<Report> {

@@ -7,7 +7,6 @@ use ledger::{
     codec,
 };
 
-use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::credit::order::CreditEvent;
 use crate::customer::CardId;
@@ -17,7 +16,6 @@ use crate::repayment::{Kind, State};
 use crate::risk::Judged;
 use crate::service::ServiceEvent;
 use crate::service_order::ServiceOrderEvent;
-use crate::versioned::Versioned;
 
 /// The kind of an event of an order, with its data. Encoded: variants are only ever added at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -312,6 +310,15 @@ pub enum EventKind {
     },
 }
 
+/// An event with what a charge or a service order adds to its kind.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WholeEvent {
+    pub kind: EventKind,
+    /// The merchant's number for the order, or empty.
+    pub number: String,
+    pub details: Option<EventDetails>,
+}
+
 impl EventKind {
     /// As an event carries it.
     pub(crate) fn encode(self) -> Vec<u8> {
@@ -333,20 +340,18 @@ impl EventKind {
     /// Reads what a report says; `None` when a newer release has written it.
     #[must_use]
     pub fn read(what: &[u8]) -> Option<Self> {
-        Self::read_whole(what).map(|(event_kind, ..)| event_kind)
+        Self::read_whole(what).map(|event| event.kind)
     }
 
     /// The same with a charge's order number, which may be empty, and its details.
     #[must_use]
-    pub fn read_whole(what: &[u8]) -> Option<(Self, String, Versioned<EventDetails>)> {
-        let (event_kind, Appended((number, details))) = codec::get_hot(what).ok()?;
-        Some((event_kind, number, details))
+    pub fn read_whole(what: &[u8]) -> Option<WholeEvent> {
+        codec::get_hot(what).ok()
     }
 
     /// The transfer of the refund that an event reports, if it reports one.
     #[must_use]
     pub fn refund_transfer(what: &[u8]) -> Option<TransferId> {
-        let (.., details) = Self::read_whole(what)?;
-        details.get()?.refund
+        Self::read_whole(what)?.details?.refund
     }
 }

@@ -11,7 +11,6 @@
     reason = "a new variant must be decided wherever money is"
 )]
 
-mod appended;
 pub mod bank;
 pub mod bookmark;
 mod business;
@@ -24,7 +23,7 @@ pub mod endpoint;
 pub mod envelope;
 mod event;
 mod external;
-mod level;
+mod feature;
 pub mod lists;
 pub mod merchant;
 pub mod offer;
@@ -37,17 +36,15 @@ mod risk;
 pub mod score;
 pub mod service;
 pub mod service_order;
+mod stored;
 pub mod tables;
 mod used;
-mod versioned;
 
-pub use appended::Appended;
 pub use business::{Business, recipients};
 pub use calendar::{BusinessDate, Month};
-pub use event::EventKind;
+pub use event::{EventKind, WholeEvent};
 pub use external::ExternalResult;
 pub use rate::{Fee, PPM, Rate, RateError};
 pub use refused::Refused;
 pub use risk::Judged;
 pub use used::Used;
-pub use versioned::Versioned;

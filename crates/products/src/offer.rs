@@ -19,7 +19,7 @@ use ledger::{
 };
 
 use crate::event::EventKind;
-use crate::level;
+use crate::feature;
 
 /// How long an offer waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
@@ -137,9 +137,7 @@ impl Product for Offers {
         let now = present.now;
         match trigger {
             #[cfg(next_level)]
-            Trigger::Paid { payer, amount, .. }
-                if present.level() >= ledger::directory::LEVEL_NEXT =>
-            {
+            Trigger::Paid { payer, amount, .. } if present.has(ledger::Feature::NextRelease) => {
                 pay(Body::of(order), (payer, amount), now).map(|step| reminder::schedule(step, now))
             }
             #[cfg(next_level)]
@@ -160,7 +158,7 @@ impl Product for Offers {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        level::of_input::<Terms, Action>(input)
+        feature::of_input::<Terms, Action>(input)
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {

@@ -44,7 +44,9 @@ use crate::repayment::{ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAW
 
 pub use applied::{applied, is_built_in};
 pub use authorizations::{AUTHORIZATIONS, Authorizations};
-pub use credit::{CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER, at_level, needs_level_3};
+pub use credit::{
+    CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER, at_level, has_application_policy,
+};
 pub use score::{SCORE, ScoreTable, Uplift};
 
 /// The name of the table of [`Cards`].

@@ -312,7 +312,7 @@ impl Directory for DirectoryApi {
             )));
         }
         if let Some(table) = &call.get_ref().table
-            && products::tables::needs_level_3(&table.name, content)
+            && products::tables::has_application_policy(&table.name, content)
         {
             let deadline = self.api.caller(&grant, &call).deadline;
             self.api.reads.require_level(ledger::directory::LEVEL_3, deadline).await?;

@@ -10,8 +10,9 @@ use wire::spreadsheet::{annotation_cells, free_text_cell, text_cell};
 /// The set of columns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Layout {
-    Level1,
-    Level2,
+    Basic,
+    /// With memos, metadata and the details of refunds.
+    Detailed,
 }
 
 impl Layout {
@@ -62,10 +63,10 @@ impl Layout {
         )
     }
 
-    fn line(self, level_1: &str, level_2: &str) -> String {
+    fn line(self, basic: &str, details: &str) -> String {
         match self {
-            Self::Level1 => format!("{level_1}\n"),
-            Self::Level2 => format!("{level_1},{level_2}\n"),
+            Self::Basic => format!("{basic}\n"),
+            Self::Detailed => format!("{basic},{details}\n"),
         }
     }
 }

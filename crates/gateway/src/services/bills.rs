@@ -167,7 +167,7 @@ impl Api {
         let id = account_id("account", &name).map_err(refused)?;
         let raised = self.reads.level_2_since((grant.tenant, id), deadline).await?;
         let layout =
-            if raised.is_some_and(|at| at < until) { Layout::Level2 } else { Layout::Level1 };
+            if raised.is_some_and(|at| at < until) { Layout::Detailed } else { Layout::Basic };
         let (rows, columns) = match asked.kind() {
             v1::BillKind::Unspecified => {
                 let kinds = invalid::choice(asked.kind, "trade or funds");

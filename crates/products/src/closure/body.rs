@@ -4,7 +4,7 @@ use bincode::{Decode, Encode};
 use ledger::{Account, AccountId, Blockers, Order, OrderId, Step, Time, codec};
 
 use super::action::encode;
-use crate::versioned::Version2;
+use crate::stored::Version2;
 
 /// Days from a notice to the forced close.
 pub const NOTICE_DAYS: u16 = 30;

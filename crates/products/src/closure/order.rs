@@ -1,9 +1,8 @@
 //! A closure as an order of the ledger.
 
-use ledger::directory::LEVEL_2;
 use ledger::{
-    Account, AccountId, AuditAction, Currency, Effect, Input, Order, OrderId, Present, Privileged,
-    Product, Rejection, Step, SubKind, Trigger, codec,
+    Account, AccountId, AuditAction, Currency, Effect, Feature, Input, Order, OrderId, Present,
+    Privileged, Product, Rejection, Step, SubKind, Trigger, codec,
 };
 
 use super::action::{Action, Terms, Wallet};
@@ -53,7 +52,7 @@ impl Product for Closures {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+        Feature::Closures.level()
     }
 
     fn closes(&self, input: &[u8]) -> Option<AccountId> {

@@ -1,9 +1,8 @@
 //! The money of a closure: the sweep that closes a wallet, and later claims.
 
-use ledger::directory::LEVEL_3;
 use ledger::{
-    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Closing, Draw, Effect, Making,
-    Movement, Posted, Rejection, Step,
+    AccountId, AccountKind, Amount, Authority, Blocker, Blockers, Closing, Draw, Effect, Feature,
+    Making, Movement, Posted, Rejection, Step,
 };
 
 use super::action::{Action, CardPayout, ClosureEvent, encode};
@@ -36,7 +35,8 @@ impl Closure<'_> {
 
     /// A protected wallet consents to being closed. Below level 3, a payout's authorization is enough.
     fn confirm(&self, to_card: Option<CardPayout>) -> Result<Option<Effect>, Rejection> {
-        if !self.wallet.protected || (to_card.is_some() && self.present.level() < LEVEL_3) {
+        if !self.wallet.protected || (to_card.is_some() && !self.present.has(Feature::BoundConsent))
+        {
             return Ok(None);
         }
         let record = self.present.open_order(record_id(self.order.tenant, self.wallet.id));

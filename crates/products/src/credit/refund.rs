@@ -5,10 +5,9 @@
 //! and ends when the purchase is too old to be refunded.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_3;
 use ledger::{
-    AccountId, Amount, Currency, Draw, Effect, Input, Movement, Order, OrderId, Payout, Present,
-    Product, Rejection, Step, SubKind, Time, TransferId, Trigger, codec,
+    AccountId, Amount, Currency, Draw, Effect, Feature, Input, Movement, Order, OrderId, Payout,
+    Present, Product, Rejection, Step, SubKind, Time, TransferId, Trigger, codec,
 };
 use sha2::{Digest, Sha256};
 
@@ -107,7 +106,7 @@ impl Product for PurchaseRefunds {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_3
+        Feature::CreditServicing.level()
     }
 
     fn may_sleep(&self, _: &Order) -> bool {

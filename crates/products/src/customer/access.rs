@@ -132,7 +132,7 @@ pub enum AccessAction {
 impl AccessAction {
     pub(super) fn run(self, mut body: Body, present: Present<'_>) -> Result<Step, Rejection> {
         let (now, account) = (present.now, body.account);
-        let access = body.access_mut();
+        let access = &mut body.access;
         access.drop_expired(now);
         match self {
             Self::Issue { id, label, ttl_ms } => {
@@ -201,12 +201,12 @@ impl Access {
 impl Body {
     /// The credentials that are valid at a time, the oldest first.
     pub fn credentials(&self, now: Time) -> impl Iterator<Item = &Credential> {
-        self.access().credentials.iter().filter(move |one| one.is_valid(now))
+        self.access.credentials.iter().filter(move |one| one.is_valid(now))
     }
 
     /// What payers see of the account.
     #[must_use]
     pub const fn profile(&self) -> &Profile {
-        &self.access().profile
+        &self.access.profile
     }
 }

@@ -60,17 +60,9 @@ pub(super) struct CardState {
 }
 
 impl Body {
-    const fn card_state(&self) -> &CardState {
-        &self.level_2().cards
-    }
-
-    const fn card_state_mut(&mut self) -> &mut CardState {
-        &mut self.level_2_mut().cards
-    }
-
     /// Drops what belongs to a card that was unbound, including the plans that it pays for.
     pub(super) fn forget_card(&mut self, card: CardId) {
-        let state = self.card_state_mut();
+        let state = &mut self.card_state;
         state.verification.take_if(|verification| verification.card.id == card);
         state.verified.retain(|verified| *verified != card);
         state.plans.retain(|plan| plan.card != card && plan.from != Some(card));

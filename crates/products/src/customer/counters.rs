@@ -8,7 +8,6 @@ use super::cards::EntryId;
 use super::cycle::Attempt;
 use super::order::Portion;
 use super::wallet::AuthorizationId;
-use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::refused::Refused;
 use crate::service_order::Ticket;
@@ -92,28 +91,29 @@ pub(super) struct Counted {
     on: BusinessDate,
     pub(super) minor: u64,
     counts: Vec<Count>,
-    pub(super) origin: Appended<Origin>,
+    pub(super) origin: Origin,
 }
 
 /// How an order came about.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Origin {
     /// The autopay that made it, if one did.
     pub(super) attempt: Option<Attempt>,
-    /// How the customer chose its amount, and what else asked for it.
-    portion: Appended<(Option<Portion>, Appended<Option<Requester>>)>,
+    /// How the customer chose its amount.
+    pub(super) portion: Option<Portion>,
+    pub(super) requester: Option<Requester>,
 }
 
 /// What asks for an order, from feature level 2 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-enum Requester {
+pub(super) enum Requester {
     Plan(EntryId),
     ServiceOrder(Ticket),
 }
 
 impl Origin {
     pub(super) const fn requested(portion: Option<Portion>) -> Self {
-        Self { attempt: None, portion: Appended((portion, Appended(None))) }
+        Self { attempt: None, portion, requester: None }
     }
 
     pub(super) fn autopay(attempt: Attempt) -> Self {
@@ -121,29 +121,19 @@ impl Origin {
     }
 
     pub(super) const fn planned(entry: EntryId) -> Self {
-        Self { attempt: None, portion: Appended((None, Appended(Some(Requester::Plan(entry))))) }
+        Self { attempt: None, portion: None, requester: Some(Requester::Plan(entry)) }
     }
 
     pub(super) const fn service_order(ticket: Ticket) -> Self {
-        Self {
-            attempt: None,
-            portion: Appended((None, Appended(Some(Requester::ServiceOrder(ticket))))),
-        }
-    }
-
-    pub(super) const fn portion(&self) -> Option<Portion> {
-        let Appended((portion, _)) = self.portion;
-        portion
+        Self { attempt: None, portion: None, requester: Some(Requester::ServiceOrder(ticket)) }
     }
 
     pub(super) const fn entry(&self) -> Option<EntryId> {
-        let Appended((_, Appended(requester))) = self.portion;
-        if let Some(Requester::Plan(entry)) = requester { Some(entry) } else { None }
+        if let Some(Requester::Plan(entry)) = self.requester { Some(entry) } else { None }
     }
 
     pub(super) const fn ticket(&self) -> Option<Ticket> {
-        let Appended((_, Appended(requester))) = self.portion;
-        if let Some(Requester::ServiceOrder(ticket)) = requester { Some(ticket) } else { None }
+        if let Some(Requester::ServiceOrder(ticket)) = self.requester { Some(ticket) } else { None }
     }
 }
 
@@ -178,7 +168,7 @@ impl Counters {
             self.0.push(Counter { count: *count, on: today, used });
         }
         let counts = limits.iter().map(|(count, _)| *count).collect();
-        Ok(Counted { on: today, minor, counts, origin: Appended::default() })
+        Ok(Counted { on: today, minor, counts, origin: Origin::default() })
     }
 
     /// Completes a debit at once.
@@ -217,7 +207,7 @@ impl Counted {
     /// Takes out the part that counts against the class.
     pub(super) fn split_off_class(&mut self) -> Self {
         let class = self.counts.extract_if(.., |count| matches!(count, Count::Ever | Count::Year));
-        Self { counts: class.collect(), origin: Appended::default(), ..*self }
+        Self { counts: class.collect(), origin: Origin::default(), ..*self }
     }
 
     /// As the order remembers it.

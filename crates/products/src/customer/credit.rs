@@ -4,8 +4,7 @@
 //! is treated as a card is: the class limits apply to it only in a protected wallet.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_3;
-use ledger::{AccountId, Amount, Effect, Limit, Order, Present, Rejection, TenantId};
+use ledger::{AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, TenantId};
 
 use super::counters::{Cap, Counted};
 use super::money::payers_card;
@@ -146,7 +145,7 @@ impl<'a> Borrower<'a> {
         };
         let exact = plain.on_credit(CreditTerms { line, plan }).unwrap_or(plain);
         // An authorization to pay the wallet itself can only mean a draw.
-        let must_name_credit = self.present.level() >= LEVEL_3
+        let must_name_credit = self.present.has(Feature::CreditAuthorizations)
             && self.present.is_protected(self.account)
             && !matches!(usage, CreditUse::Draw(None, None));
         let is_named =
@@ -171,7 +170,7 @@ impl<'a> Borrower<'a> {
                 [None, None]
             }
             CreditUse::Repayment { card: None, .. } | CreditUse::Autopay(None)
-                if self.present.level() < LEVEL_3 =>
+                if !self.present.has(Feature::UnlimitedRepayments) =>
             {
                 [own.filter(|_| is_protected), None]
             }

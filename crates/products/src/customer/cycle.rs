@@ -106,12 +106,12 @@ impl Body {
     }
 
     fn cycle(&mut self, card: CardId) -> Option<&mut Cycle> {
-        self.added.0.cycles.iter_mut().find(|cycle| cycle.card == card)
+        self.cycles.iter_mut().find(|cycle| cycle.card == card)
     }
 
     /// Keeps a card's new cycle. Where there is no room, the oldest of an unbound card goes.
     fn keep(&mut self, cycle: Cycle) {
-        let cycles = &mut self.added.0.cycles;
+        let cycles = &mut self.cycles;
         cycles.retain(|old| old.card != cycle.card);
         let is_unbound = |old: &Cycle| self.cards.iter().all(|card| card.id != old.card);
         if cycles.len() >= CYCLES_MAX

@@ -18,13 +18,14 @@ mod password;
 mod payment;
 mod reminder;
 mod services;
+mod stored;
 pub mod wallet;
 
 use std::fmt;
 use std::str::FromStr;
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, AccountKind, Limit, Order, codec};
+use ledger::{AccountId, AccountKind, Limit, Order, Time, codec};
 
 pub use autopay::{Autopay, Bill, End, MINUTES_A_DAY, Part, Schedule, TRIES_MAX, TRY_AGAIN_MS};
 pub use cards::{
@@ -45,11 +46,9 @@ pub use payment::{Payment, Way};
 pub use reminder::REMIND_DAYS_MAX;
 pub use services::{PREFERRED_SOURCES_MAX, ServiceAction};
 
-use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::service_order::Source;
 use crate::used::Used;
-use crate::versioned::Version2;
 
 /// Cards of one customer at the most.
 pub const CARDS_MAX: usize = 16;
@@ -116,7 +115,7 @@ pub struct Card {
 }
 
 /// What the ledger keeps of a customer.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// Who he is among all accounts, if that was said. It stands first, where it is read without the rest.
     pub owner: Option<Owner>,
@@ -136,35 +135,17 @@ pub struct Body {
     pub password: Option<Password>,
     /// Who he is known to be.
     pub identity: Identity,
-    added: Appended<Added>,
-}
-
-/// What older records do not have.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-struct Added {
     /// Each card's latest month of autopay.
     cycles: Vec<cycle::Cycle>,
     /// One for each card at the most.
     reminders: Vec<reminder::Reminder>,
-    /// Until when a password check can be used, or 0. The fields of feature level 2 follow it.
-    shown_until: Appended<(ledger::Time, Appended<Level2>)>,
-}
-
-/// The fields of feature level 2. They take no bytes while all are empty.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-struct Level2 {
-    version: Version2,
+    /// Until when a password check can be used, or 0.
+    shown_until: Time,
     wallet: wallet::Wallet,
-    cards: cards::CardState,
-    /// The fields of feature level 3 follow them.
-    preferred_sources: Appended<(Vec<Source>, Appended<Level3>)>,
-}
-
-/// The fields of feature level 3.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-struct Level3 {
+    card_state: cards::CardState,
+    preferred_sources: Vec<Source>,
     consents: Vec<wallet::Consented>,
-    access: Appended<access::Access>,
+    access: access::Access,
 }
 
 impl Body {
@@ -181,38 +162,15 @@ impl Body {
             counters: Counters::default(),
             password: None,
             identity: Identity::UNKNOWN,
-            added: Appended::default(),
+            cycles: Vec::new(),
+            reminders: Vec::new(),
+            shown_until: Time(0),
+            wallet: wallet::Wallet::default(),
+            card_state: cards::CardState::default(),
+            preferred_sources: Vec::new(),
+            consents: Vec::new(),
+            access: access::Access::default(),
         }
-    }
-
-    const fn shown_until(&mut self) -> &mut ledger::Time {
-        let Appended((until, _)) = &mut self.added.0.shown_until;
-        until
-    }
-
-    const fn level_2(&self) -> &Level2 {
-        let Appended((_, Appended(fields))) = &self.added.0.shown_until;
-        fields
-    }
-
-    const fn level_2_mut(&mut self) -> &mut Level2 {
-        let Appended((_, Appended(fields))) = &mut self.added.0.shown_until;
-        fields
-    }
-
-    const fn consents(&mut self) -> &mut Vec<wallet::Consented> {
-        let Appended((_, Appended(fields))) = &mut self.level_2_mut().preferred_sources;
-        &mut fields.consents
-    }
-
-    const fn access(&self) -> &access::Access {
-        let Appended((_, Appended(fields))) = &self.level_2().preferred_sources;
-        &fields.access.0
-    }
-
-    const fn access_mut(&mut self) -> &mut access::Access {
-        let Appended((_, Appended(fields))) = &mut self.level_2_mut().preferred_sources;
-        &mut fields.access.0
     }
 
     /// Reads the customer in an order.
@@ -254,13 +212,13 @@ impl Body {
 
 /// The bills that a customer's banks are to be asked for, each with the time at which that was decided.
 #[must_use]
-pub fn bills(order: &Order) -> Vec<(Card, ledger::Time)> {
+pub fn bills(order: &Order) -> Vec<(Card, Time)> {
     if order.kind() != AccountKind::Customer {
         return Vec::new();
     }
     let body = Body::of(order);
     let asked = body.autopays.iter().filter(|autopay| autopay.is_asking);
-    let reminders = body.added.0.reminders.iter().filter(|reminder| reminder.is_asking);
+    let reminders = body.reminders.iter().filter(|reminder| reminder.is_asking);
     let asked = asked.map(|autopay| (autopay.card, autopay.next));
     let asked = asked.chain(reminders.map(|reminder| (reminder.card, reminder.next)));
     asked.filter_map(|(card, at)| Some((body.card(card)?.clone(), at))).collect()

@@ -147,7 +147,7 @@ pub(super) fn moves_within(
         limits.extend(of_class(body, &Payments::at(directory, now)));
     }
     let mut counted = body.count((today, requested), &limits, &others)?;
-    counted.origin.0 = origin;
+    counted.origin = origin;
 
     let is_paid = from.is_none();
     let counted = (!limits.is_empty()).then(|| (customer.id, counted.encode()));

@@ -17,9 +17,8 @@ use super::payment::{self, Limits, Payment, Way};
 use super::services::{self, ServiceAction};
 use super::wallet::{Payee, RequestDigest, WalletAction};
 use super::{Body, CARDS_MAX, Card, CardId, DAY_MAX, LABEL_BYTES_MAX, Owner, money};
-use crate::appended::Appended;
 use crate::event::EventKind;
-use crate::level;
+use crate::feature;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
 
 /// What a customer is made with.
@@ -101,7 +100,7 @@ impl Portion {
     /// What a repayment's terms say of it.
     #[must_use]
     pub fn of(terms: &repayment::Terms) -> Option<Self> {
-        Counted::read(&terms.counted.as_ref()?.1)?.origin.0.portion()
+        Counted::read(&terms.counted.as_ref()?.1)?.origin.portion
     }
 }
 
@@ -144,7 +143,7 @@ pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
 
 impl Body {
     pub(super) fn step(&self) -> Step {
-        let reminders = self.added.0.reminders.iter().map(|reminder| reminder.next);
+        let reminders = self.reminders.iter().map(|reminder| reminder.next);
         let due = self
             .autopays
             .iter()
@@ -231,7 +230,7 @@ impl Product for Customers {
                 Ok(services::not_granted(order, message, why))
             }
             Trigger::Told(said) => {
-                let (Ended { note, has_moved }, Appended::<bool>(is_kept)) =
+                let Ended { note, has_moved, is_kept } =
                     codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
                 let mut body = Body::of(order);
                 let rest = is_kept.then(|| body.count_kept(&note, (order, present))).flatten();
@@ -250,7 +249,7 @@ impl Product for Customers {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        level::of_input::<Terms, Action>(input)
+        feature::of_input::<Terms, Action>(input)
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
@@ -466,9 +465,9 @@ pub(super) fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
 fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     let Some(counted) = Counted::read(note) else { return body.step() };
     body.counters.end(&counted, has_moved);
-    let declined = counted.origin.0.attempt.filter(|_| !has_moved);
+    let declined = counted.origin.attempt.filter(|_| !has_moved);
     let event = declined.and_then(|attempt| body.declined(attempt, now));
-    let planned = counted.origin.0.entry().and_then(|entry| body.end_entry(entry, has_moved));
+    let planned = counted.origin.entry().and_then(|entry| body.end_entry(entry, has_moved));
     let not_paid = services::not_paid(&counted).filter(|_| !has_moved);
     body.step().report(event).report(planned).with(not_paid)
 }

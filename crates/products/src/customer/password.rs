@@ -92,7 +92,7 @@ impl Body {
     /// Uses up the password that he has shown, and says whether he has one. A payment that is refused in its entry uses up nothing.
     pub(super) fn use_password(&mut self, now: Time) -> Result<bool, Rejection> {
         self.check_unlocked(now)?;
-        let shown_until = std::mem::take(self.shown_until());
+        let shown_until = std::mem::take(&mut self.shown_until);
         if self.password.is_some() && shown_until <= now {
             return Err(Rejection::PasswordNeeded);
         }
@@ -103,7 +103,7 @@ impl Body {
 /// Checks the password. A right one can be used once within [`SHOWN_MS`].
 pub(super) fn prove(body: Body, proof: Proof, now: Time) -> Result<Step, Rejection> {
     verify(body, proof, now, |mut body| {
-        *body.shown_until() = now.plus_ms(SHOWN_MS);
+        body.shown_until = now.plus_ms(SHOWN_MS);
         Ok(body.step())
     })
 }
@@ -135,10 +135,10 @@ pub(super) fn change(
     }
     // The session in which a customer chooses the first password goes on.
     if body.password.is_some() {
-        body.access_mut().end_sessions();
+        body.access.end_sessions();
     }
     body.password = new.map(Password::new);
-    *body.shown_until() = Time(0);
+    body.shown_until = Time(0);
     body.revoke_all();
     body.end_verification();
     body.step().report(EventKind::PasswordChanged.to(body.account))

@@ -107,7 +107,7 @@ pub(super) fn pay(
         limits.iter_mut().for_each(|(_, (_, most))| *most = u64::MAX);
     }
     let mut counted = body.count((BusinessDate::at(now), amount.minor()), &limits, &others)?;
-    counted.origin.0 = ticket.map(Origin::service_order).unwrap_or_default();
+    counted.origin = ticket.map(Origin::service_order).unwrap_or_default();
 
     let (account, note) = (body.account, counted.encode());
     let step = body.step().report(consent.event);

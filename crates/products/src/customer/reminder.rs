@@ -34,7 +34,7 @@ impl Body {
     /// How many days before a card's bill is due he is reminded; 0 when he is not.
     #[must_use]
     pub fn remind_days(&self, card: CardId) -> u8 {
-        self.added.0.reminders.iter().find(|one| one.card == card).map_or(0, |one| one.days)
+        self.reminders.iter().find(|one| one.card == card).map_or(0, |one| one.days)
     }
 
     pub(super) fn set_reminder(
@@ -47,7 +47,7 @@ impl Body {
         if days > REMIND_DAYS_MAX {
             return Err(Rejection::InvalidCommand);
         }
-        let reminders = &mut self.added.0.reminders;
+        let reminders = &mut self.reminders;
         let before = reminders.iter().position(|one| one.card == card);
         let told = before.and_then(|place| reminders.remove(place).told);
         if days > 0 {
@@ -59,7 +59,7 @@ impl Body {
     /// Has the banks of all reminders that are due asked for their bills, and says whether there are any.
     pub(super) fn ask_for_reminders(&mut self, now: Time) -> bool {
         let mut is_any = false;
-        for reminder in self.added.0.reminders.iter_mut().filter(|one| one.next <= now) {
+        for reminder in self.reminders.iter_mut().filter(|one| one.next <= now) {
             *reminder = Reminder { next: now.plus_ms(ASK_AGAIN_MS), is_asking: true, ..*reminder };
             is_any = true;
         }
@@ -68,8 +68,7 @@ impl Body {
 
     /// A bank has sent a bill. The customer hears of it once, if it asks for something and its due date is near or past.
     pub(super) fn remind(&mut self, card: CardId, bill: Bill, now: Time) -> Option<Report> {
-        let reminder =
-            self.added.0.reminders.iter_mut().find(|one| one.card == card && one.is_asking)?;
+        let reminder = self.reminders.iter_mut().find(|one| one.card == card && one.is_asking)?;
         *reminder = Reminder { next: now.plus_ms(ASK_EVERY_MS), is_asking: false, ..*reminder };
         let Bill { full, minimum, due } = bill;
         let is_near = due <= BusinessDate::at(now).plus_days(reminder.days.into());

@@ -11,11 +11,12 @@ use super::counters::Counted;
 use super::payment::{self, Limits, Payment, Way};
 use super::wallet::RequestDigest;
 use super::{Action, Body, money};
-use crate::appended::Appended;
 use crate::event::EventKind;
 use crate::merchant::is_trade_no;
 use crate::service_order::authorization::{Bounds, Parties};
-use crate::service_order::{Reply, Source, Ticket, ToAuthorization, ToCustomer, authorization_id};
+use crate::service_order::{
+    Grant, Reply, Source, Ticket, ToAuthorization, ToCustomer, authorization_id,
+};
 
 /// Sources that a customer can put first. The others follow by themselves.
 pub const PREFERRED_SOURCES_MAX: usize = 8;
@@ -54,7 +55,7 @@ impl Body {
         let cards = self.cards.iter().filter(|card| !card.is_others);
         let cards = cards.map(|card| Source::Card(card.id));
         let mut implied: Vec<_> = std::iter::once(Source::Wallet).chain(cards).collect();
-        let mut sources = self.level_2().preferred_sources.0.0.clone();
+        let mut sources = self.preferred_sources.clone();
         sources.retain(|source| *source == Source::Credit || implied.contains(source));
         implied.retain(|source| !sources.contains(source));
         sources.extend(implied);
@@ -86,7 +87,7 @@ pub(super) fn ask(
             }
             let parties = Parties { customer, service, merchant };
             let request = present.transfer();
-            let grant = ToAuthorization::Grant { parties, code, request, bounds: Appended(bounds) };
+            let grant = ToAuthorization::Grant(Grant { parties, code, request, bounds });
             let id = authorization_id(record.tenant, customer, service);
             Ok(body.step().with(grant.to(id)).with(Effect::AnswerLater))
         }
@@ -100,7 +101,7 @@ pub(super) fn ask(
                     money::payers_card(&body, *card)?;
                 }
             }
-            body.level_2_mut().preferred_sources.0.0 = sources;
+            body.preferred_sources = sources;
             Ok(body.step().report(EventKind::CustomerChanged.to(customer)))
         }
     }
@@ -150,7 +151,7 @@ pub(super) fn receive(
 /// Answers the request whose grant the authorization has rejected. A reply to a cancelled order needs nothing.
 pub(super) fn not_granted(record: &Order, message: &[u8], why: Rejection) -> Step {
     let step = Step::unchanged(record);
-    let Ok(ToAuthorization::Grant { request, .. }) = ToAuthorization::read(message) else {
+    let Ok(ToAuthorization::Grant(Grant { request, .. })) = ToAuthorization::read(message) else {
         return step;
     };
     step.with(Effect::Answer(request, Err(why)))
@@ -158,6 +159,6 @@ pub(super) fn not_granted(record: &Order, message: &[u8], why: Rejection) -> Ste
 
 /// Tells a service order that its payment has failed, if the payment was for one.
 pub(super) fn not_paid(counted: &Counted) -> Option<Effect> {
-    let Ticket { order, number } = counted.origin.0.ticket()?;
+    let Ticket { order, number } = counted.origin.ticket()?;
     Some(Reply::NotPaid(number).to(order))
 }

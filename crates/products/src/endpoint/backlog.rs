@@ -93,7 +93,7 @@ impl RetryQueue {
             (after, room) = (child.sequence, room.saturating_sub(page.events.len()));
             pages.push(page);
         }
-        Some(Load { round: body.backlog().round, queue: self.id, pages, after, due: due? })
+        Some(Load { round: body.backlog.round, queue: self.id, pages, after, due: due? })
     }
 
     fn parent(&self, endpoint: OrderId) -> Parent {
@@ -145,35 +145,35 @@ impl Body {
     /// The number of events that await a retry.
     #[must_use]
     pub fn retry_count(&self) -> u64 {
-        let stored = self.backlog().queues.iter().map(|queue| queue.len);
+        let stored = self.backlog.queues.iter().map(|queue| queue.len);
         stored.fold(self.late.len() as u64, u64::saturating_add)
     }
 
     /// Up to [`LATE_MAX`] of those events, and at least one if there are any.
     pub fn retries(&self) -> impl Iterator<Item = Late> {
-        let stored = self.backlog().queues.iter().map(|queue| queue.last);
+        let stored = self.backlog.queues.iter().map(|queue| queue.last);
         self.late.iter().copied().chain(stored).take(LATE_MAX)
     }
 
     /// What was given up at feature level 3 or later.
     #[must_use]
     pub const fn given_up(&self) -> Option<GivenUp> {
-        self.backlog().given_up
+        self.backlog.given_up
     }
 
     pub(super) fn next_retry(&self) -> Option<Time> {
-        let stored = self.backlog().queues.iter().map(|queue| queue.due);
+        let stored = self.backlog.queues.iter().map(|queue| queue.due);
         self.late.iter().map(|late| late.next).chain(stored).min()
     }
 
     /// The queue that has been due for longest, if the body has room for a load.
     pub(super) fn queue_to_load(&self, now: Time) -> Option<RetryQueue> {
-        let first = self.backlog().queues.iter().min_by_key(|queue| queue.due)?;
+        let first = self.backlog.queues.iter().min_by_key(|queue| queue.due)?;
         (first.due <= now && self.late.len() <= LATE_MAX).then_some(*first)
     }
 
     pub(super) fn load(&mut self, load: Load) {
-        let backlog = self.backlog_mut();
+        let backlog = &mut self.backlog;
         backlog.end_round();
         let Some(queue) = backlog.queues.iter_mut().find(|it| it.id == load.queue) else { return };
         let count: usize = load.pages.iter().map(|page| page.events.len()).sum();
@@ -193,9 +193,9 @@ impl Body {
 
     /// Forgets what a replay sends anyway. A queue that also has older events stays whole.
     pub(super) fn forget_replayed(&mut self) {
-        let mut backlog = std::mem::take(self.backlog_mut());
+        let mut backlog = std::mem::take(&mut self.backlog);
         backlog.queues.retain(|queue| self.has_passed(queue.oldest));
         backlog.given_up = backlog.given_up.filter(|given_up| self.has_passed(given_up.oldest));
-        *self.backlog_mut() = backlog;
+        self.backlog = backlog;
     }
 }

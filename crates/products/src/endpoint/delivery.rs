@@ -3,8 +3,7 @@
 use std::hash::Hasher as _;
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_3;
-use ledger::{EventId, Time};
+use ledger::{EventId, Feature, Time};
 use siphasher::sip::SipHasher13;
 
 use super::{AGAIN_S, AT_ONCE, Action, Body, Delivery, LATE_MAX, LOG_MAX, Late, State};
@@ -88,7 +87,7 @@ pub struct Recorded {
 impl Body {
     /// Records the round that an action reports. `None` if there is none, or it is empty or outdated.
     pub fn record(&mut self, action: &Action, now: Time, level: u32) -> Option<Recorded> {
-        let overflow = (level >= LEVEL_3).then(Vec::new);
+        let overflow = Feature::WebhookBacklog.is_on_at(level).then(Vec::new);
         let mut recorded = Recorded { accepted: 0, failed: 0, given_up: Vec::new(), overflow };
         #[expect(clippy::wildcard_enum_match_arm, reason = "most actions report no round")]
         match action {
@@ -100,8 +99,8 @@ impl Body {
                 self.round = self.round.wrapping_add(1);
                 self.record_round(round, now, &mut recorded);
             }
-            Action::RecordRetries(round) if round.number == self.backlog().round => {
-                self.backlog_mut().end_round();
+            Action::RecordRetries(round) if round.number == self.backlog.round => {
+                self.backlog.end_round();
                 self.record_round(round, now, &mut recorded);
             }
             _ => return None,
@@ -122,7 +121,7 @@ impl Body {
         let asked = (round.pause_s > 0).then(|| now.plus_ms(pause_ms(round.pause_s)));
         // One lane must not end a pause that the other was asked for.
         let running = self.paused_until(now).filter(|_| recorded.overflow.is_some());
-        self.extension_mut().paused_until = asked.max(running);
+        self.paused_until = asked.max(running);
         for result in &round.results {
             self.record_result(*result, now, recorded, |ms| with_jitter(ms, result.event, now));
         }
@@ -180,7 +179,7 @@ impl Body {
 
     fn remember(&mut self, delivery: Delivery, cause: Option<DeliveryFailure>) {
         push_bounded(&mut self.log, delivery);
-        let failures = &mut self.extension_mut().failures;
+        let failures = &mut self.failures;
         if cause.is_some() || !failures.is_empty() {
             push_bounded(failures, cause);
         }

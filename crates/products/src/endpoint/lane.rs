@@ -3,8 +3,7 @@
 //! From feature level 3 on, first attempts and retries run in two lanes. Each has its own rounds, so
 //! neither waits for the other's responses.
 
-use ledger::directory::LEVEL_3;
-use ledger::{AccountId, EventFilter, EventId, EventPlace, Time};
+use ledger::{AccountId, EventFilter, EventId, EventPlace, Feature, Time};
 
 use super::{AT_ONCE, Action, Body, DeliveryResult, LATE_MAX, RetryQueue, Round, State};
 
@@ -48,7 +47,7 @@ impl Body {
         if self.state != State::On || self.paused_until(now).is_some() {
             return None;
         }
-        let (late, new_max) = match (lane, level >= LEVEL_3) {
+        let (late, new_max) = match (lane, Feature::WebhookBacklog.is_on_at(level)) {
             (Lane::Main, true) => (Vec::new(), AT_ONCE),
             (Lane::Main, false) => {
                 (self.due_retries(now), LATE_MAX.saturating_sub(self.late.len()).min(AT_ONCE))
@@ -69,7 +68,7 @@ impl Body {
     pub const fn round_of(&self, lane: Lane) -> u64 {
         match lane {
             Lane::Main => self.round,
-            Lane::Retry => self.backlog().round,
+            Lane::Retry => self.backlog.round,
         }
     }
 

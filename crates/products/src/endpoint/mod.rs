@@ -12,6 +12,7 @@ mod backlog;
 mod delivery;
 mod lane;
 mod order;
+mod stored;
 pub mod tenant;
 mod types;
 
@@ -19,14 +20,12 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, EventFilter, EventId, EventPlace, Order, Time, codec};
 
 use self::backlog::Backlog;
-use crate::appended::Appended;
-use crate::versioned::Version2;
 
 pub use backlog::{GivenUp, Load, RetryPage, RetryQueue};
 pub use delivery::{Attempt, DeliveryFailure, DeliveryResult, JITTER_PERCENT_MAX, Recorded, Round};
 pub use lane::{Lane, Task, Wanted};
-pub use order::{Action, Terms, begins_after};
-pub(crate) use order::{Endpoints, FullTerms};
+pub(crate) use order::Endpoints;
+pub use order::{Action, NewEndpoint, Terms, begins_after};
 pub use types::{TYPES_MAX, Types};
 
 /// Bytes of an address at the most.
@@ -93,7 +92,7 @@ pub struct Delivery {
 }
 
 /// What the ledger keeps of an endpoint.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// Whose events it gets.
     pub account: AccountId,
@@ -113,20 +112,14 @@ pub struct Body {
     pub late: Vec<Late>,
     /// What was sent last, the newest at the end.
     pub log: Vec<Delivery>,
-    /// Whether the account's postings are left out, followed by the fields that were added later.
-    without_postings: Appended<(bool, Appended<Extension>)>,
-}
-
-/// The fields of feature level 2. Only terms and actions of that level fill them, and they take no
-/// bytes while empty, so a body at level 1 keeps its encoding.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-struct Extension {
-    version: Version2,
+    /// Whether the account's postings are left out.
+    without_postings: bool,
     header: Option<Header>,
     paused_until: Option<Time>,
     /// The causes for the newest entries of [`Body::log`]. The two lists end together.
     failures: Vec<Option<DeliveryFailure>>,
-    part: Appended<(Option<tenant::Part>, Appended<Backlog>)>,
+    part: Option<tenant::Part>,
+    backlog: Backlog,
 }
 
 /// A custom header that is sent with every delivery.
@@ -151,45 +144,25 @@ impl Body {
     /// Which of the account's events it gets.
     #[must_use]
     pub const fn filter(&self) -> EventFilter {
-        EventFilter::new(self.without_postings.0.0)
+        EventFilter::new(self.without_postings)
     }
 
     /// The custom header.
     #[must_use]
     pub const fn header(&self) -> Option<&Header> {
-        self.extension().header.as_ref()
+        self.header.as_ref()
     }
 
     /// The end of the pause that the receiver has asked for, if it still lasts at `now`.
     #[must_use]
     pub fn paused_until(&self, now: Time) -> Option<Time> {
-        self.extension().paused_until.filter(|until| now < *until)
+        self.paused_until.filter(|until| now < *until)
     }
 
     /// The latest deliveries, oldest first. One without a response has its cause, if that is known.
     pub fn deliveries(&self) -> impl Iterator<Item = (Delivery, Option<DeliveryFailure>)> {
-        let failures = &self.extension().failures;
+        let failures = &self.failures;
         let unknown = std::iter::repeat_n(None, self.log.len().saturating_sub(failures.len()));
         self.log.iter().copied().zip(unknown.chain(failures.iter().copied()))
-    }
-
-    const fn backlog(&self) -> &Backlog {
-        let Appended((_, Appended(backlog))) = &self.extension().part;
-        backlog
-    }
-
-    const fn backlog_mut(&mut self) -> &mut Backlog {
-        let Appended((_, Appended(backlog))) = &mut self.extension_mut().part;
-        backlog
-    }
-
-    const fn extension(&self) -> &Extension {
-        let Appended((_, Appended(extension))) = &self.without_postings;
-        extension
-    }
-
-    const fn extension_mut(&mut self) -> &mut Extension {
-        let Appended((_, Appended(extension))) = &mut self.without_postings;
-        extension
     }
 }

@@ -1,19 +1,18 @@
 //! The terms and actions of an endpoint.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_3;
 use ledger::{
-    AccountId, AccountKind, Effect, EventFilter, EventPlace, Input, Links, Order, OrderId, Present,
-    Product, Rejection, Step, Time, Trigger, codec,
+    AccountId, AccountKind, Effect, EventFilter, EventPlace, Feature, Input, Links, Order, OrderId,
+    Present, Product, Rejection, Step, Time, Trigger, codec,
 };
 
+use super::backlog::Backlog;
 use super::tenant::PartAction;
 use super::{
-    Attempt, Body, Extension, HEADER_ENCRYPTED_BYTES_MAX, HEADER_NAME_BYTES_MAX, Header, Load,
-    Recorded, Round, State, URL_BYTES_MAX,
+    Attempt, Body, HEADER_ENCRYPTED_BYTES_MAX, HEADER_NAME_BYTES_MAX, Header, Load, Recorded,
+    Round, State, URL_BYTES_MAX,
 };
-use crate::appended::Appended;
-use crate::level;
+use crate::feature;
 
 /// How long a secret goes on to sign after the next one is in force: a day in log time.
 const OLD_SECRET_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -24,8 +23,13 @@ const LOOK_MS: u64 = 5 * 60 * 1_000;
 /// How long until what was to be sent is sent again, where nobody has said how it went.
 const LOST_MS: u64 = 60 * 1_000;
 
-/// Terms as they are encoded: followed by whether postings are left out, and by the custom header.
-pub(crate) type FullTerms = (Terms, Appended<(bool, Appended<Option<Header>>)>);
+/// All that a command to create an endpoint carries.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NewEndpoint {
+    pub terms: Terms,
+    pub without_postings: bool,
+    pub header: Option<Header>,
+}
 
 /// What an endpoint is made with.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -102,7 +106,8 @@ impl Terms {
     /// The same with a custom header, so that not even the first delivery lacks it.
     #[must_use]
     pub fn encode_with(&self, filter: EventFilter, header: Option<&Header>) -> Vec<u8> {
-        encode(&(self, Appended((filter == EventFilter::WithoutPostings, Appended(header)))))
+        let without_postings = filter == EventFilter::WithoutPostings;
+        encode(&NewEndpoint { terms: self.clone(), without_postings, header: header.cloned() })
     }
 }
 
@@ -133,7 +138,7 @@ impl Body {
         self.paused_until(now).unwrap_or_else(|| match self.next_retry() {
             Some(next) if next > now => next.min(look),
             // The retry lane is at work, and its result sets the timer again.
-            Some(_) if present.level() >= LEVEL_3 => now.plus_ms(LOST_MS),
+            Some(_) if present.has(Feature::WebhookBacklog) => now.plus_ms(LOST_MS),
             Some(_) => now.plus_ms(1),
             None => look,
         })
@@ -147,9 +152,7 @@ impl Body {
         header: Option<Header>,
     ) -> Result<(), Rejection> {
         check(&url, header.as_ref())?;
-        let earlier = std::mem::take(self.extension_mut());
-        let extension = Extension { header, paused_until: None, ..earlier };
-        self.without_postings = Appended((without_postings, Appended(extension)));
+        (self.without_postings, self.header, self.paused_until) = (without_postings, header, None);
         (self.url, self.state) = (url, State::On);
         // Results that are still on their way belong to the old receiver.
         self.round = self.round.wrapping_add(1);
@@ -175,7 +178,7 @@ impl Product for Endpoints {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
                 ask(Body::of(order), action, order, present)
             }
-            Trigger::Due if present.level() >= LEVEL_3 => {
+            Trigger::Due if present.has(Feature::WebhookBacklog) => {
                 Ok(Step::wait(Body::of(order).deadline(present)).with(Effect::ExternalCall))
             }
             // The released rule, which can sleep past the next retry.
@@ -193,7 +196,7 @@ impl Product for Endpoints {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        level::of_input::<FullTerms, Action>(input)
+        feature::of_input::<NewEndpoint, Action>(input)
     }
 
     /// An endpoint that delivers postings follows its account.
@@ -220,7 +223,7 @@ fn make(
     order: &Order,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
-    let (Terms { account, url }, Appended((without_postings, Appended(header)))): FullTerms =
+    let NewEndpoint { terms: Terms { account, url }, without_postings, header } =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     let index = begins.first_chunk().map_or(0, |index| u64::from_be_bytes(*index));
     let after = EventPlace { index, number: u32::MAX };
@@ -229,12 +232,23 @@ fn make(
     if !is_part && (AccountKind::reserves(account) || OrderId::of_payee(account).is_some()) {
         return Err(Rejection::AccountNotFound);
     }
-    let (state, secret, old_until, round) = (State::On, 0, Time(0), 0);
-    let (late, log) = (Vec::new(), Vec::new());
-    let extension = Extension { header, ..Extension::default() };
-    let without_postings = Appended((without_postings, Appended(extension)));
-    let mut body =
-        Body { account, url, state, secret, old_until, after, round, late, log, without_postings };
+    let mut body = Body {
+        account,
+        url,
+        state: State::On,
+        secret: 0,
+        old_until: Time(0),
+        after,
+        round: 0,
+        late: Vec::new(),
+        log: Vec::new(),
+        without_postings,
+        header,
+        paused_until: None,
+        failures: Vec::new(),
+        part: None,
+        backlog: Backlog::default(),
+    };
     if is_part {
         body.become_part(present.now);
         return Ok(body.step(present));
@@ -252,9 +266,9 @@ fn ask(
     if let Some(Recorded { given_up, overflow, .. }) = body.record(&action, now, present.level()) {
         let Some(overflow) = overflow else { return Ok(body.step(present)) };
         for event in given_up {
-            body.backlog_mut().give_up(event);
+            body.backlog.give_up(event);
         }
-        let pages = body.backlog_mut().store(order.id, overflow);
+        let pages = body.backlog.store(order.id, overflow);
         return Ok(pages.into_iter().fold(body.step(present), Step::with));
     }
     match action {
@@ -279,7 +293,7 @@ fn ask(
             // Whatever is under way now is not what comes next.
             body.round = body.round.wrapping_add(1);
         }
-        Action::Load(load) if load.round == body.backlog().round => body.load(load),
+        Action::Load(load) if load.round == body.backlog.round => body.load(load),
         // They are outdated, and only start the current round.
         Action::Load(_) | Action::RecordRetries(_) => {}
         Action::Sent { round: number, .. } | Action::Record(Round { number, .. }) => {
@@ -289,8 +303,8 @@ fn ask(
         }
     }
     // New settings and replays end the rounds of both lanes.
-    if body.round != round_before && present.level() >= LEVEL_3 {
-        body.backlog_mut().end_round();
+    if body.round != round_before && present.has(Feature::WebhookBacklog) {
+        body.backlog.end_round();
         body.forget_replayed();
     }
     Ok(body.step(present))

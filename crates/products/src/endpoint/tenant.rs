@@ -8,7 +8,6 @@ use bincode::{Decode, Encode};
 use ledger::{AccountKind, EventId, Order, OrderId, Rejection, Sequence, Slot, TenantId, Time};
 
 use super::{Body, Header, State, Types};
-use crate::appended::Appended;
 
 /// Sets these ids apart from those of accounts' endpoints, which are hashes.
 const ID_MARK: u128 = 0x7465_6e61_6e74 << 80;
@@ -79,7 +78,7 @@ impl Body {
     /// The state of a tenant's endpoint on this shard. `None` for an account's endpoint.
     #[must_use]
     pub const fn part(&self) -> Option<&Part> {
-        self.extension().part.0.0.as_ref()
+        self.part.as_ref()
     }
 
     /// What the other parts must be told of the primary.
@@ -94,7 +93,7 @@ impl Body {
     /// Turns a new endpoint into a part, which is off until it gets its settings.
     pub(super) fn become_part(&mut self, now: Time) {
         let part = Part { revision: 0, types: Types::default(), position: Sequence::start_of(now) };
-        self.extension_mut().part.0.0 = Some(part);
+        self.part = Some(part);
         self.state = State::Off;
     }
 
@@ -150,7 +149,7 @@ impl Body {
     }
 
     fn update_part(&mut self, update: impl FnOnce(&mut Part)) {
-        if let Appended((Some(part), _)) = &mut self.extension_mut().part {
+        if let Some(part) = &mut self.part {
             update(part);
         }
     }

@@ -11,13 +11,14 @@
 mod draw;
 mod opened;
 mod order;
+mod stored;
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Plant, Rejection, Time};
 
 pub use draw::{Secret, lucky_share};
-pub use order::{Action, Body, PAY_MS, Split, Terms, receiver};
-pub(crate) use order::{Envelopes, FullTerms};
+pub(crate) use order::Envelopes;
+pub use order::{Action, Body, NewEnvelope, PAY_MS, Split, Terms, receiver};
 
 use crate::division;
 use opened::Opened;

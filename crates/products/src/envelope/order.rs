@@ -8,17 +8,15 @@
 //! Its sender may give it less than 24 hours. He hears that it is paid and how it ended, wherever he lives; whoever opens it hears of his share when he has it.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_2;
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, AccountKind, Amount, Effect, Input, Movement, Order, OrderId, Payout, Present,
-    Product, Rejection, Step, Time, Trigger, codec,
+    AccountId, AccountKind, Amount, Effect, Feature, Input, Movement, Order, OrderId, Payout,
+    Present, Product, Rejection, Step, Time, Trigger, codec,
 };
 
 use super::{Division, Envelope, OPEN_MS, Opening, Secret, Share};
-use crate::Appended;
 use crate::event::EventKind;
-use crate::{level, lists};
+use crate::{feature, lists};
 
 /// How long an envelope waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
@@ -26,8 +24,13 @@ pub const PAY_MS: u64 = 15 * 60 * 1_000;
 /// Room for an envelope of which every share was opened, so that none is moved while it is written.
 const BYTES: usize = 2_560;
 
-/// Terms as they are encoded: followed by the time to live.
-pub(crate) type FullTerms = (Terms, Appended<u64>);
+/// All that a command to create an envelope carries.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NewEnvelope {
+    pub terms: Terms,
+    /// As in [`Terms::encode_lasting`].
+    pub ttl_ms: u64,
+}
 
 /// What an envelope is made with.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -69,12 +72,6 @@ impl Terms {
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
-
-    /// The same, of an envelope that expires so many milliseconds after it is paid: [`OPEN_MS`] at the most, and that long for 0.
-    #[must_use]
-    pub fn encode_lasting(&self, ttl_ms: u64) -> Vec<u8> {
-        encode(&(self, Appended(ttl_ms)))
-    }
 }
 
 impl Action {
@@ -86,7 +83,7 @@ impl Action {
 }
 
 /// What the ledger keeps of an envelope.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// Who pays, and has back what nobody opens.
     pub sender: AccountId,
@@ -95,7 +92,7 @@ pub struct Body {
     /// The envelope. Until it is paid, it expires when its time to be paid is over.
     pub envelope: Envelope,
     /// How long it will be open, where its sender has said so; 0 otherwise. Level 1 clears it on payment.
-    ttl_ms: Appended<u64>,
+    pub(super) ttl_ms: u64,
 }
 
 impl Body {
@@ -109,7 +106,7 @@ impl Body {
     }
 
     const fn open_ms(&self) -> u64 {
-        if self.ttl_ms.0 == 0 { OPEN_MS } else { self.ttl_ms.0 }
+        if self.ttl_ms == 0 { OPEN_MS } else { self.ttl_ms }
     }
 
     fn step(&self) -> Step {
@@ -119,7 +116,7 @@ impl Body {
     }
 }
 
-fn encode(content: &impl Encode) -> Vec<u8> {
+pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(64);
     codec::put_hot(content, &mut bytes);
     bytes
@@ -161,12 +158,14 @@ impl Product for Envelopes {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        level::of_input::<FullTerms, Action>(input)
+        feature::of_input::<NewEnvelope, Action>(input)
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
         let recipient = match input {
-            Input::Terms(terms) => codec::get_hot(terms).ok().map(|(it, _): FullTerms| it.sender),
+            Input::Terms(terms) => {
+                codec::get_hot(terms).ok().map(|it: NewEnvelope| it.terms.sender)
+            }
             Input::Action(action) => receiver(action),
         };
         recipient.into_iter().for_each(each);
@@ -197,10 +196,10 @@ impl Product for Envelopes {
 }
 
 fn make(terms: &[u8], seed: &[u8; 32], now: Time) -> Result<Step, Rejection> {
-    let read = codec::get_hot::<FullTerms>(terms);
-    let (terms, ttl_ms) = read.map_err(|_| Rejection::InvalidCommand)?;
+    let NewEnvelope { terms, ttl_ms } =
+        codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
     // A card's payment waits no longer than that for what comes back.
-    if ttl_ms.0 > OPEN_MS {
+    if ttl_ms > OPEN_MS {
         return Err(Rejection::InvalidCommand);
     }
     let division = match terms.split {
@@ -227,8 +226,8 @@ fn pay(
     }
     body.is_paid = true;
     body.envelope.expires_at = now.plus_ms(body.open_ms());
-    if present.level() < LEVEL_2 {
-        body.ttl_ms = Appended(0);
+    if !present.has(Feature::EnvelopeLifetimes) {
+        body.ttl_ms = 0;
     }
     Ok(body.step().report(EventKind::EnvelopePaid { total: amount }.to(payer)))
 }

@@ -1,19 +1,18 @@
 //! The stored state of a charge.
 
-use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, Amount, Order, OrderId, Present, Rejection, Report, Step, Time, TransferId, codec,
+    AccountId, Amount, Feature, Order, OrderId, Present, Rejection, Report, Step, Time, TransferId,
+    codec,
 };
 
 use super::deposit::Deposit;
 use super::funded::Funded;
 use super::refund::EventDetails;
+use super::stored::Numbered;
 use super::terms::{PAY_MS, Terms, encode};
 use super::{Payment, TRANSFERS_MAX};
-use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
-use crate::versioned::Versioned;
 
 /// The state of a charge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +28,7 @@ pub enum State {
 }
 
 /// What the ledger keeps of a charge.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// What it was created with.
     pub terms: Terms,
@@ -41,20 +40,16 @@ pub struct Body {
     pub fee_taken: u64,
     /// Up to [`super::PARTNERS_MAX`] partners and their shares, in minor units.
     pub partners: Vec<(AccountId, u64)>,
-    /// The order number, and the fields that came after it.
-    rare: Appended<(String, Tail)>,
-}
-
-type Tail = Appended<(Funded, Versioned<Level2>, Appended<Vec<TransferId>>)>;
-
-/// The fields of a version-2 body.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Level2 {
+    pub(super) out_trade_no: String,
+    pub(super) funded: Funded,
+    /// Whether it has taken a step with [`Feature::ChargeDetails`]. Until then the next four fields stay empty.
+    pub(super) has_details: bool,
     /// The time to pay, if the terms set one.
-    ttl_ms: Option<u64>,
+    pub(super) ttl_ms: Option<u64>,
     pub(super) paid_at: Option<Time>,
     pub(super) deposit: Option<Deposit>,
-    lender: Option<OrderId>,
+    pub(super) lender: Option<OrderId>,
+    pub(super) transfers: Vec<TransferId>,
 }
 
 impl Body {
@@ -64,14 +59,22 @@ impl Body {
         ttl_ms: Option<u64>,
         present: Present<'_>,
     ) -> Self {
-        let mut versioned = Versioned::<Level2>::V1;
-        if let Some(fields) = versioned.upgrade(present.level()) {
-            fields.ttl_ms = ttl_ms;
+        let has_details = present.has(Feature::ChargeDetails);
+        Self {
+            terms,
+            until: present.now.plus_ms(ttl_ms.unwrap_or(PAY_MS)),
+            paid: None,
+            fee_taken: 0,
+            partners: Vec::new(),
+            out_trade_no,
+            funded: Funded::default(),
+            has_details,
+            ttl_ms: ttl_ms.filter(|_| has_details),
+            paid_at: None,
+            deposit: None,
+            lender: None,
+            transfers: Vec::new(),
         }
-        let until = present.now.plus_ms(ttl_ms.unwrap_or(PAY_MS));
-        let rare =
-            Appended((out_trade_no, Appended((Funded::default(), versioned, Appended::default()))));
-        Self { terms, until, paid: None, fee_taken: 0, partners: Vec::new(), rare }
     }
 
     /// Reads the charge in an order.
@@ -95,8 +98,7 @@ impl Body {
     /// Reads it for a step, in the version of the level in force.
     pub(super) fn upgraded(order: &Order, present: Present<'_>) -> Self {
         let mut body = Self::of(order);
-        let Appended((_, Appended((_, versioned, _)))) = &mut body.rare;
-        versioned.upgrade(present.level());
+        body.has_details = body.has_details || present.has(Feature::ChargeDetails);
         body
     }
 
@@ -115,14 +117,13 @@ impl Body {
     /// The merchant's order number, or empty.
     #[must_use]
     pub fn out_trade_no(&self) -> &str {
-        let Appended((number, _)) = &self.rare;
-        number
+        &self.out_trade_no
     }
 
     /// The time from its creation to its payment deadline.
     #[must_use]
     pub fn ttl_ms(&self) -> u64 {
-        self.level_2().and_then(|fields| fields.ttl_ms).unwrap_or(PAY_MS)
+        self.ttl_ms.unwrap_or(PAY_MS)
     }
 
     /// When it was created.
@@ -134,79 +135,51 @@ impl Body {
     /// When it was paid. A payment at feature level 1 has only its date.
     #[must_use]
     pub fn paid_at(&self) -> Option<Time> {
-        self.level_2()?.paid_at
+        self.paid_at
     }
 
     /// The credit line that paid it for its payer, if one did.
     #[must_use]
     pub fn lender(&self) -> Option<OrderId> {
-        self.level_2()?.lender
-    }
-
-    pub(crate) const fn set_lender(&mut self, lender: OrderId) {
-        if let Some(fields) = self.level_2_mut() {
-            fields.lender = Some(lender);
-        }
+        self.lender
     }
 
     /// The transfers that moved money into or out of it, oldest first, starting with the payment.
     /// Empty if it is unpaid, or was paid below feature level 3.
     #[must_use]
     pub fn transfers(&self) -> &[TransferId] {
-        let Appended((_, Appended((_, _, Appended(transfers))))) = &self.rare;
-        transfers
+        &self.transfers
     }
 
     /// Adds a transfer. A full list loses the oldest one after the payment.
     pub(super) fn add_transfer(&mut self, transfer: TransferId) {
-        let Appended((_, Appended((_, _, Appended(transfers))))) = &mut self.rare;
-        if transfers.len() >= TRANSFERS_MAX {
-            transfers.remove(1);
+        if self.transfers.len() >= TRANSFERS_MAX {
+            self.transfers.remove(1);
         }
-        transfers.push(transfer);
+        self.transfers.push(transfer);
     }
 
     /// Where refunds go: back to the source of the money.
     pub(super) fn refunded(&self, payer: AccountId) -> AccountId {
-        self.lender().map_or(payer, OrderId::payee)
-    }
-
-    const fn level_2(&self) -> Option<&Level2> {
-        let Appended((_, Appended((_, versioned, _)))) = &self.rare;
-        versioned.get()
-    }
-
-    pub(super) const fn level_2_mut(&mut self) -> Option<&mut Level2> {
-        let Appended((_, Appended((_, versioned, _)))) = &mut self.rare;
-        versioned.get_mut()
-    }
-
-    pub(super) const fn funded_mut(&mut self) -> &mut Funded {
-        let Appended((_, Appended((funded, _, _)))) = &mut self.rare;
-        funded
+        self.lender.map_or(payer, OrderId::payee)
     }
 
     /// The funded refunds that the payer is owed, in minor units.
     pub(super) fn owed(&self) -> u64 {
-        let Appended((_, Appended((funded, _, _)))) = &self.rare;
-        funded.owed()
-    }
-
-    pub(super) fn deposit(&self) -> Option<Deposit> {
-        self.level_2()?.deposit
+        self.funded.owed()
     }
 
     /// Takes up to `wanted` minor units out of the deposit, and returns how many.
     pub(super) fn take_deposit(&mut self, wanted: u64) -> u64 {
-        let Some((held, fields)) = self.deposit().zip(self.level_2_mut()) else { return 0 };
+        let Some(held) = self.deposit else { return 0 };
         let minor = held.minor.saturating_sub(wanted);
-        fields.deposit = (minor > 0).then_some(Deposit { minor, ..held });
+        self.deposit = (minor > 0).then_some(Deposit { minor, ..held });
         held.minor.min(wanted)
     }
 
     /// What the charge holds of its payment, in minor units.
     pub(super) fn pending(&self, order: &Order) -> u64 {
-        let deposit = self.deposit().map_or(0, |held| held.minor);
+        let deposit = self.deposit.map_or(0, |held| held.minor);
         order.balance.saturating_sub(self.owed()).saturating_sub(deposit)
     }
 
@@ -244,7 +217,7 @@ impl Body {
 
     /// An event for the merchant, with the order number.
     pub(super) fn report(&self, event_kind: EventKind) -> Option<Report> {
-        self.report_versioned(event_kind, Versioned::V1)
+        self.report_numbered(event_kind, None)
     }
 
     /// The same with details, which feature level 1 leaves out.
@@ -253,23 +226,22 @@ impl Body {
         event_kind: EventKind,
         details: EventDetails,
     ) -> Option<Report> {
-        let details = self.level_2().map_or(Versioned::V1, |_| Versioned::V2(details));
-        self.report_versioned(event_kind, details)
+        self.report_numbered(event_kind, self.has_details.then_some(details))
     }
 
-    fn report_versioned(
+    fn report_numbered(
         &self,
         event_kind: EventKind,
-        details: Versioned<EventDetails>,
+        details: Option<EventDetails>,
     ) -> Option<Report> {
         let mut report = event_kind.to(self.terms.merchant)?;
-        codec::put_hot(&Appended((self.out_trade_no(), details)), &mut report.what);
+        codec::put_hot(&Numbered(&self.out_trade_no, details), &mut report.what);
         Some(report)
     }
 
     /// Stores the body. It is due at `due`, or earlier if a deposit must go back.
     pub(super) fn step(&self, due: impl Into<Option<Time>>) -> Step {
-        let deadlines = [due.into(), self.deposit().map(|held| held.until)];
+        let deadlines = [due.into(), self.deposit.map(|held| held.until)];
         Step::new(encode(self), deadlines.into_iter().flatten().min())
     }
 }

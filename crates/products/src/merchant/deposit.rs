@@ -30,12 +30,12 @@ pub(super) fn take(
     let mut body = Body::upgraded(order, present);
     let (_, payment) = body.paid.ok_or(Rejection::OrderNotPayable)?;
     let refundable = body.terms.amount.minor().saturating_sub(payment.refunded());
-    let minor = body.deposit().map_or(0, |held| held.minor).saturating_add(amount.minor());
-    if from != body.terms.merchant || minor > refundable {
+    let minor = body.deposit.map_or(0, |held| held.minor).saturating_add(amount.minor());
+    if from != body.terms.merchant || minor > refundable || !body.has_details {
         return Err(Rejection::OrderNotPayable);
     }
     let until = present.now.plus_ms(DEPOSIT_MS);
-    body.level_2_mut().ok_or(Rejection::OrderNotPayable)?.deposit = Some(Deposit { minor, until });
+    body.deposit = Some(Deposit { minor, until });
     Ok(body.step(order.due))
 }
 

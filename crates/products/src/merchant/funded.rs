@@ -48,15 +48,14 @@ pub(super) fn fund_refund(
     let (fee, refunded) = body.count_refund(amount, now)?;
     let details = EventDetails::costing(amount.minor().saturating_sub(fee), fee);
     let event = body.report_with(EventKind::ChargeRefunded { amount, refunded }, details);
-    let funded = body.funded_mut();
-    funded.refunds.push(amount);
-    funded.fee = funded.fee.saturating_add(fee);
+    body.funded.refunds.push(amount);
+    body.funded.fee = body.funded.fee.saturating_add(fee);
     Ok(body.step(now).report(event))
 }
 
 /// Pays them out, and is due again at a time.
 pub(super) fn pay_out(mut body: Body, payer: AccountId, due: Time) -> Step {
-    let Funded { refunds, fee } = std::mem::take(body.funded_mut());
+    let Funded { refunds, fee } = std::mem::take(&mut body.funded);
     let fee = Amount::from_minor(fee).ok();
     let from_fees = |amount| Clearing { debit: Some(AccountKind::Fees), credit: None, amount };
     let to_payer =

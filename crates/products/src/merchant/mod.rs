@@ -15,6 +15,7 @@ mod deposit;
 mod funded;
 mod order;
 mod refund;
+mod stored;
 mod terms;
 
 use bincode::{Decode, Encode};
@@ -32,7 +33,7 @@ pub use refund::{
     EventDetails, NumberedRefund, REASON_BYTES_MAX, REFUND_NO_BYTES_MAX, REFUNDS, Refund,
     RefundNumber, RefundRequest, is_refund_no, refunds_of,
 };
-pub use terms::{Action, FullTerms, PAY_MS, TTL_MS_MAX, Terms, is_trade_no, merchant_of};
+pub use terms::{Action, NewCharge, PAY_MS, TTL_MS_MAX, Terms, is_trade_no, merchant_of};
 
 /// Parts in which a payment may be refunded at the most.
 pub const REFUNDS_MAX: u32 = 50;

@@ -15,22 +15,20 @@
 //! A partner returns a share by a transfer to [`OrderId::return_payee`]. The charge keeps that money,
 //! or passes it on to the merchant if it is settled.
 
-use ledger::directory::LEVEL_3;
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Effect, Family, FreezeScope, Input, Links,
-    Movement, Order, OrderId, Parent, Payout, Present, Product, Purpose, Rejection, Step, TenantId,
-    Time, Trigger, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Effect, Family, Feature, FreezeScope,
+    Input, Links, Movement, Order, OrderId, Parent, Payout, Present, Product, Purpose, Rejection,
+    Step, TenantId, Time, Trigger, codec,
 };
 
 use super::body::{Body, State};
 use super::refund::{EventDetails, RefundRequest, refund};
-use super::terms::{Action, FullTerms, TTL_MS_MAX, Terms, encode, is_trade_no};
+use super::terms::{Action, NewCharge, TTL_MS_MAX, Terms, encode, is_trade_no};
 use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded};
-use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
-use crate::level;
+use crate::feature;
 use crate::lists;
 use crate::rate::Rate;
 use crate::tables;
@@ -74,13 +72,13 @@ impl Product for Charges {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        level::of_input::<FullTerms, Action>(input)
+        feature::of_input::<NewCharge, Action>(input)
     }
 
     /// A refund names no recipient: only the charge knows its payer.
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
         if let Input::Terms(terms) = input
-            && let Ok((terms, _)) = codec::get_hot::<FullTerms>(terms)
+            && let Ok(NewCharge { terms, .. }) = codec::get_hot(terms)
         {
             each(terms.merchant);
         } else if let Input::Action(action) = input
@@ -172,9 +170,8 @@ fn with_transfer(step: Step, order: &Order, present: Present<'_>) -> Step {
 
 /// The new charge that encoded terms describe, with the rates in force.
 fn read_terms(tenant: TenantId, terms: &[u8], present: Present<'_>) -> Result<Body, Rejection> {
-    let (mut terms, Appended((out_trade_no, ttl_ms))): FullTerms =
+    let NewCharge { mut terms, out_trade_no, ttl_ms } =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
-    let ttl_ms = ttl_ms.get().copied();
     let is_number_valid = out_trade_no.is_empty() || is_trade_no(&out_trade_no);
     if !is_number_valid || ttl_ms.is_some_and(|ms| !(1..=TTL_MS_MAX).contains(&ms)) {
         return Err(Rejection::InvalidCommand);
@@ -220,23 +217,23 @@ fn pay(
     let today = BusinessDate::at(now);
     let mut fee = fee.of(amount.minor());
     if let Purpose::Financed { lender, fee: instalment_fee } = purpose {
-        if present.level() >= LEVEL_3
+        if present.has(Feature::OnePerson)
             && crate::person::is_same(order.tenant, payer, merchant, present)
         {
             return Err(Rejection::PurchaseFromSelf);
         }
-        body.set_lender(lender);
         // A shard that has not heard of level 2 yet could not send refunds to the line.
-        body.lender().ok_or(Rejection::OrderNotPayable)?;
+        if !body.has_details {
+            return Err(Rejection::OrderNotPayable);
+        }
+        body.lender = Some(lender);
         fee = fee.saturating_add(instalment_fee).min(amount.minor());
     }
     let payment = Payment::new((amount, today), fee, share_cap);
     let event = body.report(EventKind::ChargePaid { payer, amount });
     body.paid = Some((payer, payment));
-    if let Some(fields) = body.level_2_mut() {
-        fields.paid_at = Some(now);
-    }
-    if present.level() >= LEVEL_3 {
+    body.paid_at = body.has_details.then_some(now);
+    if present.has(Feature::ChargeTransfers) {
         body.add_transfer(present.transfer());
     }
     Ok(body.step(settlement(&payment)).report(event))
@@ -358,7 +355,7 @@ fn go_on(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
     let Some((payer, payment)) = body.paid else { return Ok(close(&body, now)) };
     let next = if payment.is_finished() { now } else { settlement(&payment) };
     let soon = next.max(now.plus_ms(1));
-    if body.deposit().is_some_and(|held| held.until <= now) {
+    if body.deposit.is_some_and(|held| held.until <= now) {
         let due = if body.owed() > 0 { now.plus_ms(1) } else { soon };
         return Ok(deposit::give_back(body, due));
     }
@@ -372,7 +369,7 @@ fn go_on(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
     if !payment.is_finished() {
         return settle(order, body, (payer, payment), now);
     }
-    let step = match (body.deposit(), over(&payment)) {
+    let step = match (body.deposit, over(&payment)) {
         (Some(held), _) => Step::wait(held.until),
         (None, over) if over > now => Step::wait(over),
         (None, _) => Step::END,

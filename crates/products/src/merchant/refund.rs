@@ -4,10 +4,9 @@
 //! the totals. A refund number has a record too, which every later refund under that number finds.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_2;
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Draw, Effect, Family, Movement, Order, OrderId,
-    Parent, Payout, Present, Rejection, Step, TransferId, codec,
+    AccountId, AccountKind, Amount, Clearing, Draw, Effect, Family, Feature, Movement, Order,
+    OrderId, Parent, Payout, Present, Rejection, Step, TransferId, codec,
 };
 
 use super::body::Body;
@@ -158,7 +157,7 @@ pub(super) fn refund(
     let draw = match (Amount::from_minor(missing).ok(), body.merchant_beside(order.id)) {
         (None, _) => None,
         (Some(amount), Some(payer)) => Some(Draw { payer, amount }),
-        (Some(_), None) if present.level() >= LEVEL_2 => {
+        (Some(_), None) if present.has(Feature::RefundFunding) => {
             return Err(Rejection::RefundUnfunded { missing });
         }
         (Some(_), None) => {

@@ -4,9 +4,8 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, Amount, OrderId, codec};
 
 use super::refund::RefundRequest;
-use crate::appended::Appended;
+use super::stored::Numbered;
 use crate::rate::Rate;
-use crate::versioned::Versioned;
 
 /// How long a charge waits to be paid, unless its terms say otherwise: 7 days.
 pub const PAY_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
@@ -26,8 +25,15 @@ pub(super) fn is_number(text: &str, bytes_max: usize) -> bool {
     (1..=bytes_max).contains(&text.len()) && text.bytes().all(is_allowed)
 }
 
-/// Terms as they are encoded: followed by the order number, and by the time to pay in milliseconds.
-pub type FullTerms = (Terms, Appended<(String, Versioned<u64>)>);
+/// All that a command to create a charge carries.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NewCharge {
+    pub terms: Terms,
+    /// The merchant's order number, or empty.
+    pub out_trade_no: String,
+    /// The time to pay, if it is not [`PAY_MS`].
+    pub ttl_ms: Option<u64>,
+}
 
 /// What a charge is created with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -73,7 +79,7 @@ impl Terms {
     /// The same with a time to pay, which needs feature level 2.
     #[must_use]
     pub fn encode_lasting(&self, out_trade_no: &str, ttl_ms: Option<u64>) -> Vec<u8> {
-        encode(&(self, Appended((out_trade_no, ttl_ms.map_or(Versioned::V1, Versioned::V2)))))
+        encode(&(self, Numbered(out_trade_no, ttl_ms)))
     }
 }
 
@@ -103,6 +109,6 @@ pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
 #[must_use]
 pub fn merchant_of(order: OrderId, terms: &[u8]) -> Option<AccountId> {
     order.kind().filter(|kind| *kind == AccountKind::Charge)?;
-    let (terms, _): FullTerms = codec::get_hot(terms).ok()?;
+    let NewCharge { terms, .. } = codec::get_hot(terms).ok()?;
     Some(terms.merchant)
 }

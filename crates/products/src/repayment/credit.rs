@@ -9,7 +9,7 @@ use ledger::{AccountKind, Clearing, Effect, Movement, OrderId, Step, Time};
 use super::Funding;
 use super::course::{Bank, Course, Goal, Move, State};
 use super::order::{Body, Terms, not_paid};
-use crate::appended::Appended;
+use super::refunds::Refunds;
 use crate::credit::order::Message;
 
 impl Terms {
@@ -27,7 +27,7 @@ pub(super) fn make(terms: Terms, now: Time) -> Step {
     } else {
         Course::new(Funding::Wallet, (terms.amount, 0), now, terms.window_ms(Bank::Cards)).0
     });
-    Body { terms, course, until: now, progress: Vec::new(), refunds: Appended::default() }.step(now)
+    Body { terms, course, until: now, progress: Vec::new(), refunds: Refunds::default() }.step(now)
 }
 
 /// The step for a bank's verdict, where it differs from that of other orders.

@@ -7,6 +7,7 @@ mod credit;
 mod order;
 mod refunds;
 mod settlement;
+mod stored;
 mod suspense;
 
 pub use cost::{

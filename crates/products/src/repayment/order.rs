@@ -17,15 +17,14 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, FreezeScope, Input, Limit,
-    Links, Movement, Order, OrderId, Payout, Present, Product, Rejection, Spending, Step, Time,
-    Trigger, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, Feature, FreezeScope, Input,
+    Limit, Links, Movement, Order, OrderId, Payout, Present, Product, Rejection, Spending, Step,
+    Time, Trigger, codec,
 };
 
-use crate::appended::Appended;
 use crate::bank::{BankPayment, Fate, Word};
 use crate::event::EventKind;
-use crate::level;
+use crate::feature;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
 use crate::repayment::refunds::{self, Refunds};
@@ -107,12 +106,14 @@ pub struct Terms {
 }
 
 /// How a repayment has ended, for the customer's record that has made it.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ended {
     /// What the record wanted to be reminded of.
     pub note: Vec<u8>,
     /// Whether the money has gone where it was to go; otherwise its payer has it back, or never paid it.
     pub has_moved: bool,
+    /// Whether a card's money has stayed in the account.
+    pub is_kept: bool,
 }
 
 /// What is asked of a repayment: by the shard's leader, and by operators who have asked a bank in person.
@@ -129,7 +130,7 @@ pub enum Action {
 }
 
 /// What the ledger keeps of a repayment.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// What it was made with.
     pub terms: Terms,
@@ -140,7 +141,7 @@ pub struct Body {
     /// Each state that it was in, and since when, the first first.
     pub progress: Vec<(State, Time)>,
     /// What has come back, of a payment by a card.
-    pub(super) refunds: Appended<Refunds>,
+    pub(super) refunds: Refunds,
 }
 
 /// What the leader is to ask a bank for.
@@ -301,7 +302,7 @@ impl Product for Repayments {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        level::of_input::<Terms, Action>(input)
+        feature::of_input::<Terms, Action>(input)
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
@@ -401,7 +402,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     let are_there = (from.is_some(), to.is_some(), terms.payee.is_some());
     let is_way = match kind {
         Kind::Withdrawal if terms.closure().is_some() => {
-            are_there == (false, true, true) && present.level() >= ledger::directory::LEVEL_2
+            are_there == (false, true, true) && present.has(Feature::Closures)
         }
         Kind::Repayment => matches!(are_there, (_, true, false)),
         Kind::Withdrawal | Kind::Refund => are_there == (false, true, false),
@@ -441,7 +442,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     let owner = is_paid.then_some(Effect::RequireOwner(*account));
     let created = EventKind::RepaymentCreated { kind: *kind, amount: *amount };
     let event = created.to(*account).filter(|_| !is_paid);
-    let body = Body { terms, course, until, progress: Vec::new(), refunds: Appended::default() };
+    let body = Body { terms, course, until, progress: Vec::new(), refunds: Refunds::default() };
     Ok(body.step(if is_paid { now } else { until }).with(owner).report(event))
 }
 
@@ -456,7 +457,7 @@ fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
     if !is_bare || !is_one {
         return Err(Rejection::InvalidCommand);
     }
-    Ok(Body { terms, course: None, until: now, progress: Vec::new(), refunds: Appended::default() }
+    Ok(Body { terms, course: None, until: now, progress: Vec::new(), refunds: Refunds::default() }
         .step(now))
 }
 
@@ -579,15 +580,15 @@ pub(super) fn not_paid(body: Body, now: Time) -> Step {
 
 pub(super) fn tell_customer(body: &Body, has_moved: bool) -> Option<Effect> {
     let (customer, note) = body.terms.counted.clone()?;
-    Some(Effect::Tell(customer, encode(&Ended { note, has_moved })))
+    Some(Effect::Tell(customer, encode(&Ended { note, has_moved, is_kept: false })))
 }
 
 /// Tells the customer's record the final state, and whether a card's money has stayed in the account.
 fn tell_end(body: &Body) -> Option<Effect> {
     let ((customer, note), state) = (body.terms.counted.clone()?, body.course?.state());
     let is_kept = state == State::Refunded && body.terms.from.is_some();
-    let ended = Ended { note, has_moved: state == State::Done };
-    Some(Effect::Tell(customer, encode(&(ended, Appended(is_kept)))))
+    let ended = Ended { note, has_moved: state == State::Done, is_kept };
+    Some(Effect::Tell(customer, encode(&ended)))
 }
 
 /// A payment's payee has the money, or its payer has kept it. What follows is done at `due`.

@@ -50,13 +50,13 @@ pub(super) fn awaits_charge_refunds(body: &Body) -> bool {
         of.kind() == Some(AccountKind::Charge)
             && (is_for_service || body.terms.payee == Some(of.payee()))
     };
-    body.refunds.0.is_told && watches(body).is_some_and(is_its_payment)
+    body.refunds.is_told && watches(body).is_some_and(is_its_payment)
 }
 
 /// A refund has reached the account. The payment is due now, so the ledger asks at once what to do.
 pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Rejection> {
     let amount: Amount = codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
-    let refunds = &mut body.refunds.0;
+    let refunds = &mut body.refunds;
     refunds.arrived = refunds.arrived.saturating_add(amount.minor()).min(body.terms.amount.minor());
     Ok(body.step(now))
 }
@@ -64,11 +64,11 @@ pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Re
 /// What a payment that is done does when it is due; `None` when its payee never refunds.
 pub(super) fn go_on(mut body: Body, now: Time) -> Option<Step> {
     let (_, for_ms) = refunder(&body.terms)?;
-    let Refunds { is_told, arrived, handled } = body.refunds.0;
+    let Refunds { is_told, arrived, handled } = body.refunds;
     let owed = Amount::from_minor(arrived.saturating_sub(handled)).ok();
     if !is_told {
         // In a step of its own: one that makes an order may be refused as a whole.
-        body.refunds.0.is_told = true;
+        body.refunds.is_told = true;
         body.until = now.plus_ms(for_ms).plus_ms(GRACE_MS);
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
         return Some(body.step(due).with(tell_customer(&body, true)));
@@ -93,7 +93,7 @@ fn card_refund(payment: &Terms, paid: Draw) -> Effect {
 
 /// All that has arrived is handled: the payment waits for more, if more can come.
 pub(super) fn wait(mut body: Body, now: Time) -> Step {
-    let refunds = &mut body.refunds.0;
+    let refunds = &mut body.refunds;
     refunds.handled = refunds.arrived;
     let ends = refunds.handled == body.terms.amount.minor() || body.until <= now;
     let step = body.step(body.until);

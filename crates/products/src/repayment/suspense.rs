@@ -17,7 +17,7 @@ use ledger::{
 
 use super::course::Bank;
 use super::order::{Action, Body, DAY_MS, Kind, Terms};
-use crate::appended::Appended;
+use super::refunds::Refunds;
 use crate::bank::Fate;
 use crate::event::EventKind;
 
@@ -94,7 +94,7 @@ pub(super) fn make(terms: Terms, now: Time) -> Result<Step, Rejection> {
     if terms.from.is_some() == terms.to.is_some() {
         return Err(Rejection::InvalidCommand);
     }
-    let (progress, refunds) = (Vec::new(), Appended::default());
+    let (progress, refunds) = (Vec::new(), Refunds::default());
     Ok(Body { terms, course: None, until: now, progress, refunds }.step(None))
 }
 

@@ -4,8 +4,8 @@ use bincode::{Decode, Encode};
 use ledger::AMOUNT_MAX;
 
 use super::activity::DailyCounts;
-use super::encoding::encoded;
 use super::formula::SCORE_MAX;
+use super::stored::encoded;
 
 /// Maximum bytes of an id from the tenant's systems: a snapshot, a consent, a case or a decision.
 pub const ID_BYTES_MAX: usize = 64;

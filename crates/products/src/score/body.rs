@@ -1,21 +1,19 @@
 //! The score record, and what can be read from it.
 
-use bincode::{Decode, Encode};
 use ledger::{AccountId, Plant, Time, TransferId};
 
 use super::action::Inputs;
 use super::activity::{DailyCounts, score_day, update_time, window_start};
-use super::encoding::encoded;
 use super::formula::{Evidence, SubScores, Zone};
 use super::incident::{Cause, Incident};
 use super::message::{Benefit, Gate, ReasonClass};
 use super::opening::Terms;
 use super::sanctions::Sanctions;
-use crate::appended::Appended;
+use super::stored::encoded;
 use crate::tables::ScoreTable;
 
 /// What the ledger keeps of a customer's score.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// The customer's wallet.
     pub account: AccountId,
@@ -48,12 +46,6 @@ pub struct Body {
     pub(super) meter: u16,
     pub(super) payments: DailyCounts,
     pub(super) on_time: DailyCounts,
-    pub(super) level_3: Appended<Level3>,
-}
-
-/// The fields of feature level 3.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Level3 {
     /// Whether it stands against its [person](crate::person).
     pub(super) is_watched: bool,
     /// Whether it is in the list of appeals, which it never leaves.
@@ -89,7 +81,9 @@ impl Body {
             meter: 0,
             payments: DailyCounts::default(),
             on_time: DailyCounts::default(),
-            level_3: Appended::default(),
+            is_watched: false,
+            is_listed: false,
+            unpaid: Vec::new(),
         }
     }
 
@@ -171,7 +165,7 @@ impl Body {
     }
 
     pub(super) fn is_unpaid(&self, incident: &Incident) -> bool {
-        incident.stands() && self.level_3.0.unpaid.contains(&incident.number)
+        incident.stands() && self.unpaid.contains(&incident.number)
     }
 
     pub(super) fn deadline(&self) -> Time {

@@ -4,10 +4,10 @@
 use bincode::{Decode, Encode};
 use ledger::{Family, OrderId, Parent, Time};
 
-use super::encoding::encoded;
 use super::formula::{Evidence, SubScores, Zone};
 use super::incident::AppealState;
 use super::message::Decision;
+use super::stored::encoded;
 use crate::calendar::BusinessDate;
 
 const HISTORY: Family = Family(130);

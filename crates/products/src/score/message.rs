@@ -3,7 +3,7 @@
 use bincode::{Decode, Encode};
 use ledger::{AccountId, OrderId, SubKind, TenantId, Time};
 
-use super::encoding::encoded;
+use super::stored::encoded;
 use crate::customer::wallet;
 
 /// The id of an account's score record, which is on the account's shard.

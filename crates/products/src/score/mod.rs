@@ -16,7 +16,6 @@
 mod action;
 mod activity;
 mod body;
-mod encoding;
 mod event;
 mod formula;
 mod incident;
@@ -24,6 +23,7 @@ mod message;
 mod opening;
 mod order;
 mod sanctions;
+mod stored;
 mod update;
 
 pub use action::{Action, ID_BYTES_MAX, Inputs, STATEMENT_BYTES_MAX};

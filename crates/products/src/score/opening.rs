@@ -5,8 +5,8 @@ use jiff::civil::Date;
 use ledger::{AccountId, Order, Present, Rejection};
 
 use super::action::{ID_BYTES_MAX, Inputs};
-use super::encoding::encoded;
 use super::message::record_id;
+use super::stored::encoded;
 use crate::calendar::BusinessDate;
 use crate::customer::{self, wallet};
 use crate::tables::ScoreTable;

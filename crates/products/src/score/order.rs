@@ -1,10 +1,9 @@
 //! The score record as an order of the ledger.
 
-use ledger::directory::LEVEL_2;
 use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
-    AuditAction, Currency, Input, Links, Order, Present, Privileged, Product, Rejection, Step,
-    Trigger,
+    AuditAction, Currency, Feature, Input, Links, Order, Present, Privileged, Product, Rejection,
+    Step, Trigger,
 };
 
 use super::action::Action;
@@ -61,16 +60,16 @@ impl Product for Scores {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+        Feature::PayScore.level()
     }
 
     fn links(&self, order: &Order) -> Links {
-        let watched = Body::read(&order.body).filter(|body| body.level_3.0.is_watched);
+        let watched = Body::read(&order.body).filter(|body| body.is_watched);
         Links { group: watched.map(|body| person::group_of(body.account)), ..Links::default() }
     }
 
     fn listing(&self, order: &Order) -> Option<Listing> {
-        let body = Body::read(&order.body).filter(|body| body.level_3.0.is_listed)?;
+        let body = Body::read(&order.body).filter(|body| body.is_listed)?;
         let is_open = body.incidents.iter().any(Incident::is_contested);
         let state = if is_open { APPEAL_OPEN } else { APPEALS_DECIDED };
         Some(Listing { kind: APPEALED, state, accounts: [body.account; 2] })

@@ -1,7 +1,6 @@
 //! One step of a score record: it catches up with the time, takes its input, and announces the result.
 
-use ledger::directory::LEVEL_3;
-use ledger::{Effect, Order, OrderId, Present, Rejection, Step, Time};
+use ledger::{Effect, Feature, Order, OrderId, Present, Rejection, Step, Time};
 
 use super::action::Action;
 use super::activity::{DailyCounts, score_day, window_start};
@@ -34,7 +33,7 @@ impl<'a> Update<'a> {
     fn new(order: &'a Order, body: Body, present: Present<'a>) -> Self {
         let table = ScoreTable::at(present.directory, present.now);
         let standing =
-            (present.level() >= LEVEL_3).then(|| Standing::of(order, body.account, present));
+            present.has(Feature::OnePerson).then(|| Standing::of(order, body.account, present));
         let (standing, previous) = (standing.unwrap_or_default(), body.score);
         Self { order, present, table, body, standing, previous, effects: Vec::new() }
     }
@@ -81,16 +80,15 @@ impl<'a> Update<'a> {
     fn note_unpaid(&mut self) {
         let is_unpaid = |it: &&Incident| matches!(it.cause, Cause::Default { source, .. } if self.standing.is_unpaid(source));
         let unpaid = self.body.incidents.iter().filter(is_unpaid).map(|it| it.number);
-        self.body.level_3.0.unpaid = unpaid.collect();
+        self.body.unpaid = unpaid.collect();
     }
 
     fn forget_old(&mut self) {
         let start = window_start(self.present.now);
         self.body.payments.forget_before(score_day(start));
         self.body.on_time.forget_before(score_day(start));
-        let Body { incidents, level_3, .. } = &mut self.body;
-        incidents
-            .retain(|it| it.at >= start || it.is_pinned() || level_3.0.unpaid.contains(&it.number));
+        let Body { incidents, unpaid, .. } = &mut self.body;
+        incidents.retain(|it| it.at >= start || it.is_pinned() || unpaid.contains(&it.number));
     }
 
     fn mark_overdue_appeals(&mut self) {
@@ -197,7 +195,7 @@ impl<'a> Update<'a> {
         let found = self.body.incidents.iter().find(|it| it.number == incident);
         if let Some(&Incident { at, cause: Cause::Default { source, .. }, .. }) = found
             && source.is_lender()
-            && self.present.level() >= LEVEL_3
+            && self.present.has(Feature::AmendedMarks)
         {
             self.effects
                 .push(Effect::Send(source, CreditMessage::Upheld { incident, at }.encode()));
@@ -283,14 +281,14 @@ impl<'a> Update<'a> {
     pub(super) fn finish(mut self) -> Step {
         self.announce_sanctions();
         self.lift_credit_limit();
-        if self.present.level() >= LEVEL_3 {
+        if self.present.has(Feature::OnePerson) {
             let body = &mut self.body;
             let is_sanctioned = body.sanctions != Sanctions::default() || body.is_blacklisted();
-            body.level_3.0.is_watched = is_sanctioned || body.zone == Zone::Red;
-            body.level_3.0.is_listed |= body.incidents.iter().any(Incident::is_contested);
+            body.is_watched = is_sanctioned || body.zone == Zone::Red;
+            body.is_listed |= body.incidents.iter().any(Incident::is_contested);
         }
         // The sanctions and the zone of a closed wallet must still end, because they follow the person.
-        let can_improve = self.body.level_3.0.is_watched && !self.body.is_blacklisted();
+        let can_improve = self.body.is_watched && !self.body.is_blacklisted();
         let due = (!self.is_closed() || can_improve).then(|| self.body.deadline());
         Step { effects: self.effects, ..Step::new(self.body.encode(), due) }
     }

@@ -9,7 +9,7 @@ use super::message::{Admission, Admit, Message, Outcome};
 use super::monitor::{AbnormalOrder, Anomaly};
 use super::terms::{Policy, encode};
 use super::user::{Notice, Use};
-use crate::versioned::Version2;
+use crate::stored::Version2;
 
 impl Body {
     /// The rules under which the service in `record` would admit an order. Nothing is counted.

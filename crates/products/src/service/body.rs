@@ -10,7 +10,7 @@ use super::gates::{GrayRelease, SandboxRun};
 use super::monitor::OrderCounts;
 use super::terms::Terms;
 use crate::event::EventKind;
-use crate::versioned::Version2;
+use crate::stored::Version2;
 
 /// A service.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]

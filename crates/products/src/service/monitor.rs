@@ -4,7 +4,7 @@ use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Family, OrderId, Parent, Time, codec};
 
 use super::message::Outcome;
-use crate::versioned::Version2;
+use crate::stored::Version2;
 
 const ABNORMAL_ORDERS: Family = Family(150);
 

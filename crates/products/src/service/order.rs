@@ -1,10 +1,9 @@
 //! A service as an order of the ledger.
 
-use ledger::directory::LEVEL_2;
 use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
-    AuditAction, Currency, Effect, Input, Order, Present, Privileged, Product, Rejection, Step,
-    SubKind, Time, Trigger,
+    AuditAction, Currency, Effect, Feature, Input, Order, Present, Privileged, Product, Rejection,
+    Step, SubKind, Time, Trigger,
 };
 
 use super::Stage;
@@ -55,7 +54,7 @@ impl Product for Services {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+        Feature::Onboarding.level()
     }
 
     fn listing(&self, record: &Order) -> Option<Listing> {

@@ -4,15 +4,14 @@
 //! dormant order beside the service, which tells the service what is new about that customer.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_2;
 use ledger::{
-    AccountId, Effect, Input, Order, OrderId, Present, Product, Rejection, Step, SubKind, Trigger,
-    codec,
+    AccountId, Effect, Feature, Input, Order, OrderId, Present, Product, Rejection, Step, SubKind,
+    Trigger, codec,
 };
 
 use super::monitor::{AbnormalOrder, Burst};
 use super::terms::{decode, encode, hash};
-use crate::versioned::Version2;
+use crate::stored::Version2;
 
 /// What a service tells a user's record.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
@@ -87,7 +86,7 @@ impl Product for ServiceUsers {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+        Feature::Onboarding.level()
     }
 
     fn is_made_by_message(&self) -> bool {

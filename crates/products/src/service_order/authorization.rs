@@ -4,18 +4,15 @@
 //! creates it. A grant comes through the customer's record, which checks the password.
 
 use bincode::{Decode, Encode};
-use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, Amount, Effect, Input, Limit, Links, Order, OrderId, Present, Product, Rejection,
-    Step, Time, Trigger,
+    AccountId, Amount, Effect, Feature, Input, Limit, Links, Order, OrderId, Present, Product,
+    Rejection, Step, Time, Trigger,
 };
 
 use super::day_total::DayTotal;
 use super::event::{Change, ServiceOrderEvent};
-use super::message::{Reply, ToAuthorization, ToCustomer, decode, encode};
-use crate::appended::Appended;
-use crate::versioned::Version2;
+use super::message::{Grant, Reply, ToAuthorization, ToCustomer, decode, encode};
 use crate::{lists, person};
 
 /// Open orders of one customer for one service. They take 1 KiB of the record.
@@ -31,16 +28,6 @@ pub struct Bounds {
     pub day_max: Option<Amount>,
     /// Its life, up to [`GRANT_MS_MAX`].
     pub ttl_ms: Option<u64>,
-}
-
-/// The fields of feature level 3.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-struct Level3 {
-    bounds: Bounds,
-    /// A new grant does not reset it.
-    day: DayTotal,
-    /// The open orders that are overdue.
-    overdue: Vec<OrderId>,
 }
 
 /// Whom an authorization concerns.
@@ -70,9 +57,8 @@ impl Action {
 }
 
 /// What the ledger keeps of an authorization.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
-    version: Version2,
     /// Whom it concerns.
     pub parties: Parties,
     /// The merchant's number for the latest grant, or empty.
@@ -83,7 +69,11 @@ pub struct Body {
     pub withdrawn_at: Option<Time>,
     /// The open orders, oldest first.
     pub open_orders: Vec<OrderId>,
-    level_3: Appended<Level3>,
+    pub(super) bounds: Bounds,
+    /// A new grant does not reset it.
+    pub(super) day: DayTotal,
+    /// The open orders that are overdue.
+    pub(super) overdue: Vec<OrderId>,
 }
 
 impl Body {
@@ -91,13 +81,14 @@ impl Body {
     #[must_use]
     pub fn new(parties: Parties) -> Self {
         Self {
-            version: Version2,
             parties,
             code: String::new(),
             granted_at: None,
             withdrawn_at: None,
             open_orders: Vec::new(),
-            level_3: Appended::default(),
+            bounds: Bounds::default(),
+            day: DayTotal::default(),
+            overdue: Vec::new(),
         }
     }
 
@@ -118,19 +109,19 @@ impl Body {
     /// When the latest grant expires, if it does.
     #[must_use]
     pub fn expires_at(&self) -> Option<Time> {
-        Some(self.granted_at?.plus_ms(self.level_3.0.bounds.ttl_ms?))
+        Some(self.granted_at?.plus_ms(self.bounds.ttl_ms?))
     }
 
     /// The latest grant's daily total, if it has one.
     #[must_use]
     pub const fn day_max(&self) -> Option<Amount> {
-        self.level_3.0.bounds.day_max
+        self.bounds.day_max
     }
 
     /// What is left of the daily total, in minor units.
     #[must_use]
     pub fn day_left(&self, now: Time) -> Option<u64> {
-        Some(self.day_max()?.minor().saturating_sub(self.level_3.0.day.used(now)))
+        Some(self.day_max()?.minor().saturating_sub(self.day.used(now)))
     }
 
     /// Checks that an order with this risk fund, in minor units, may start without confirmation.
@@ -146,7 +137,7 @@ impl Body {
     }
 
     pub(crate) fn overdue_orders(&self) -> impl Iterator<Item = OrderId> {
-        self.level_3.0.overdue.iter().copied()
+        self.overdue.iter().copied()
     }
 
     fn step(&self) -> Step {
@@ -193,7 +184,7 @@ impl Product for Authorizations {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+        Feature::ServiceOrders.level()
     }
 
     fn is_made_by_message(&self) -> bool {
@@ -230,13 +221,13 @@ fn receive(
 ) -> Result<Step, Rejection> {
     let known = Body::read(order);
     match message {
-        ToAuthorization::Grant { parties, code, request, bounds } => {
-            let bounds = bounds.0.unwrap_or_default();
+        ToAuthorization::Grant(Grant { parties, code, request, bounds }) => {
+            let bounds = bounds.unwrap_or_default();
             if bounds.ttl_ms.is_some_and(|ms| !(1..=GRANT_MS_MAX).contains(&ms)) {
                 return Err(Rejection::InvalidCommand);
             }
             let mut before = known.unwrap_or_else(|| Body::new(parties));
-            before.level_3.0.bounds = bounds;
+            before.bounds = bounds;
             let body = Body { code, granted_at: Some(present.now), withdrawn_at: None, ..before };
             let step =
                 body.step_reporting(Change::Granted).with(ToCustomer::Granted(request).to(from));
@@ -254,7 +245,7 @@ fn receive(
             let mut body = known.unwrap_or_else(|| Body::new(parties));
             body.check_order(risk_fund.minor(), present.now)?;
             let reply = if body.day_max().is_some() {
-                body.level_3.0.day.add(from, risk_fund.minor(), present.now);
+                body.day.add(from, risk_fund.minor(), present.now);
                 Reply::Counted
             } else {
                 Reply::Joined
@@ -266,8 +257,8 @@ fn receive(
         ToAuthorization::Overdue(is_overdue) => {
             let mut body = known.ok_or(Rejection::OrderNotFound)?;
             let is_open = body.open_orders.contains(&from);
-            body.level_3.0.overdue.retain(|order| *order != from);
-            body.level_3.0.overdue.extend((is_overdue && is_open).then_some(from));
+            body.overdue.retain(|order| *order != from);
+            body.overdue.extend((is_overdue && is_open).then_some(from));
             Ok(body.step())
         }
     }
@@ -284,7 +275,7 @@ fn join(
         return Err(Rejection::AccountFrozen);
     }
     // Paying one's own wallet later, or with credit, would be free cash.
-    if present.level() >= LEVEL_3
+    if present.has(Feature::OnePerson)
         && person::is_same(record.tenant, customer, body.parties.merchant, present)
     {
         return Err(Rejection::PurchaseFromSelf);
@@ -299,7 +290,7 @@ fn join(
 fn leave(known: Option<Body>, order: OrderId, paid: u64) -> Result<Step, Rejection> {
     let mut body = known.ok_or(Rejection::OrderNotFound)?;
     body.open_orders.retain(|open| *open != order);
-    body.level_3.0.overdue.retain(|overdue| *overdue != order);
-    body.level_3.0.day.end(order, paid);
+    body.overdue.retain(|overdue| *overdue != order);
+    body.day.end(order, paid);
     Ok(body.step())
 }

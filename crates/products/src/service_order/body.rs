@@ -9,22 +9,19 @@ use super::ids::{charge_of, digest, is_service_order};
 use super::message::decode;
 use super::plan::{Collection, HOUR_MS};
 use super::terms::{Source, Terms};
-use crate::appended::Appended;
 use crate::rate::Rate;
 use crate::score::Decision;
-use crate::versioned::Version2;
 
 /// How long an order waits for its confirmation: 30 days.
 const CONFIRM_MS: u64 = 30 * 24 * HOUR_MS;
 
 /// What the ledger keeps of a service order.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
-    version: Version2,
     /// Its terms, with the latest lines.
     pub terms: Terms,
     /// Identifies the original terms, to tell a repetition from a conflict.
-    fingerprint: u128,
+    pub(super) fingerprint: u128,
     pub(super) stage: Stage,
     /// When it was created.
     pub created_at: Time,
@@ -47,7 +44,7 @@ pub struct Body {
     /// When it reached its final state.
     pub ended_at: Option<Time>,
     /// Whether its risk fund counts against an authorization's daily total, and so caps its own total.
-    pub(super) is_counted: Appended<bool>,
+    pub(super) is_counted: bool,
 }
 
 /// The public states, and the waits between them. A `request` is a call that awaits its outcome.
@@ -94,7 +91,6 @@ pub enum PaidBy {
 impl Body {
     pub(super) fn new(terms: Terms, now: Time) -> Self {
         Self {
-            version: Version2,
             fingerprint: fingerprint(terms.clone()),
             cap: terms.risk_fund.minor(),
             terms,
@@ -108,7 +104,7 @@ impl Body {
             paid_by: None,
             reason: String::new(),
             ended_at: None,
-            is_counted: Appended(false),
+            is_counted: false,
         }
     }
 

@@ -4,8 +4,9 @@
 //! the service's admission, the score's decision, and the deposit if that is not waived. The caller
 //! waits for the last answer. A cancellation meanwhile wins, and a deposit on its way bounces.
 
-use ledger::directory::LEVEL_3;
-use ledger::{AccountId, AccountKind, Effect, OrderId, Rejection, ServiceOrderState, SubKind};
+use ledger::{
+    AccountId, AccountKind, Effect, Feature, OrderId, Rejection, ServiceOrderState, SubKind,
+};
 
 use super::authorization::Parties;
 use super::body::Stage;
@@ -60,7 +61,7 @@ impl Transition<'_> {
     pub(super) fn join(&mut self) -> Ruling {
         let Terms { service, merchant, customer: named, risk_fund, .. } = self.body.terms;
         let parties = Parties { customer: self.customer()?, service, merchant };
-        let join = if named.is_some() && self.present.level() >= LEVEL_3 {
+        let join = if named.is_some() && self.present.has(Feature::ServiceOrderControls) {
             ToAuthorization::JoinUnconfirmed { parties, risk_fund }
         } else {
             ToAuthorization::Join { parties, needs_grant: named.is_some() }
@@ -81,7 +82,7 @@ impl Transition<'_> {
         let benefit = if self.body.terms.has_deposit() {
             Benefit::DepositWaiver
         } else {
-            if !self.body.is_counted.0 {
+            if !self.body.is_counted {
                 self.body.cap = policy.risk_cap.minor();
             }
             Benefit::PayLater
@@ -128,7 +129,7 @@ impl Transition<'_> {
     pub(super) fn cancel(&mut self, reason: String) -> Ruling {
         use ServiceOrderState::{Completed, Confirmed, Created, Revoked};
         let state = self.body.state(self.present.now);
-        if state == Completed && self.present.level() >= LEVEL_3 {
+        if state == Completed && self.present.has(Feature::ServiceOrderControls) {
             self.check_unpaid()?;
         } else if !matches!(state, Created | Confirmed) {
             return Err(self.wrong_state());

@@ -6,7 +6,6 @@ use ledger::{Amount, Effect, OrderId, Rejection, TransferId, codec};
 
 use super::authorization::{Bounds, Parties};
 use super::terms::Source;
-use crate::appended::Appended;
 use crate::customer::CardId;
 use crate::customer::wallet::RequestDigest;
 
@@ -31,7 +30,7 @@ pub(crate) enum ToCustomer {
 #[derive(Clone, Debug, Encode, Decode)]
 pub(crate) enum ToAuthorization {
     /// The customer authorizes the service.
-    Grant { parties: Parties, code: String, request: TransferId, bounds: Appended<Option<Bounds>> },
+    Grant(Grant),
     /// The sender becomes one of the customer's open orders.
     Join { parties: Parties, needs_grant: bool },
     /// The sender is no longer open.
@@ -42,6 +41,14 @@ pub(crate) enum ToAuthorization {
     LeavePaid(u64),
     /// Whether the sender is overdue and unpaid, from feature level 3.
     Overdue(bool),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Grant {
+    pub(crate) parties: Parties,
+    pub(crate) code: String,
+    pub(crate) request: TransferId,
+    pub(crate) bounds: Option<Bounds>,
 }
 
 /// A message to a service order.
@@ -106,12 +113,12 @@ mod tests {
         let parties = || Parties { customer, service: OrderId::from_u128(12), merchant };
         let request = TransferId { shard: 21, index: 22, position: 23 };
         let (amount, card) = (Amount::from_minor(31).unwrap(), Some(CardId(32)));
-        let grant = ToAuthorization::Grant {
+        let grant = ToAuthorization::Grant(Grant {
             parties: parties(),
             code: "a".into(),
             request,
-            bounds: Appended(None),
-        };
+            bounds: None,
+        });
         let join = ToAuthorization::Join { parties: parties(), needs_grant: true };
         assert_eq!(encode(&ToCustomer::Consent), [0]);
         assert_eq!(encode(&ToCustomer::Sources), [1]);

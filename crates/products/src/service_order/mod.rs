@@ -31,13 +31,14 @@ mod ids;
 mod message;
 mod order;
 mod plan;
+mod stored;
 mod terms;
 mod transition;
 
 pub use body::{Body, PaidBy};
 pub use event::{Change, ServiceOrderEvent};
 pub use ids::{authorization_id, charge_of, is_service_order, order_id};
-pub(crate) use message::{Reply, Ticket, ToAuthorization, ToCustomer};
+pub(crate) use message::{Grant, Reply, Ticket, ToAuthorization, ToCustomer};
 pub(crate) use order::ServiceOrders;
 pub use plan::Collection;
 pub use terms::{

@@ -1,10 +1,9 @@
 //! The service order as a product: which rule answers which trigger.
 
-use ledger::directory::LEVEL_2;
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, Currency, Input, Links, Next, Order, OrderId, OrderKind, Present, Product, Purpose,
-    Rejection, Step, SubKind, Successor, Trigger,
+    AccountId, Currency, Feature, Input, Links, Next, Order, OrderId, OrderKind, Present, Product,
+    Purpose, Rejection, Step, SubKind, Successor, Trigger,
 };
 
 use super::body::{Body, Stage};
@@ -54,7 +53,7 @@ impl Product for ServiceOrders {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_2
+        Feature::ServiceOrders.level()
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
@@ -178,7 +177,7 @@ impl Transition<'_> {
             (Reply::Consented, Stage::Confirming { .. }) => self.join()?,
             (Reply::Joined, Stage::Confirming { .. }) => self.ask_service()?,
             (Reply::Counted, Stage::Confirming { .. }) => {
-                self.body.is_counted.0 = true;
+                self.body.is_counted = true;
                 self.ask_service()?;
             }
             (Reply::Consented, Stage::Collecting { asked: None, .. }) => {

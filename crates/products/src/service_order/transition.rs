@@ -1,8 +1,8 @@
 //! A step in the making. The rules change a copy of the body and add effects; a rejection drops both.
 
-use ledger::directory::LEVEL_3;
 use ledger::{
-    AccountId, Amount, Effect, Movement, Next, Order, Payout, Present, Rejection, Step, TransferId,
+    AccountId, Amount, Effect, Feature, Movement, Next, Order, Payout, Present, Rejection, Step,
+    TransferId,
 };
 
 use super::body::{Body, Stage};
@@ -51,7 +51,7 @@ impl Transition<'_> {
     /// Repeated at each step between attempts, which also covers an order that fell overdue below feature level 3.
     fn tell_overdue(&mut self) {
         let is_unpaid = self.body.stage == Stage::Unpaid;
-        if self.present.level() >= LEVEL_3
+        if self.present.has(Feature::OnePerson)
             && self.body.collection.is_some_and(|it| it.overdue_day > 0)
             && (is_unpaid || matches!(self.body.stage, Stage::Collected { .. }))
         {
@@ -120,7 +120,7 @@ impl Transition<'_> {
     }
 
     pub(super) fn ask_for_consent(&mut self, action: &Action) -> Ruling {
-        if self.present.level() < LEVEL_3 {
+        if !self.present.has(Feature::BoundConsent) {
             return self.ask_customer(ToCustomer::Consent);
         }
         self.ask_customer(ToCustomer::ConsentTo(RequestDigest::new(
@@ -135,7 +135,7 @@ impl Transition<'_> {
         let amount = Amount::from_minor(self.amount())?;
         let (number, is_retry) =
             (self.body.payments, self.body.collection.is_some_and(|it| it.attempts > 1));
-        self.ask_customer(if is_retry && self.present.level() >= LEVEL_3 {
+        self.ask_customer(if is_retry && self.present.has(Feature::UnlimitedRepayments) {
             ToCustomer::PayDebt { amount, card, number }
         } else {
             ToCustomer::Pay { amount, card, number }
@@ -171,7 +171,7 @@ impl Transition<'_> {
 
     /// Enters a final stage. The wallet may close once the message arrives, behind any deposit.
     pub(super) fn end(&mut self, stage: Stage, change: Change) {
-        let leave = if self.body.is_counted.0 && stage == Stage::Done {
+        let leave = if self.body.is_counted && stage == Stage::Done {
             ToAuthorization::LeavePaid(self.amount())
         } else {
             ToAuthorization::Leave

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_MAX};
-use ledger::{Directory, Time};
+use ledger::{Directory, Feature, Time};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
@@ -21,13 +20,13 @@ pub const PAY_LATER: &str = "pay-later";
 /// The shipped product for cash only.
 pub const CASH_LOAN: &str = "cash-loan";
 
-/// The shipped flat fees in ppm, by number of periods, each with the feature level that added it.
-const FEES: [(u16, u32, u32); 5] = [
-    (3, 23_000, LEVEL_2),
-    (6, 45_000, LEVEL_2),
-    (9, 60_000, LEVEL_3),
-    (12, 75_000, LEVEL_2),
-    (24, 150_000, LEVEL_3),
+/// The shipped flat fees in ppm, by number of periods, each with the feature that added it.
+const FEES: [(u16, u32, Option<Feature>); 5] = [
+    (3, 23_000, None),
+    (6, 45_000, None),
+    (9, 60_000, Some(Feature::MorePlanPeriods)),
+    (12, 75_000, None),
+    (24, 150_000, Some(Feature::MorePlanPeriods)),
 ];
 
 /// A credit product's table. What it leaves out is as in the shipped products.
@@ -82,8 +81,8 @@ enum EarlyRule {
     InterestToDate,
 }
 
-fn shipped_fees(level: u32) -> BTreeMap<u16, u32> {
-    let offered = FEES.into_iter().filter(|(.., since)| *since <= level.max(LEVEL_2));
+fn shipped_fees(has: impl Fn(Feature) -> bool) -> BTreeMap<u16, u32> {
+    let offered = FEES.into_iter().filter(|(.., feature)| feature.is_none_or(&has));
     offered.map(|(periods, ppm, _)| (periods, ppm)).collect()
 }
 
@@ -122,7 +121,10 @@ impl CreditProduct {
     pub fn at(directory: &Directory, name: &str, now: Time) -> Option<Options> {
         let published = super::in_force(directory, &format!("{CREDIT_PREFIX}{name}"), now);
         let shipped = || Self::is_shipped(name).then(Self::default);
-        published.or_else(shipped)?.options(name, directory.level()).ok()
+        published
+            .or_else(shipped)?
+            .options(name, |feature| feature.is_on_at(directory.level()))
+            .ok()
     }
 
     /// The application policy of a product at a log time, and the version of its table. `None` if it takes no applications.
@@ -149,7 +151,7 @@ impl CreditProduct {
 
     /// The values that a product's table may leave out.
     pub(super) fn defaults(name: &str) -> Self {
-        let instalment_fees_ppm = Some(shipped_fees(LEVEL_MAX));
+        let instalment_fees_ppm = Some(shipped_fees(|_| true));
         let application = Some(Policy { is_open: Self::is_shipped(name), ..Policy::default() });
         Self {
             instalment_fees_ppm,
@@ -161,7 +163,7 @@ impl CreditProduct {
 
     /// Checks that a line could be opened, on some billing day.
     pub(super) fn check(&self, name: &str) -> Result<(), String> {
-        let options = self.options(name, LEVEL_MAX)?;
+        let options = self.options(name, |_| true)?;
         self.application.as_ref().map_or(Ok(()), Policy::check)?;
         if (2..=31).any(|bill_day| options.check(bill_day).is_ok()) {
             return Ok(());
@@ -169,7 +171,7 @@ impl CreditProduct {
         options.check(1).map_err(|why| why.to_string())
     }
 
-    fn options(&self, name: &str, level: u32) -> Result<Options, String> {
+    fn options(&self, name: &str, has: impl Fn(Feature) -> bool) -> Result<Options, String> {
         let rate = |field: &str, ppm| {
             Rate::from_ppm(ppm).ok_or_else(|| format!("{field}: {ppm} is above 1000000"))
         };
@@ -205,7 +207,7 @@ impl CreditProduct {
             instalment_fees: self
                 .instalment_fees_ppm
                 .clone()
-                .unwrap_or_else(|| shipped_fees(level))
+                .unwrap_or_else(|| shipped_fees(has))
                 .iter()
                 .map(listed)
                 .collect::<Result<_, _>>()?,
@@ -228,9 +230,9 @@ impl CreditProduct {
 /// The key of a product's table that releases before feature level 3 cannot read.
 const APPLICATION: &str = "application";
 
-/// Whether a table can be published only from feature level 3.
+/// Whether a table needs [`Feature::CreditApplications`] to be published.
 #[must_use]
-pub fn needs_level_3(name: &str, content: &str) -> bool {
+pub fn has_application_policy(name: &str, content: &str) -> bool {
     name.starts_with(CREDIT_PREFIX)
         && super::read::<Map<String, Value>>(content).is_ok_and(|it| it.contains_key(APPLICATION))
 }
@@ -238,7 +240,7 @@ pub fn needs_level_3(name: &str, content: &str) -> bool {
 /// A table without the keys that a feature level does not know.
 #[must_use]
 pub fn at_level(name: &str, content: String, level: u32) -> String {
-    if level >= LEVEL_3 || !needs_level_3(name, &content) {
+    if Feature::CreditApplications.is_on_at(level) || !has_application_policy(name, &content) {
         return content;
     }
     let mut values: Map<String, Value> = super::read(&content).unwrap_or_default();

@@ -18,16 +18,17 @@ use ledger::directory::{LEVEL_2, LEVEL_FIRST};
 use ledger::{
     AccountId, AccountKind, EventRules, Input, OrderId, Products, Slot, codec, unclaimed,
 };
-use products::{
-    Appended, Business, EventKind, Versioned, customer, endpoint, envelope, merchant, offer,
-    repayment,
-};
+use products::{Business, WholeEvent, customer, endpoint, envelope, merchant, offer, repayment};
 
 const LEVEL_1_GOLDEN: &str = include_str!("../golden/level-1.txt");
 const LEVEL_2_GOLDEN: &str = include_str!("../golden/level-2.txt");
 
-type ChargeEvent = (EventKind, Appended<(String, Versioned<merchant::EventDetails>)>);
-type EndpointTerms = (endpoint::Terms, Appended<(bool, Appended<Option<endpoint::Header>>)>);
+/// Words of the released texts that named the nesting of a record, and none of its values.
+const DROPPED: [&str; 5] = ["added", "level_3", "rare", "V2", "version"];
+
+/// Fields that got another name when their records became flat.
+const RENAMED: [(&str, &str); 3] =
+    [("cards", "card_state"), ("is_on", "is_upgraded"), ("plans", "plan_details")];
 
 pub(crate) struct Sample {
     pub(crate) kind: &'static str,
@@ -65,21 +66,20 @@ fn round_trip(kind: &str, bytes: &[u8]) -> (Vec<u8>, String) {
     let typed = match kind {
         "charge/action" => of::<merchant::Action>,
         "charge/body" => of::<merchant::Body>,
-        "charge/event" => of::<ChargeEvent>,
+        "charge/event" | "event" => of::<WholeEvent>,
         "charge/numbered-refund" => cold::<merchant::NumberedRefund>,
         "charge/refund" => cold::<merchant::Refund>,
         "charge/refund-number" => cold::<merchant::RefundNumber>,
-        "charge/terms" => of::<merchant::FullTerms>,
+        "charge/terms" => of::<merchant::NewCharge>,
         "customer/action" => of::<customer::Action>,
         "customer/body" => of::<customer::Body>,
         "customer/terms" => of::<customer::Terms>,
         "endpoint/action" => of::<endpoint::Action>,
         "endpoint/body" => of::<endpoint::Body>,
-        "endpoint/terms" => of::<EndpointTerms>,
+        "endpoint/terms" => of::<endpoint::NewEndpoint>,
         "envelope/action" => of::<envelope::Action>,
         "envelope/body" => of::<envelope::Body>,
-        "envelope/terms" => of::<(envelope::Terms, Appended<u64>)>,
-        "event" => of::<(EventKind, Appended<String>)>,
+        "envelope/terms" => of::<envelope::NewEnvelope>,
         "offer/action" => of::<offer::Action>,
         "offer/body" => of::<offer::Body>,
         "offer/terms" => of::<offer::Terms>,
@@ -110,7 +110,9 @@ fn records_keep_their_bytes_and_their_meaning() {
 /// The recorded words are among the actual ones, in their order.
 pub(crate) fn assert_same_meaning(kind: &str, text: &str, actual: &str) {
     let mut rest = words(actual);
-    let lost = words(text).find(|word| !rest.any(|found| found == *word));
+    let lost = words(text)
+        .filter(|word| !DROPPED.contains(word))
+        .find(|&word| !rest.any(|found| found == word || RENAMED.contains(&(word, found))));
     assert_eq!(lost, None, "{kind} is decoded differently\n was: {text}\n now: {actual}");
 }
 

@@ -9,8 +9,8 @@
 )]
 
 mod accounts;
-mod level_2;
-mod level_3;
+mod backlog;
+mod options;
 
 use std::collections::BTreeSet;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{AccountId, Time};
+use ledger::{Feature, AccountId, Time};
 use products::BusinessDate;
 use products::credit::line::{Autopay, Record};
 use products::credit::order::{Activity, ActivityId, ActivityKind, ActivityState};
@@ -33,7 +33,7 @@ const PAY_LATER: Rules = Rules {
     tolerance: 1_000,
     has_late_fee: false,
     early: Early::InterestToDate,
-    is_level_3: true,
+    is_upgraded: true,
 };
 
 struct Replay<'a> {
@@ -112,7 +112,7 @@ impl Statement {
 impl<'a> Replay<'a> {
     fn new(statement: &'a Statement) -> Self {
         let today = nights::first_day();
-        let rules = Rules { is_level_3: statement.body.line.is_level_3(), ..PAY_LATER };
+        let rules = Rules { is_upgraded: statement.body.line.has(Feature::SmallBills), ..PAY_LATER };
         let mut model = Borrower::new(rules, today.year().unsigned_abs().into(), 1);
         model.start_day();
         let (plans, bills, autopays) = Default::default();
@@ -124,7 +124,7 @@ impl<'a> Replay<'a> {
         let body = &self.statement.body;
         let autopay = body.line.autopay();
         let applies =
-            autopay != Autopay::Off && body.autopay_card.is_none() && body.line.is_level_3();
+            autopay != Autopay::Off && body.autopay_card.is_none() && body.line.has(Feature::AutopayRetries);
         if applies {
             self.model.autopay_lacks(autopay == Autopay::Full).min(self.wallet)
         } else {

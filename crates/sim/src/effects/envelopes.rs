@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use ledger::{AccountKind, Command, OrderId, Rejection, codec, unclaimed};
-use products::Appended;
-use products::envelope::{Split, Terms};
+use products::envelope::{NewEnvelope, Split, Terms};
 
 use super::{Effects, NOWHERE};
 use crate::accounts::{UNCLAIMED, is_spare};
@@ -19,7 +18,7 @@ impl Effects {
             if let (Command::Make { order, terms, .. }, Some(Ok(_))) = (&request.command, outcome)
                 && order.kind() == Some(AccountKind::Envelope)
             {
-                let (terms, Appended(ttl_ms)): (Terms, Appended<u64>) =
+                let NewEnvelope { terms, ttl_ms } =
                     codec::get_hot(terms).expect("a client wrote it");
                 self.envelopes.insert(*order, terms);
                 ttls.extend((ttl_ms > 0).then_some((*order, ttl_ms)));

@@ -4,7 +4,7 @@ use ledger::{
     AccountId, Currency, Deferral, Event, EventId, EventPlace, HoldChange, JournalKind, codec,
 };
 use products::repayment::{Kind, State};
-use products::{EventKind, Judged, Versioned};
+use products::{EventKind, Judged, WholeEvent};
 
 use super::answers::timestamp;
 use super::credit;
@@ -70,13 +70,13 @@ pub fn event(
         time: Some(timestamp(event.at)),
         ..v1::Event::default()
     };
-    let Some((event_kind, out_trade_no, details)) = EventKind::read_whole(&event.what) else {
+    let Some(WholeEvent { kind: event_kind, number: out_trade_no, details }) = EventKind::read_whole(&event.what) else {
         return shown;
     };
     let shown =
         v1::Event { r#type: format!("paycore.{}.v1", word(&event_kind)), out_trade_no, ..shown };
     let shown = with_details(shown, event_kind, (account, currency));
-    let Versioned::V2(details) = details else { return shown };
+    let Some(details) = details else { return shown };
     let name = |transfer| refund_name(RefundId::new(event.order.into(), transfer));
     let is_refund = matches!(event_kind, EventKind::ChargeRefunded { .. });
     v1::Event {

@@ -1,10 +1,10 @@
 //! Applications as the ledger sees them.
 
-use ledger::directory::{LEVEL_3, is_name};
+use ledger::directory::is_name;
 use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
-    AuditAction, Effect, Input, Links, Order, OrderId, Present, Privileged, Product, Purpose,
-    Rejection, Report, Step, SubKind, Successor, TenantId, Trigger, codec,
+    AuditAction, Effect, Feature, Input, Links, Order, OrderId, Present, Privileged, Product,
+    Purpose, Rejection, Report, Step, SubKind, Successor, TenantId, Trigger, codec,
 };
 
 use super::body::encode;
@@ -71,7 +71,7 @@ impl Product for Applications {
     }
 
     fn level(&self, _: Input<'_>) -> u32 {
-        LEVEL_3
+        Feature::CreditApplications.level()
     }
 
     fn consults(&self, tenant: TenantId, input: Input<'_>, present: Present<'_>) -> Vec<OrderId> {

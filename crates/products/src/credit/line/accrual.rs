@@ -98,7 +98,7 @@ impl Line {
         let bearing = self.debts.sum(|item| self.is_charged_daily(item));
         let (mut penalised, mut in_grace) = (0_u64, 0_u64);
         let is_daily = |item: Item| {
-            item.plan.and_then(|it| self.level_3.plans.get(&it)).is_some_and(|it| it.is_daily)
+            item.plan.and_then(|it| self.plan_details.get(&it)).is_some_and(|it| it.is_daily)
         };
         for bill in &mut self.bills {
             let principal = |item: Item| item.bill == bill.number && item.kind.is_principal();
@@ -140,7 +140,7 @@ impl Line {
                     && !is_overdue(item.bill)
             };
             plan.cost.lend(self.debts.sum(counts), days);
-            if let Some(details) = self.level_3.plans.get_mut(number) {
+            if let Some(details) = self.plan_details.get_mut(number) {
                 let unbilled = self.debts.of(plan.future).saturating_mul(days);
                 details.lent_days = details.lent_days.saturating_add(unbilled);
             }

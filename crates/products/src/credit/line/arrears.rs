@@ -9,6 +9,8 @@
 //! Restructuring finances principal only: charges that are not waived join the open cycle, so they
 //! never bear interest. A write-off takes all debt and stops accrual, but the claim stays payable.
 
+use ledger::Feature;
+
 use super::billing::Bill;
 use super::debts::{FUTURE, Item, Kind};
 use super::{
@@ -56,15 +58,19 @@ impl Line {
     /// What ends the arrears today: [`Self::past_due`], and from level 3 the penalties that it has borne.
     #[must_use]
     pub fn arrears(&self) -> u64 {
+        if !self.has(Feature::FullArrears) {
+            return self.past_due();
+        }
         let next = self.current_bill().map_or(self.cycle, |bill| bill.number);
-        let billed = self.oldest_overdue().filter(|_| self.is_level_3());
-        let billed = billed.map_or(0, |_| self.debts.of(Kind::Penalty.on(next)));
+        let billed = self.oldest_overdue().map_or(0, |_| self.debts.of(Kind::Penalty.on(next)));
         sum([self.past_due(), self.unposted_penalty(), billed])
     }
 
     /// What the next payment adds to the oldest overdue bill. Level 2 does not show it.
     pub(super) fn unposted_penalty(&self) -> u64 {
-        self.oldest_overdue().filter(|_| self.is_level_3()).map_or(0, |_| self.penalty.whole())
+        self.oldest_overdue()
+            .filter(|_| self.has(Feature::FullArrears))
+            .map_or(0, |_| self.penalty.whole())
     }
 
     pub(super) fn oldest_overdue(&self) -> Option<u32> {
@@ -94,7 +100,7 @@ impl Outcome {
     }
 
     pub(super) fn climb_ladder(&mut self) {
-        let oldest = self.line.oldest_overdue().filter(|_| self.line.is_level_3());
+        let oldest = self.line.oldest_overdue().filter(|_| self.line.has(Feature::SmallBills));
         for bill in &mut self.line.bills {
             let late = self.line.today.days_since(bill.due);
             // Level 2 let the charges on one overdue bill become another.
@@ -160,8 +166,8 @@ impl Outcome {
         self.post_accrued();
         let lost: Receivables = self.line.debts.take_all(|_| true).into_iter().collect();
         self.post_paid(Account::Expense, lost);
-        if self.line.is_level_3() {
-            self.line.servicing_mut().charged_off = lost;
+        if self.line.has(Feature::CreditServicing) {
+            self.line.servicing.charged_off = lost;
         }
         self.line.written_off = self.line.written_off.saturating_add(lost.total());
         for bill in self.line.bills.drain(..) {

@@ -23,6 +23,7 @@
 //! the two oldest. Both have finished the arrears ladder by then.
 
 use bincode::{Decode, Encode};
+use ledger::Feature;
 
 use super::clock::day_after;
 use super::debts::{Debts, Item, Kind};
@@ -55,7 +56,7 @@ pub(super) struct Rest {
     /// What the bill before it left within the tolerance, less the payments since.
     pub(super) tolerated: u64,
     /// The penalties that it left, and that level 2 would have kept on a bill of their own.
-    carried: u64,
+    pub(super) carried: u64,
 }
 
 impl Bill {
@@ -65,6 +66,15 @@ impl Bill {
 
     pub(super) fn unpaid(&self, debts: &Debts) -> u64 {
         debts.sum(|item| item.bill == self.number)
+    }
+
+    /// Its unpaid interest, fees and penalties, without those of plans.
+    pub(super) fn charges(&self, debts: &Debts) -> u64 {
+        debts.sum(|it| it.bill == self.number && !it.kind.is_principal() && it.plan.is_none())
+    }
+
+    pub(super) fn penalties(&self, debts: &Debts) -> u64 {
+        debts.sum(|item| item.bill == self.number && item.kind == Kind::Penalty)
     }
 
     /// Charges and instalments are part of the minimum, in whatever order the bill was paid.
@@ -115,7 +125,7 @@ impl Outcome {
         let bill = Bill { number, due, reminder, deferrable, ..Bill::default() };
         line.bills.push(bill);
         line.cycle = number.saturating_add(1);
-        line.level_3.rest.has_payment = false;
+        line.rest.has_payment = false;
         self.record_bill(bill);
         self.merge_oldest_bills();
     }
@@ -147,43 +157,40 @@ impl Outcome {
         else {
             return;
         };
-        let (cycle, unpaid) = (line.cycle, bill.unpaid(&line.debts));
-        let (is_level_3, is_earlier) = (line.is_level_3(), line.has_earlier_debt());
-        let rest = std::mem::take(&mut line.level_3.rest);
-        let arrears = line.oldest_overdue().filter(|_| is_level_3);
-        let own =
-            |wanted: fn(Item) -> bool| line.debts.sum(|it| it.bill == bill.number && wanted(it));
-        let charges = own(|item| !item.kind.is_principal() && item.plan.is_none());
-        let is_penalty = is_level_3 && own(|item| item.kind == Kind::Penalty) == unpaid;
-        let carried = rest.carried.min(charges);
-        let is_tolerable = unpaid.saturating_sub(carried) <= line.options.tolerance;
-        let is_cost_of_arrears = arrears.is_some() && charges == unpaid;
-        if is_cost_of_arrears && is_earlier && !is_tolerable {
-            line.bills.last_mut().into_iter().for_each(Bill::skip_ladder);
-        } else if (is_penalty || is_cost_of_arrears) && !(is_earlier && is_tolerable) {
-            line.level_3.rest.carried = if is_earlier { unpaid } else { 0 };
-            self.end_bill(bill.number, BillEnd::Merged, arrears.unwrap_or(cycle));
-        } else if is_tolerable && (rest.tolerated == 0 || is_earlier) {
-            let is_paid = !is_level_3 || (rest.has_payment && arrears.is_none() && carried == 0);
-            if is_level_3 {
-                line.level_3.rest = Rest { tolerated: unpaid, carried, ..Rest::default() };
-            }
-            self.end_bill(
-                bill.number,
-                if is_paid { BillEnd::Paid } else { BillEnd::Merged },
-                cycle,
-            );
-        } else if bill.unpaid_minimum(&line.debts) == 0 {
-            line.accrue_grace(bill, 0);
-            for (item, amount) in line.debts.take_all(|item| item.bill == bill.number) {
-                line.debts
-                    .add(Item { plan: item.rate_mark(), ..Kind::Revolving.on(cycle) }, amount);
-            }
-            let end = if arrears.is_some() { BillEnd::Merged } else { BillEnd::MinimumPaid };
-            self.end_bill(bill.number, end, cycle);
-        } else {
-            self.fall_overdue(bill, carried);
+        if !line.has(Feature::SmallBills) || line.has_earlier_debt {
+            return self.judge_earlier_bill(bill);
         }
+        let rest = std::mem::take(&mut line.rest);
+        let (cycle, arrears) = (line.cycle, line.oldest_overdue());
+        let unpaid = bill.unpaid(&line.debts);
+        if bill.penalties(&line.debts) == unpaid
+            || (arrears.is_some() && bill.charges(&line.debts) == unpaid)
+        {
+            self.end_bill(bill.number, BillEnd::Merged, arrears.unwrap_or(cycle));
+        } else if unpaid <= line.options.tolerance && rest.tolerated == 0 {
+            line.rest.tolerated = unpaid;
+            let is_paid = rest.has_payment && arrears.is_none();
+            let end = if is_paid { BillEnd::Paid } else { BillEnd::Merged };
+            self.end_bill(bill.number, end, cycle);
+        } else if bill.unpaid_minimum(&line.debts) == 0 {
+            self.revolve(
+                bill,
+                if arrears.is_some() { BillEnd::Merged } else { BillEnd::MinimumPaid },
+            );
+        } else {
+            self.fall_overdue(bill, 0);
+        }
+    }
+
+    /// Ends a bill whose minimum is paid. Its rest bears interest in the open cycle.
+    pub(super) fn revolve(&mut self, bill: Bill, end: BillEnd) {
+        let line = &mut self.line;
+        let cycle = line.cycle;
+        line.accrue_grace(bill, 0);
+        for (item, amount) in line.debts.take_all(|item| item.bill == bill.number) {
+            line.debts.add(Item { plan: item.rate_mark(), ..Kind::Revolving.on(cycle) }, amount);
+        }
+        self.end_bill(bill.number, end, cycle);
     }
 
     /// Ends a bill, and moves what is left of it to another.

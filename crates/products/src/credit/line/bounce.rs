@@ -205,9 +205,9 @@ impl Outcome {
         let line = &mut self.line;
         let back = line.take_difference(courses);
         line.cost.shift(paid.cost, unpaid.cost);
-        line.level_3.has_earlier_debt |= unpaid.has_earlier_debt();
-        if line.level_3.rest == paid.level_3.rest {
-            line.level_3.rest = unpaid.level_3.rest;
+        line.has_earlier_debt |= unpaid.has_earlier_debt();
+        if line.rest == paid.rest {
+            line.rest = unpaid.rest;
         }
         let plans = line.restore_plans(courses, &back);
         let first_new = line.cycle;
@@ -279,8 +279,8 @@ impl Line {
             };
             if changes || (open.is_some() && open == paid.plans.get(number)) {
                 self.plans.insert(*number, *plan);
-                let details = unpaid.level_3.plans.get(number);
-                self.level_3.plans.extend(details.map(|details| (*number, *details)));
+                let details = unpaid.plan_details.get(number);
+                self.plan_details.extend(details.map(|details| (*number, *details)));
             }
             changed.extend(changes.then_some(*number));
         }

@@ -17,7 +17,7 @@ impl Line {
 
     /// Gives up the written-off charges on written-off principal that a dispute has cancelled.
     pub(super) fn drop_written_off_charges(&mut self, cancelled: u64) {
-        let parts = &mut self.servicing_mut().charged_off;
+        let parts = &mut self.servicing.charged_off;
         let principal = cancelled.min(parts.principal);
         let [interest, fees] =
             [parts.interest, parts.fees].map(|it| share(it, principal, parts.principal));
@@ -32,7 +32,7 @@ impl Line {
     fn note_waived(&mut self, taken: &[(Item, u64)]) {
         for (item, amount) in taken.iter().filter(|(item, _)| !item.kind.is_principal()) {
             if let Some(number) = item.plan {
-                let waived = self.servicing_mut().waived.entry(number).or_default();
+                let waived = self.servicing.waived.entry(number).or_default();
                 *waived = waived.saturating_add(*amount);
             }
         }
@@ -40,7 +40,7 @@ impl Line {
 
     fn forgive(&mut self, amount: u64) {
         let (unforgiven, today) = (self.payable_purchases(), self.today);
-        self.servicing_mut().forgiveness.forgive(amount, unforgiven, today);
+        self.servicing.forgiveness.forgive(amount, unforgiven, today);
     }
 }
 
@@ -106,13 +106,13 @@ impl Outcome {
     pub(super) fn write_off_fraud(&mut self) -> Result<u64, Rejection> {
         self.post_accrued();
         check_amount(1, self.line.claim())?;
-        self.line.servicing_mut().is_fraud = true;
+        self.line.servicing.is_fraud = true;
         Ok(self.give_up_all_but(0, Mark::Fraud))
     }
 
     /// A bounce or a late capture is no claim on the victim, and no arrears.
     pub(super) fn repeat_fraud_write_off(&mut self) {
-        if self.line.servicing().is_fraud
+        if self.line.servicing.is_fraud
             && self.line.claim() > 0
             && let Ok(amount) = self.write_off_fraud()
         {
@@ -127,7 +127,7 @@ impl Outcome {
         let forgiven = self.line.claim().saturating_sub(kept);
         self.charge_off();
         self.line.written_off = kept;
-        self.line.servicing_mut().charged_off = Receivables::default();
+        self.line.servicing.charged_off = Receivables::default();
         self.line.forgive(forgiven);
         self.mark(mark(forgiven));
         self.close();

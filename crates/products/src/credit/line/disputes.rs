@@ -75,7 +75,7 @@ impl Line {
     /// The open disputes, oldest first.
     #[must_use]
     pub fn disputes(&self) -> &[Dispute] {
-        &self.servicing().disputes
+        &self.servicing.disputes
     }
 
     /// The debt that they withhold, with its charges.
@@ -98,7 +98,7 @@ impl Line {
         let is_free = |place: &u32| self.disputes().iter().all(|open| open.place != *place);
         let place = (FIRST_PLACE..FUTURE).find(is_free).ok_or(Rejection::TooManyDisputes)?;
         // Without the sum of its refunds, only what is still owed can safely be given up.
-        let left = self.servicing().forgiveness.returned(bought).map_or_else(
+        let left = self.servicing.forgiveness.returned(bought).map_or_else(
             || bought.price.min(self.purchase_principal()),
             |returned| bought.price.saturating_sub(returned),
         );
@@ -119,7 +119,7 @@ impl Line {
             place,
         };
         self.service(reason, |next| {
-            next.line.servicing_mut().disputes.push(dispute);
+            next.line.servicing.disputes.push(dispute);
             next.withhold_disputed(true);
             Ok((CaseKind::Disputed(bought.id), amount))
         })
@@ -127,7 +127,7 @@ impl Line {
 
     /// No bill issued after a date is due before this.
     fn first_due_after(&self, date: BusinessDate) -> BusinessDate {
-        let has_moved = self.servicing().repricing.has_moved_bill_day_since(date);
+        let has_moved = self.servicing.repricing.has_moved_bill_day_since(date);
         self.due_date(if has_moved { date } else { day_after(date, self.bill_day) })
     }
 
@@ -201,7 +201,7 @@ impl Line {
 
     /// Lowers the dispute of a purchase by its refund, and ends it at zero. Returns it as it was.
     pub(super) fn lower_dispute(&mut self, refunder: u128, refund: u64) -> Option<Dispute> {
-        let disputes = &mut self.servicing_mut().disputes;
+        let disputes = &mut self.servicing.disputes;
         let open = disputes.iter_mut().find(|open| open.refunder == refunder)?;
         let before = open.clone();
         open.amount = open.amount.saturating_sub(refund);
@@ -210,7 +210,7 @@ impl Line {
     }
 
     fn take_dispute(&mut self, purchase: TransferId) -> Result<Dispute, Rejection> {
-        let disputes = &mut self.servicing_mut().disputes;
+        let disputes = &mut self.servicing.disputes;
         let found = disputes.iter().position(|open| open.purchase == purchase);
         Ok(disputes.remove(found.ok_or(Rejection::DisputeNotFound)?))
     }
@@ -258,7 +258,7 @@ impl Outcome {
         }
         self.entries.retain(|entry| entry.debit != entry.credit);
         let today = self.line.today;
-        self.line.servicing_mut().forgiveness.note_upheld(refunder, amount, today);
+        self.line.servicing.forgiveness.note_upheld(refunder, amount, today);
         Ok(amount)
     }
 
@@ -270,7 +270,7 @@ impl Outcome {
 
     /// Waives the withheld charges, except those of plans that other purchases began with.
     pub(super) fn close_in_borrowers_favour(&mut self, dispute: &Dispute) {
-        let converted = self.line.level_3.converted.clone();
+        let converted = self.line.converted.clone();
         let is_own = |item: Item| {
             item.plan.is_none_or(|plan| Some(plan) == dispute.plan || converted.contains(&plan))
         };

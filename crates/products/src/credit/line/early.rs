@@ -15,6 +15,7 @@
 //! therefore pays all of the line's daily interest, billed or not.
 
 use bincode::{Decode, Encode};
+use ledger::Feature;
 
 use super::accrual::{YEAR, lent_days};
 use super::debts::{FUTURE, Item, Kind};
@@ -161,7 +162,9 @@ impl Outcome {
     /// Sets what a plan has charged too much off against its debt. Something is always left to pay.
     fn rebate(&mut self, number: u32) {
         let line = &mut self.line;
-        let Some(plan) = line.plans.get(&number).filter(|_| line.is_level_3()) else { return };
+        let Some(plan) = line.plans.get(&number).filter(|_| line.has(Feature::DatedPlans)) else {
+            return;
+        };
         if plan.future.kind.bears_interest() {
             return;
         }
@@ -170,7 +173,7 @@ impl Outcome {
         let unearned = plan.interest_on(lent_days(billed, line.today, due));
         let mut rebate = (if details.is_daily { unearned } else { 0 })
             .max(plan.cost.excess(line.options.cost_cap))
-            .saturating_sub(line.servicing().waived.get(&number).copied().unwrap_or(0))
+            .saturating_sub(line.servicing.waived.get(&number).copied().unwrap_or(0))
             .min(line.debts.of(plan.future).saturating_sub(1));
         let is_flat = matches!(plan.terms.model, Model::FlatFee(_));
         let taken = line.debts.take(&mut rebate, |item| item.plan == Some(number));

@@ -131,13 +131,13 @@ impl Forgiveness {
 impl Line {
     /// Notes that the line may have taken refunds up to a date, at level 2, without remembering them.
     pub(crate) const fn note_unknown_refunds(&mut self, until: Option<BusinessDate>) {
-        self.servicing_mut().forgiveness.unknown_until = until;
+        self.servicing.forgiveness.unknown_until = until;
     }
 
     /// Notes a new purchase, of which nothing has been forgiven.
     pub fn note_purchase(&mut self, refunder: u128) {
-        if self.servicing().forgiveness.forgiven > 0 {
-            let later = &mut self.servicing_mut().forgiveness.later;
+        if self.servicing.forgiveness.forgiven > 0 {
+            let later = &mut self.servicing.forgiveness.later;
             if later.len() >= LATER_MAX {
                 later.remove(0);
             }
@@ -156,8 +156,7 @@ impl Line {
         plan: Option<u32>,
     ) -> Result<Outcome, Rejection> {
         let mut next = Outcome::of(self);
-        let repaid =
-            next.line.servicing_mut().forgiveness.note_refund(refunder, amount, self.today);
+        let repaid = next.line.servicing.forgiveness.note_refund(refunder, amount, self.today);
         next.post(Account::Merchant, Account::Expense, repaid);
         let rest = amount.saturating_sub(repaid);
         let dispute = next.line.lower_dispute(refunder, rest);
@@ -187,7 +186,7 @@ impl Outcome {
         // What is left of the purchase's own plan was not forgiven.
         let own = self.line.debts.sum(|item| item.bill == FUTURE && item.plan == plan);
         let (rest, owed) = (amount.saturating_sub(own), self.line.payable_purchases());
-        let reclaimed = self.line.servicing_mut().forgiveness.reclaim(refunder, rest, owed);
+        let reclaimed = self.line.servicing.forgiveness.reclaim(refunder, rest, owed);
         self.post(Account::Merchant, Account::Expense, reclaimed);
         let mut spare = rest.saturating_sub(reclaimed);
         if let Some(dispute) = dispute {

@@ -160,7 +160,7 @@ impl Line {
         // The cost cap counts the loan's whole life.
         lent = sum([lent, lent_days(self.debts.of(plan.future), start, self.today)]);
         plan.cost.principal_days = lent;
-        self.level_3.plans.entry(number).and_modify(|details| details.lent_days = lent);
+        self.plan_details.entry(number).and_modify(|details| details.lent_days = lent);
         plan.drawn_on = None;
         self.plans.insert(number, plan);
         Ok(unpaid)

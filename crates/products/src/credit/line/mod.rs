@@ -19,11 +19,11 @@ mod clock;
 mod corrections;
 mod debts;
 mod disputes;
+mod earlier;
 mod early;
 mod forecast;
 mod forgiveness;
 mod import;
-mod level_3;
 mod operation;
 mod options;
 mod outcome;
@@ -39,9 +39,10 @@ mod repricing;
 mod restructuring;
 mod servicing;
 mod spending;
+mod stored;
 mod view;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bincode::{Decode, Encode};
 
@@ -52,7 +53,6 @@ pub use debts::Receivables;
 pub use disputes::{Bought, DISPUTE_DAYS, DISPUTES_MAX, Dispute};
 pub use early::Prepayment;
 pub use import::{ImportError, ImportedLoan, RunningLoan};
-pub(crate) use level_3::Level3;
 pub use operation::{Allocation, Autopay, Funds, Grant, Operation, Spending};
 pub use options::{Due, EarlySettlement, LateCharge, Options};
 pub use outcome::{Account, Entry, Event, Outcome};
@@ -72,7 +72,7 @@ use crate::BusinessDate;
 pub const LIMIT_MAX: u64 = 10_000_000_000_000;
 
 /// One borrower's credit under one product.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
     options: Options,
     /// The last date whose start has been processed.
@@ -97,7 +97,20 @@ pub struct Line {
     /// The cost since the line was last free of debt.
     cost: accrual::Cost,
     written_off: u64,
-    pub(crate) level_3: level_3::Detached,
+    /// Whether [`Self::upgrade`] has run. Until then the fields below are not stored. Rules ask [`Self::has`].
+    pub(crate) is_upgraded: bool,
+    /// Whether the line has had debt or holds without a break since level 2.
+    has_earlier_debt: bool,
+    /// The open holds of level 2. A plan that captures one was quoted under those rules.
+    earlier_holds: BTreeSet<u128>,
+    /// The number of the last plan of level 2.
+    last_earlier_plan: u32,
+    /// By the number of each open plan.
+    plan_details: BTreeMap<u32, plan::Details>,
+    rest: billing::Rest,
+    /// The plans that were made of earlier purchases. Any refund may be for one of those.
+    converted: Vec<u32>,
+    servicing: servicing::Servicing,
 }
 
 /// What a line allows. Only an active line lends; every line accepts repayments and refunds.
@@ -147,7 +160,14 @@ impl Line {
             penalty: Accrual::default(),
             cost: accrual::Cost::default(),
             written_off: 0,
-            level_3: level_3::Detached::default(),
+            is_upgraded: false,
+            has_earlier_debt: false,
+            earlier_holds: BTreeSet::new(),
+            last_earlier_plan: 0,
+            plan_details: BTreeMap::new(),
+            rest: billing::Rest::default(),
+            converted: Vec::new(),
+            servicing: servicing::Servicing::default(),
         };
         line.apply(today, Operation::SetLimit(grant))
     }

@@ -1,6 +1,7 @@
 //! The result of one step: the new line, and what to post, announce and store.
 
 use bincode::{Decode, Encode};
+use ledger::Feature;
 
 use super::accrual::Cost;
 use super::billing::Rest;
@@ -96,8 +97,8 @@ impl Outcome {
         for (receivable, amount) in paid.by_account() {
             self.post(source, receivable, amount);
         }
-        if self.line.is_level_3() && paid.total() > 0 {
-            let rest = &mut self.line.level_3.rest;
+        if self.line.has(Feature::SmallBills) && paid.total() > 0 {
+            let rest = &mut self.line.rest;
             rest.has_payment = true;
             rest.tolerated = rest.tolerated.saturating_sub(paid.total());
         }
@@ -110,8 +111,8 @@ impl Outcome {
     /// Ends the bills and plans that have nothing left, whichever rule emptied them.
     pub(super) fn finish(mut self, before: &Line) -> Self {
         self.tidy_servicing();
-        let has_arrears = self.line.is_level_3() && self.line.past_due() > 0;
-        let Line { bills, plans, debts, holds, level_3, .. } = &mut self.line;
+        let has_arrears = self.line.has(Feature::SmallBills) && self.line.past_due() > 0;
+        let Line { bills, plans, debts, holds, plan_details, earlier_holds, .. } = &mut self.line;
         for bill in bills.extract_if(.., |bill| bill.unpaid(debts) == 0) {
             let end = match (bill.is_overdue(), has_arrears) {
                 (true, _) => BillEnd::Settled,
@@ -124,14 +125,14 @@ impl Outcome {
         for (number, plan) in plans.extract_if(.., |number, _| is_repaid(*number)) {
             self.records.push(Record::PlanEnded(number, plan.end));
         }
-        level_3.plans.retain(|number, _| plans.contains_key(number));
-        level_3.earlier_holds.retain(|id| holds.contains_key(id));
+        plan_details.retain(|number, _| plans.contains_key(number));
+        earlier_holds.retain(|id| holds.contains_key(id));
         if debts.is_empty() {
-            self.line.level_3.rest = Rest::default();
+            self.line.rest = Rest::default();
             self.line.interest.drop_carry();
             self.line.penalty.drop_carry();
             self.line.cost = Cost::default();
-            self.line.level_3.has_earlier_debt &= !self.line.level_3.earlier_holds.is_empty();
+            self.line.has_earlier_debt &= !self.line.earlier_holds.is_empty();
         }
         let is_cured = before.oldest_overdue().is_some() && self.line.oldest_overdue().is_none();
         if is_cured && self.line.written_off <= before.written_off {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
+use ledger::Feature;
 
 use super::debts::{Item, Kind};
 use super::{Outcome, Record};
@@ -40,7 +41,7 @@ pub struct BillPart {
 impl Outcome {
     /// Records the parts of a bill that is being issued.
     pub(super) fn record_parts(&mut self, number: u32) {
-        if !self.line.is_level_3() {
+        if !self.line.has(Feature::BillParts) {
             return;
         }
         let mut sums: BTreeMap<_, u64> = BTreeMap::new();

@@ -1,5 +1,7 @@
 //! A line's part in the rules about its borrower: arrears, detours to cash, and opening it again.
 
+use ledger::Feature;
+
 use super::debts::{FUTURE, Item};
 use super::{Financed, Grant, Line, Options, Outcome, Refusal};
 use crate::BusinessDate;
@@ -36,22 +38,22 @@ impl Line {
     }
 
     pub(super) fn note_conversion(&mut self, plan: u32, financed: Financed) {
-        if self.is_level_3() && !matches!(financed, Financed::New(..)) {
-            self.level_3.converted.retain(|number| self.plans.contains_key(number));
-            self.level_3.converted.push(plan);
+        if self.has(Feature::CashControls) && !matches!(financed, Financed::New(..)) {
+            self.converted.retain(|number| self.plans.contains_key(number));
+            self.converted.push(plan);
         }
     }
 
     /// Spends a refund on what purchases left behind, so that it cannot turn them into cash.
     pub(super) fn refund_purchases(&mut self, money: &mut u64) -> Vec<(Item, u64)> {
-        if !self.is_level_3() || self.has_earlier_debt() {
+        if !self.has(Feature::CashControls) || self.has_earlier_debt() {
             return Vec::new();
         }
-        let Self { debts, plans, level_3, cycle, .. } = self;
+        let Self { debts, plans, converted, cycle, .. } = self;
         let is_loan = |number| plans.get(&number).is_some_and(|plan| plan.drawn_on.is_some());
         let is_cash = |item: Item| item.kind.bears_interest() || item.plan.is_some_and(is_loan);
         let mut taken = debts.take(money, |item| item.bill <= *cycle && !is_cash(item));
-        let is_converted = |number| level_3.converted.contains(&number);
+        let is_converted = |number| converted.contains(&number);
         taken
             .extend(debts.take(money, |it| it.bill == FUTURE && it.plan.is_some_and(is_converted)));
         taken

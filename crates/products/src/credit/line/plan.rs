@@ -13,7 +13,7 @@
 //! smaller balance is a higher rate, so the fees of a shortened plan are cut to the cost cap.
 
 use bincode::{Decode, Encode};
-use ledger::Amount;
+use ledger::{Amount, Feature};
 
 use super::accrual::{Cost, YEAR, lent_days};
 use super::clock::day_after;
@@ -126,7 +126,8 @@ impl Line {
             }
             let due = self.due_date(span.due);
             // A bounce can bring back more principal than the terms repay.
-            let takes_rest = self.is_level_3() && spans.last().is_some_and(|it| it.due == span.due);
+            let takes_rest = self.has(Feature::ExactBounces)
+                && spans.last().is_some_and(|it| it.due == span.due);
             let interest = match terms.model {
                 Model::FlatFee(_) => 0,
                 Model::EqualPrincipal(rate, _) if details.is_daily => {
@@ -156,7 +157,7 @@ impl Line {
             periods.push(Period { due, principal: part.min(balance), interest, fee });
             balance = balance.saturating_sub(part);
         }
-        if let Some(cap) = cap.filter(|_| self.level_3.plans.contains_key(&number)) {
+        if let Some(cap) = cap.filter(|_| self.plan_details.contains_key(&number)) {
             let coming = periods.iter().map(|it| lent_days(it.principal, self.today, it.due));
             let allowed = share(sum(coming.chain([details.lent_days])), cap.ppm(), YEAR);
             let mut room = allowed.saturating_sub(plan.cost.charged);
@@ -172,7 +173,7 @@ impl Line {
     /// keeps the rate that it was quoted.
     #[must_use]
     pub fn annual_rate(&self, number: u32, start: BusinessDate, periods: &[Period]) -> AnnualRate {
-        if self.is_level_3() && number > self.level_3.last_earlier_plan {
+        if self.has(Feature::DatedPlans) && number > self.last_earlier_plan {
             AnnualRate::on_dates(start, periods)
         } else {
             AnnualRate::of(periods)
@@ -186,7 +187,7 @@ impl Line {
     }
 
     pub(super) fn details(&self, number: u32) -> Details {
-        self.level_3.plans.get(&number).copied().unwrap_or_default()
+        self.plan_details.get(&number).copied().unwrap_or_default()
     }
 
     /// The daily interest that a plan's principal would bear without the plan, if any of it is cash.
@@ -208,7 +209,7 @@ impl Line {
     }
 
     /// From billing day to billing day. `None` if they leave the calendar.
-    fn spans(&self, terms: &Terms) -> Option<Vec<Span>> {
+    pub(super) fn spans(&self, terms: &Terms) -> Option<Vec<Span>> {
         let mut start = terms.start;
         let month_before = day_after(start, self.bill_day).plus_months(-1)?.month();
         let mut regular_start = month_before.day(self.bill_day.clamp(1, 31));
@@ -235,17 +236,6 @@ impl Line {
             ),
         })
     }
-
-    /// The simple annual rate of a plan's terms in ppm, as level 2 counts it.
-    fn annual_ppm(&self, terms: &Terms) -> u32 {
-        match terms.model {
-            Model::Annuity(rate, _) | Model::EqualPrincipal(rate, _) => rate.ppm(),
-            Model::FlatFee(_) => {
-                let periods = terms.schedule_over(&self.spans(terms).unwrap_or_default());
-                AnnualRate::of(&periods).simple_ppm()
-            }
-        }
-    }
 }
 
 impl Outcome {
@@ -256,8 +246,8 @@ impl Outcome {
             self.make_room_to_restructure();
         }
         require(self.line.plans.len() < PLANS_MAX, Refusal::TooManyPlans)?;
-        let was_quoted_earlier = matches!(financed, Financed::New(.., Some(hold)) if self.line.level_3.earlier_holds.contains(&hold));
-        let is_dated = self.line.is_level_3() && !was_quoted_earlier;
+        let was_quoted_earlier = matches!(financed, Financed::New(.., Some(hold)) if self.line.earlier_holds.contains(&hold));
+        let is_dated = self.line.has(Feature::DatedPlans) && !was_quoted_earlier;
         let draw_ppm = self.line.draw_ppm(financed);
         let principal = principal(self.finance(financed)?)?;
         let line = &mut self.line;
@@ -296,10 +286,10 @@ impl Outcome {
         line.debts.add(future, principal.minor());
         let annual_ppm = if is_dated {
             let draw_ppm = draw_ppm.filter(|_| matches!(terms.model, Model::FlatFee(_)));
-            line.level_3.plans.insert(number, Details { is_daily, draw_ppm, ..Details::default() });
+            line.plan_details.insert(number, Details { is_daily, draw_ppm, ..Details::default() });
             AnnualRate::on_dates(start, &line.schedule(number)).simple_ppm()
         } else {
-            line.annual_ppm(&terms)
+            line.earlier_annual_ppm(&terms)
         };
         require(line.options.cost_cap.is_none_or(|cap| annual_ppm <= cap.ppm()), Refusal::CostCap)?;
         line.plans.entry(number).and_modify(|plan| plan.annual_ppm = annual_ppm);
@@ -333,7 +323,7 @@ impl Outcome {
                 if let Some(current) = line.bills.last_mut() {
                     current.deferrable = 0;
                 }
-                line.level_3.rest.tolerated = 0;
+                line.rest.tolerated = 0;
                 if bill.unpaid(&line.debts) == 0 {
                     self.end_bill(bill.number, BillEnd::Converted, self.line.cycle);
                 }
@@ -352,14 +342,14 @@ impl Outcome {
         for (number, plan) in self.line.plans.clone() {
             let line = &mut self.line;
             // An imported loan may have paid this period in advance.
-            if line.is_level_3() && plan.since >= line.today {
+            if line.has(Feature::Lending) && plan.since >= line.today {
                 continue;
             }
             let Some(period) = line.schedule(number).first().copied() else { continue };
             let billed = plan.billed.saturating_add(1);
             let principal_months = plan.principal_months.saturating_add(line.debts.of(plan.future));
             line.plans.insert(number, Plan { billed, principal_months, since: line.today, ..plan });
-            if let Some(details) = line.level_3.plans.get_mut(&number) {
+            if let Some(details) = line.plan_details.get_mut(&number) {
                 let until_due = lent_days(period.principal, line.today, period.due);
                 details.lent_days = details.lent_days.saturating_add(until_due);
                 details.last_billed = (period.principal, period.due);

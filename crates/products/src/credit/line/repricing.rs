@@ -51,7 +51,7 @@ impl Line {
     /// The daily interest that an item bears, or would bear.
     pub(super) fn interest_ppm_of(&self, item: Item) -> u32 {
         let marked = item.rate_mark().map(|mark| mark & !RATE_MARK);
-        let of_plan = || self.servicing().repricing.plan_ppm.get(&item.plan?).copied();
+        let of_plan = || self.servicing.repricing.plan_ppm.get(&item.plan?).copied();
         marked.or_else(of_plan).unwrap_or_else(|| self.options.interest_ppm())
     }
 
@@ -115,7 +115,7 @@ impl Line {
     /// The billing day that the lender has set, while it is not in force yet.
     #[must_use]
     pub fn coming_bill_day(&self) -> Option<u8> {
-        self.servicing().repricing.bill_day
+        self.servicing.repricing.bill_day
     }
 
     /// The date of the next bill, with the postponement that a coming billing day will cause.
@@ -138,7 +138,7 @@ impl Line {
         if next >= self.next_bill || self.debts.is_empty() {
             (self.bill_day, self.next_bill) = (day, next);
             let today = self.today;
-            let repricing = &mut self.servicing_mut().repricing;
+            let repricing = &mut self.servicing.repricing;
             (repricing.bill_day, repricing.moved_on) = (None, Some(today));
         }
     }
@@ -146,7 +146,7 @@ impl Line {
     pub(super) fn tidy_repricing(&mut self) {
         self.move_bill_day();
         let open: BTreeSet<u32> = self.plans.keys().copied().collect();
-        self.servicing_mut().repricing.plan_ppm.retain(|number, _| open.contains(number));
+        self.servicing.repricing.plan_ppm.retain(|number, _| open.contains(number));
     }
 
     /// Marks what is owed with the line's rate, unless that is the given one.
@@ -157,13 +157,13 @@ impl Line {
         }
         self.mark_rate(|item| item.kind.is_principal() && item.plan.is_none(), RATE_MARK | old);
         for number in self.plans.keys().copied().collect::<Vec<_>>() {
-            self.servicing_mut().repricing.plan_ppm.entry(number).or_insert(old);
+            self.servicing.repricing.plan_ppm.entry(number).or_insert(old);
         }
     }
 
     /// Takes over the rates of an earlier state's plans, which a bounce may reopen.
     pub(super) fn keep_plan_rates_of(&mut self, earlier: &Self) {
-        self.servicing_mut().repricing.plan_ppm.extend(&earlier.servicing().repricing.plan_ppm);
+        self.servicing.repricing.plan_ppm.extend(&earlier.servicing.repricing.plan_ppm);
     }
 
     fn mark_rate(&mut self, wanted: impl Fn(Item) -> bool, mark: u32) {
@@ -194,7 +194,7 @@ impl Outcome {
         let line = &mut self.line;
         line.check_open()?;
         line.options.check(day)?;
-        line.servicing_mut().repricing.bill_day = Some(day).filter(|day| *day != line.bill_day);
+        line.servicing.repricing.bill_day = Some(day).filter(|day| *day != line.bill_day);
         Ok(())
     }
 }

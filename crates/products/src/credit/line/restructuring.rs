@@ -4,7 +4,7 @@
 //! that is not disputed. Otherwise it takes the arrears only, and the smallest plan if no other can start.
 
 use bincode::{Decode, Encode};
-use ledger::Rejection;
+use ledger::{Feature, Rejection};
 
 use super::debts::{FUTURE, Item, Kind};
 use super::refusal::within;
@@ -32,7 +32,7 @@ impl Line {
     /// The borrower's open request.
     #[must_use]
     pub fn restructuring_request(&self) -> Option<&RestructuringRequest> {
-        self.servicing().request.as_ref()
+        self.servicing.request.as_ref()
     }
 
     /// Asks the lender to restructure the debt. Bills stay due meanwhile.
@@ -49,7 +49,7 @@ impl Line {
             return Err(Rejection::NoEligibleDebt);
         }
         self.service(reason, |next| {
-            next.line.servicing_mut().request = Some(RestructuringRequest {
+            next.line.servicing.request = Some(RestructuringRequest {
                 periods,
                 opened: self.today,
                 decide_by: self.today.plus_days(ANSWER_DAYS),
@@ -66,7 +66,7 @@ fn is_restructured(item: Item) -> bool {
 
 impl Outcome {
     pub(super) fn refuse_request(&mut self) -> Result<u64, Rejection> {
-        let request = self.line.servicing_mut().request.take();
+        let request = self.line.servicing.request.take();
         request.map(|_| 0).ok_or(Rejection::NoRestructuringRequest)
     }
 
@@ -77,7 +77,9 @@ impl Outcome {
         let (ended, bill): (Vec<u32>, _) =
             match (line.restructuring_request(), line.oldest_overdue()) {
                 (Some(_), _) => (plans.collect(), line.cycle),
-                (None, Some(overdue)) if line.is_level_3() && line.plans.len() >= PLANS_MAX => {
+                (None, Some(overdue))
+                    if line.has(Feature::CreditServicing) && line.plans.len() >= PLANS_MAX =>
+                {
                     let owed = |number: &u32| line.debts.sum(|item| item.plan == Some(*number));
                     (plans.min_by_key(owed).into_iter().collect(), overdue)
                 }
@@ -97,7 +99,7 @@ impl Outcome {
 
     /// Grants the open request, if there is one. Ends all bills, and returns the principal for a plan.
     pub(super) fn grant_request(&mut self, mut waiver: u64) -> Option<u64> {
-        self.line.servicing_mut().request.take()?;
+        self.line.servicing.request.take()?;
         self.post_accrued();
         let waived = self.line.debts.take(&mut waiver, |item| item.kind == Kind::Penalty);
         self.post_waived(&waived);

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use bincode::{Decode, Encode};
-use ledger::{Rejection, TransferId};
+use ledger::{Feature, Rejection, TransferId};
 
 use super::disputes::Dispute;
 use super::forgiveness::Forgiveness;
@@ -114,22 +114,14 @@ impl CaseKind {
 }
 
 impl Line {
-    pub(super) const fn servicing(&self) -> &Servicing {
-        &self.level_3.0.servicing
-    }
-
-    pub(super) const fn servicing_mut(&mut self) -> &mut Servicing {
-        &mut self.level_3.0.servicing
-    }
-
     /// A reopened line still gets the refunds of its earlier purchases.
     pub(super) fn keep_cases_of(&mut self, closed: &Self) {
-        *self.servicing_mut() = Servicing {
+        self.servicing = Servicing {
             repricing: Repricing::default(),
             is_fraud: false,
-            ..closed.servicing().clone()
+            ..closed.servicing.clone()
         };
-        if !closed.is_level_3() {
+        if !closed.has(Feature::CreditServicing) {
             self.note_unknown_refunds(Some(closed.today));
         }
     }
@@ -181,7 +173,7 @@ impl Outcome {
 
     /// Runs at the end of every step, before emptied bills and plans end.
     pub(super) fn tidy_servicing(&mut self) {
-        if *self.line.servicing() == Servicing::default() && self.line.disputed() == 0 {
+        if self.line.servicing == Servicing::default() && self.line.disputed() == 0 {
             return;
         }
         self.repeat_fraud_write_off();
@@ -191,7 +183,7 @@ impl Outcome {
         let line = &mut self.line;
         line.tidy_repricing();
         let (today, is_free) = (line.today, line.debts.is_empty());
-        let servicing = &mut line.level_3.0.servicing;
+        let servicing = &mut line.servicing;
         servicing.waived.retain(|number, _| line.plans.contains_key(number));
         servicing.request.take_if(|_| is_free);
         if servicing.disputes.is_empty() {

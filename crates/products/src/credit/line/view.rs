@@ -1,5 +1,7 @@
 //! What a line shows of itself.
 
+use ledger::Feature;
+
 use super::billing::Bill;
 use super::{Autopay, Line, Options, sum};
 use crate::BusinessDate;
@@ -77,9 +79,10 @@ impl Line {
 
     pub(super) fn open_bill(&self, bill: &Bill) -> OpenBill {
         let (unpaid, unpaid_minimum) = (bill.unpaid(&self.debts), bill.unpaid_minimum(&self.debts));
-        let older = self.debts.sum(|item| self.is_level_3() && item.bill < bill.number);
+        let older =
+            self.debts.sum(|item| self.has(Feature::FullArrears) && item.bill < bill.number);
         let first = older.saturating_add(self.unposted_penalty());
-        let is_all_due = self.is_level_3() && bill.is_overdue();
+        let is_all_due = self.has(Feature::FullArrears) && bill.is_overdue();
         OpenBill {
             number: bill.number,
             due: bill.due,

@@ -4,7 +4,7 @@
 //! every six hours until the grace days end. A day's last try is at the midnight that ends it, and
 //! runs before the line's date moves on. So money that arrives at any time of the last grace day is on time.
 
-use ledger::Time;
+use ledger::{Feature, Time};
 
 use super::action::funds;
 use super::draft::Draft;
@@ -28,7 +28,7 @@ impl Draft<'_> {
     pub(super) fn retried_bill(&self) -> Option<OpenBill> {
         let line = &self.body.line;
         let bill = line.bills().last().filter(|it| !it.is_overdue && it.due <= line.today());
-        bill.filter(|_| line.is_level_3() && line.autopay_amount() > 0)
+        bill.filter(|_| line.has(Feature::AutopayRetries) && line.autopay_amount() > 0)
     }
 
     /// The next try on the line's date. There is none while a repayment may still cover the bill.
@@ -41,7 +41,7 @@ impl Draft<'_> {
         if self.body.pending.iter().any(may_cover) {
             return None;
         }
-        self.tries().find(|at| *at > self.body.level_3.personal.tried_until)
+        self.tries().find(|at| *at > self.body.personal.tried_until)
     }
 
     fn tries(&self) -> impl Iterator<Item = Time> + use<> {
@@ -56,7 +56,7 @@ impl Draft<'_> {
         let Some((bill, at)) = self.retried_bill().zip(latest).filter(|_| is_due) else {
             return false;
         };
-        self.body.level_3.personal.tried_until = at;
+        self.body.personal.tried_until = at;
         let number = at.0.saturating_sub(bill.due.start().0) / TRY_EVERY_MS;
         let id = ActivityId::AutopayRetry(bill.number, number.try_into().unwrap_or(u16::MAX));
         self.collect_by_autopay(id, self.body.line.autopay_amount());

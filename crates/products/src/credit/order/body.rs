@@ -2,27 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use bincode::de::Decoder;
-use bincode::enc::Encoder;
-use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_3;
 use ledger::{AccountId, Directory, Order, OrderId, SubKind, TenantId, Time, codec};
 use sha2::{Digest, Sha256};
 
 use super::draft::Draft;
 use super::pending::Pending;
-use super::{Activity, Terms};
-use crate::credit::line::{self, Line};
+use super::person::Personal;
+use super::{Activity, Earned, Terms};
+use crate::BusinessDate;
+use crate::credit::line::Line;
 use crate::customer::CardId;
+use crate::feature::upgrades_lines;
 use crate::tables::CreditProduct;
-use crate::versioned::Version2;
-use crate::{Appended, BusinessDate};
 
 /// What the ledger keeps of a credit line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
-    version: Version2,
     /// The borrower's wallet.
     pub account: AccountId,
     /// The product's name.
@@ -49,14 +45,8 @@ pub struct Body {
     pub(super) has_paid: bool,
     /// The date of the latest completed activity, for the wallet's dormancy timer.
     pub(crate) used_on: Option<BusinessDate>,
-    pub(super) level_3: Level3,
-}
-
-/// The order's fields of level 3. They keep their default values at level 2.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub(super) struct Level3 {
-    pub(super) personal: super::person::Personal,
-    pub(super) earned: super::Earned,
+    pub(super) personal: Personal,
+    pub(super) earned: Earned,
 }
 
 /// Whether a bill was paid on time.
@@ -71,7 +61,6 @@ impl Body {
     pub(super) fn new(terms: Terms, line: Line, opened_at: Time) -> Self {
         let Terms { account, product, decision, limit, bill_day: _ } = terms;
         Self {
-            version: Version2,
             account,
             product,
             opened_at,
@@ -85,13 +74,14 @@ impl Body {
             unscored: Vec::new(),
             has_paid: false,
             used_on: None,
-            level_3: Level3::default(),
+            personal: Personal::default(),
+            earned: Earned::default(),
         }
     }
 
     /// Makes the line follow the rules of a feature level.
     pub fn upgrade(&mut self, level: u32) {
-        if level >= LEVEL_3 && !self.line.is_level_3() {
+        if upgrades_lines(level) && !self.line.is_upgraded {
             self.line.note_unknown_refunds(self.used_on);
             self.line.upgrade();
         }
@@ -125,47 +115,6 @@ impl Body {
         bytes
     }
 }
-
-/// The level-2 fields, and then those of level 3 if the line has been upgraded.
-impl Encode for Body {
-    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
-        (self.version, self.account, &self.product, self.opened_at).encode(encoder)?;
-        (&self.decision, self.approved, self.autopay_card, &self.line).encode(encoder)?;
-        (self.ceiling, &self.pending, &self.plan_payees, &self.unscored).encode(encoder)?;
-        (self.has_paid, self.used_on).encode(encoder)?;
-        if self.line.is_level_3() {
-            (&self.line.level_3.0, &self.level_3).encode(encoder)?;
-        }
-        Ok(())
-    }
-}
-
-impl<C> Decode<C> for Body {
-    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
-        let mut body = Self {
-            version: Decode::decode(decoder)?,
-            account: Decode::decode(decoder)?,
-            product: Decode::decode(decoder)?,
-            opened_at: Decode::decode(decoder)?,
-            decision: Decode::decode(decoder)?,
-            approved: Decode::decode(decoder)?,
-            autopay_card: Decode::decode(decoder)?,
-            line: Decode::decode(decoder)?,
-            ceiling: Decode::decode(decoder)?,
-            pending: Decode::decode(decoder)?,
-            plan_payees: Decode::decode(decoder)?,
-            unscored: Decode::decode(decoder)?,
-            has_paid: Decode::decode(decoder)?,
-            used_on: Decode::decode(decoder)?,
-            level_3: Level3::default(),
-        };
-        (body.line.level_3.0, body.level_3) =
-            Appended::<(line::Level3, Level3)>::decode(decoder)?.0;
-        Ok(body)
-    }
-}
-
-bincode::impl_borrow_decode!(Body);
 
 /// The id of a wallet's line of a product. It is in the wallet's slot.
 #[must_use]

@@ -4,7 +4,8 @@
 //! entries, records and events are committed, or none.
 
 use ledger::{
-    Account, Amount, Effect, FinancedPayment, Order, Present, Rejection, Report, Step, Time,
+    Account, Amount, Effect, Feature, FinancedPayment, Order, Present, Rejection, Report, Step,
+    Time,
 };
 
 use super::body::{BillResult, encode};
@@ -113,7 +114,10 @@ impl<'a> Draft<'a> {
                 self.body.plan_payees.extend(refunder.map(|refunder| (*plan, refunder)));
             }
         }
-        if self.body.line.is_level_3() && activity.card.is_some() && activity.receipt.is_some() {
+        if self.body.line.has(Feature::ExactBounces)
+            && activity.card.is_some()
+            && activity.receipt.is_some()
+        {
             self.keep_snapshots(activity.id, &outcome.line);
         }
         self.record(activity, ActivityState::Done);
@@ -140,7 +144,7 @@ impl<'a> Draft<'a> {
         if let Record::Credit(Mark::WrittenOff(_) | Mark::SettledForLess(_) | Mark::Fraud(_)) =
             record
         {
-            self.body.level_3.personal.is_cut |= self.body.line.is_level_3();
+            self.body.personal.is_cut |= self.body.line.has(Feature::OnePerson);
         }
         let mut decision = String::new();
         let (history, event) = match record {
@@ -198,7 +202,7 @@ impl<'a> Draft<'a> {
                 if let Some(overdue) = open(bill).filter(|_| day == 1) {
                     self.note_bill(overdue.unpaid);
                 }
-                self.report(if self.body.line.is_level_3() {
+                self.report(if self.body.line.has(Feature::FullArrears) {
                     CreditEvent::PastDue { bill, day, amount: self.body.line.arrears() }
                 } else {
                     CreditEvent::Overdue { bill, day }

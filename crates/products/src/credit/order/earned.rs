@@ -4,6 +4,7 @@
 //! on them, from feature level 3 on.
 
 use bincode::{Decode, Encode};
+use ledger::Feature;
 
 use super::Body;
 use crate::credit::line::{Account, Entry, Outcome};
@@ -39,17 +40,17 @@ impl Body {
     /// Its income since feature level 3, and all its losses.
     #[must_use]
     pub fn earned(&self) -> Earned {
-        let stored = self.level_3.earned;
+        let stored = self.earned;
         Earned { lost: stored.lost.saturating_add_unsigned(self.line.written_off()), ..stored }
     }
 
     /// Counts an outcome before it replaces the line. The stored loss leaves out the written-off
     /// debt that the line keeps itself, so that a write-off of level 2 is counted too.
     pub(super) fn count_earned(&mut self, outcome: &Outcome) {
-        if !self.line.is_level_3() {
+        if !self.line.has(Feature::Lending) {
             return;
         }
-        let earned = &mut self.level_3.earned;
+        let earned = &mut self.earned;
         for &Entry { debit, credit, amount } in &outcome.entries {
             earned.credit(credit, 0_i64.saturating_add_unsigned(amount));
             earned.credit(debit, 0_i64.saturating_sub_unsigned(amount));

@@ -5,7 +5,7 @@
 //! divides what the cap leaves between the pay-later lines, as their ceilings.
 
 use ledger::directory::is_name;
-use ledger::{AccountId, Effect, Order, OrderId, Present, Rejection, TenantId};
+use ledger::{AccountId, Effect, Feature, Order, OrderId, Present, Rejection, TenantId};
 
 use super::draft::Draft;
 use super::journal::Route;
@@ -73,7 +73,7 @@ impl<'a> Draft<'a> {
             Some(_) => return Err(Rejection::OrderExists),
         };
         let mut draft = Self::new(order, Body::new(terms, outcome.line.clone(), now), present);
-        draft.body.level_3.earned = old.map(|old| old.level_3.earned).unwrap_or_default();
+        draft.body.earned = old.map(|old| old.earned).unwrap_or_default();
         outcome.line.clone_from(&draft.body.line);
         draft.check_wallet(present)?;
         draft.effects.push(Effect::RequireOwner(draft.body.account));
@@ -90,8 +90,8 @@ impl<'a> Draft<'a> {
     ) -> Result<(), Rejection> {
         let others = OtherLines::of(self.order, self.body.account, present);
         let grant = others.grant(&decision, limit)?;
-        let (line, personal) = (&self.body.line, &mut self.body.level_3.personal);
-        if line.is_level_3() && limit != line.limit() {
+        let (line, personal) = (&self.body.line, &mut self.body.personal);
+        if line.has(Feature::OnePerson) && limit != line.limit() {
             personal.is_cut = limit < line.limit();
         }
         (self.body.decision, self.body.approved) = (decision, limit);
@@ -104,9 +104,9 @@ impl<'a> Draft<'a> {
         let exposure = others.exposure().saturating_add(self.body.line.exposure());
         let can_rise = |body: &Body| body.product == PAY_LATER;
         // A line that was written off at level 2 takes no step by itself, so it joins its person's group here.
-        for (id, body) in others.0.iter_mut().filter(|_| self.body.line.is_level_3()) {
-            if !body.line.is_level_3() && body.is_in_arrears() {
-                body.upgrade(ledger::directory::LEVEL_3);
+        for (id, body) in others.0.iter_mut().filter(|_| self.body.line.has(Feature::OnePerson)) {
+            if !body.line.has(Feature::OnePerson) && body.is_in_arrears() {
+                body.upgrade(Feature::OnePerson.level());
                 self.effects.push(Effect::Rewrite(*id, body.stored()));
             }
         }

@@ -28,6 +28,7 @@ mod product;
 mod rejection;
 mod requests;
 mod servicing;
+mod stored;
 mod timers;
 mod withdrawal;
 

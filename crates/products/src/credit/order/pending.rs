@@ -12,7 +12,8 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Effect, OrderId, Plant, Posted, Present, Rejection, Time,
+    AccountId, AccountKind, Amount, Effect, Feature, OrderId, Plant, Posted, Present, Rejection,
+    Time,
 };
 
 use super::action::{funds, lending};
@@ -188,7 +189,7 @@ impl Draft<'_> {
         }
         let plan = self.body.plan_payees.iter().find(|(_, paid)| **paid == charge);
         let plan = plan.map(|(number, _)| *number);
-        let outcome = if self.body.line.is_level_3() {
+        let outcome = if self.body.line.has(Feature::CreditServicing) {
             self.body.line.take_refund(charge.to_u128(), minor, plan)
         } else {
             self.preview(Operation::Refund(minor, plan))

@@ -1,7 +1,7 @@
 //! The rules of feature level 3 that look beyond one line, at the [person](crate::person) behind it.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, OrderId, Present, Rejection, Time};
+use ledger::{AccountId, Feature, OrderId, Present, Rejection, Time};
 
 use super::Body;
 use super::draft::Draft;
@@ -28,12 +28,12 @@ impl Body {
     /// Whether it stops the person's other credit.
     pub(crate) fn is_in_arrears(&self) -> bool {
         let owes = self.line.receivables().total() > 0;
-        self.line.is_in_arrears() || (self.level_3.personal.is_restructured && owes)
+        self.line.is_in_arrears() || (self.personal.is_restructured && owes)
     }
 
     /// Whether a decision of the lender restricts it, which a new application must not get around.
     pub(crate) const fn is_held_back(&self) -> bool {
-        let Personal { is_cut, is_restructured, .. } = self.level_3.personal;
+        let Personal { is_cut, is_restructured, .. } = self.personal;
         is_cut || is_restructured || self.line.is_frozen()
     }
 
@@ -49,7 +49,7 @@ impl Draft<'_> {
         usage: CreditUse,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        if !self.body.line.is_level_3() {
+        if !self.body.line.has(Feature::OnePerson) {
             return Ok(());
         }
         let standing = Standing::of(self.order, self.body.account, present);
@@ -76,10 +76,10 @@ impl Draft<'_> {
 
     /// A restructured line lends again only when the lender unfreezes it.
     pub(super) fn hold_back_restructured(&mut self) -> Result<(), Rejection> {
-        if !self.body.line.is_level_3() {
+        if !self.body.line.has(Feature::OnePerson) {
             return Ok(());
         }
-        self.body.level_3.personal.is_restructured = true;
+        self.body.personal.is_restructured = true;
         if matches!(self.body.line.status(), Status::Closed | Status::ClosedWithDebt) {
             return Ok(());
         }
@@ -87,7 +87,7 @@ impl Draft<'_> {
     }
 
     pub(super) fn set_frozen(&mut self, is_frozen: bool) -> Result<(), Rejection> {
-        self.body.level_3.personal.is_restructured &= is_frozen;
+        self.body.personal.is_restructured &= is_frozen;
         self.perform(Operation::SetFrozen(is_frozen))
     }
 }

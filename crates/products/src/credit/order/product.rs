@@ -1,10 +1,9 @@
 //! Credit lines as the ledger sees them.
 
 use bincode::Decode;
-use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::lists::{ListKind, ListState, Listing};
 use ledger::{
-    AccountId, AccountKind, Amount, AuditAction, Effect, Input, Links, Order, OrderId,
+    AccountId, AccountKind, Amount, AuditAction, Effect, Feature, Input, Links, Order, OrderId,
     OrdersOfAccount, Parent, Plant, Present, Privileged, Product, Rejection, Step, SubKind,
     TenantId, Trigger, codec,
 };
@@ -91,14 +90,13 @@ impl Product for CreditLines {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        if matches!(
-            action(input),
-            Some(Action::AmendMark { .. } | Action::Service(_) | Action::Import(_))
-        ) {
-            LEVEL_3
-        } else {
-            LEVEL_2
-        }
+        let feature = match action(input) {
+            Some(Action::AmendMark { .. }) => Feature::AmendedMarks,
+            Some(Action::Service(_)) => Feature::CreditServicing,
+            Some(Action::Import(_)) => Feature::Lending,
+            _ => Feature::CreditLines,
+        };
+        feature.level()
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
@@ -139,7 +137,7 @@ impl Product for CreditLines {
             line.receivables().total() > 0 || line.written_off() > 0 || is_waiting
         };
         let Some(body) = Body::read(order) else { return Links::default() };
-        let is_watched = body.line.is_level_3() && body.is_in_arrears();
+        let is_watched = body.line.has(Feature::OnePerson) && body.is_in_arrears();
         Links {
             awaits: owes(&body).then_some(body.account),
             group: is_watched.then(|| crate::person::group_of(body.account)),

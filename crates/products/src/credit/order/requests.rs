@@ -1,8 +1,8 @@
 //! What a line does for a request, once it is up to date.
 
-use ledger::directory::LEVEL_3;
 use ledger::{
-    AccountId, AccountKind, Amount, FinancedPayment, OrderId, Present, Rejection, TransferId,
+    AccountId, AccountKind, Amount, Feature, FinancedPayment, OrderId, Present, Rejection,
+    TransferId,
 };
 
 use super::action::{funds, lending};
@@ -28,9 +28,9 @@ impl Draft<'_> {
         encoded: &[u8],
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        let is_level_3 = present.level() >= LEVEL_3;
+        let needs_consent = present.has(Feature::BoundConsent);
         let converts = matches!(action, Action::ConvertPurchase { .. } | Action::ConvertBill(_));
-        if is_level_3 && converts {
+        if converts && present.has(Feature::OnePerson) {
             self.check_wallet(present)?;
         }
         let line = self.order.id;
@@ -39,7 +39,7 @@ impl Draft<'_> {
             && autopay != Autopay::Off
         {
             borrower.confirm_autopay(card, RequestDigest::new(line, encoded))
-        } else if is_level_3
+        } else if needs_consent
             && (converts
                 || matches!(
                     action,
@@ -245,7 +245,7 @@ impl Draft<'_> {
     ) -> Result<(), Rejection> {
         // From level 3 on, a restructuring makes its own room.
         let is_restructuring = matches!(operation, Operation::StartPlan(it) if matches!(it.financed, Financed::Arrears(_)));
-        if !(is_restructuring && self.body.line.is_level_3()) {
+        if !(is_restructuring && self.body.line.has(Feature::CreditServicing)) {
             self.check_plan_room()?;
         }
         let outcome = self.preview(operation)?;
@@ -295,7 +295,7 @@ impl Draft<'_> {
     ) -> Result<(), Rejection> {
         let Activity { card, amount, .. } = activity;
         let top_up = if card.is_some() { self.overpayment(amount, operation) } else { 0 };
-        if top_up > 0 && self.body.line.is_level_3() {
+        if top_up > 0 && self.body.line.has(Feature::CashControls) {
             return Err(match amount.saturating_sub(top_up) {
                 0 => Rejection::NoEligibleDebt,
                 max => Rejection::CreditOutOfRange { requested: amount, max },

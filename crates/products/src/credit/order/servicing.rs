@@ -1,7 +1,7 @@
 //! Paying off, disputes, requests for restructuring, and the lender's corrections.
 
 use bincode::{Decode, Encode};
-use ledger::{AccountId, Amount, OrderId, Parent, Present, Rejection, TransferId};
+use ledger::{AccountId, Amount, Feature, OrderId, Parent, Present, Rejection, TransferId};
 
 use super::action::funds;
 use super::draft::Draft;
@@ -89,7 +89,8 @@ impl Activity {
 impl Draft<'_> {
     /// As [`Activity::refunder`]. At level 2, only a charge can refund.
     pub(super) fn refunder(&self, activity: &Activity) -> Option<AccountId> {
-        let is_purchase = activity.kind == ActivityKind::Purchase && self.body.line.is_level_3();
+        let is_purchase =
+            activity.kind == ActivityKind::Purchase && self.body.line.has(Feature::CreditServicing);
         if is_purchase { activity.refunder() } else { activity.payee }
     }
 

@@ -4,7 +4,7 @@
 //! interest that the cash has borne. With the shipped tables nothing is left of it after two days.
 
 use bincode::{Decode, Encode};
-use ledger::AccountKind;
+use ledger::{AccountKind, Feature};
 
 use super::Body;
 use super::draft::Draft;
@@ -27,7 +27,7 @@ impl Body {
     /// What a repayment of this amount from the wallet would cost on top, in minor units.
     #[must_use]
     pub fn withdrawal_fee(&self, repaid: u64) -> u64 {
-        self.repay_card_cash(&mut self.level_3.personal.card_cash.clone(), repaid)
+        self.repay_card_cash(&mut self.personal.card_cash.clone(), repaid)
     }
 
     fn repay_card_cash(&self, draws: &mut Vec<CardCash>, mut repaid: u64) -> u64 {
@@ -49,10 +49,10 @@ impl Body {
 
 impl Draft<'_> {
     pub(super) fn note_card_cash(&mut self, minor: u64) {
-        let (date, is_on) = (self.body.line.today(), self.body.line.is_level_3());
+        let (date, is_on) = (self.body.line.today(), self.body.line.has(Feature::CashControls));
         let Some(borrower) = self.borrower.as_ref().filter(|_| is_on) else { return };
         let Fee { rate: fee_rate, min: fee_min } = borrower.withdrawal_fee();
-        let draws = &mut self.body.level_3.personal.card_cash;
+        let draws = &mut self.body.personal.card_cash;
         draws.retain(|it| date.days_since(it.date) < WATCHED_DAYS);
         match draws.last_mut().filter(|it| it.date == date) {
             Some(today) => today.left = today.left.saturating_add(minor),
@@ -61,9 +61,9 @@ impl Draft<'_> {
     }
 
     pub(super) fn take_withdrawal_fee(&mut self, repaid: u64) {
-        let mut draws = std::mem::take(&mut self.body.level_3.personal.card_cash);
+        let mut draws = std::mem::take(&mut self.body.personal.card_cash);
         let fee = self.body.repay_card_cash(&mut draws, repaid);
-        self.body.level_3.personal.card_cash = draws;
+        self.body.personal.card_cash = draws;
         self.journal.add(WALLET, Some(AccountKind::Fees), fee);
     }
 }

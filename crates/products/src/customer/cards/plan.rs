@@ -82,7 +82,7 @@ impl Body {
     /// The repayment plans, at most one for each card.
     #[must_use]
     pub fn plans(&self) -> &[Plan] {
-        &self.card_state().plans
+        &self.card_state.plans
     }
 
     pub(super) fn set_plan(
@@ -117,12 +117,12 @@ impl Body {
             amount,
             state: EntryState::Scheduled { next: at, tries: 0 },
         });
-        self.card_state_mut().plans.push(Plan { card, from, entries: entries.collect() });
+        self.card_state.plans.push(Plan { card, from, entries: entries.collect() });
         Ok(())
     }
 
     pub(in crate::customer) fn remove_plan(&mut self, card: CardId) {
-        self.card_state_mut().plans.retain(|plan| plan.card != card);
+        self.card_state.plans.retain(|plan| plan.card != card);
     }
 
     /// The next attempt of any plan.
@@ -191,7 +191,7 @@ impl Body {
     }
 
     fn entry_mut(&mut self, id: EntryId) -> Option<&mut PlanEntry> {
-        let plan = self.card_state_mut().plans.iter_mut().find(|plan| plan.card == id.card)?;
+        let plan = self.card_state.plans.iter_mut().find(|plan| plan.card == id.card)?;
         plan.entries.iter_mut().find(|entry| entry.at == id.at)
     }
 }

@@ -11,7 +11,7 @@ pub const SHARED_ACCOUNTS_MAX: usize = 4;
 impl Body {
     /// The accounts that get a copy of a card's reminders.
     pub fn shared_with(&self, card: CardId) -> impl Iterator<Item = AccountId> {
-        let shared = self.card_state().shared.iter();
+        let shared = self.card_state.shared.iter();
         shared.filter(move |(shared, _)| *shared == card).map(|(_, account)| *account)
     }
 
@@ -30,7 +30,7 @@ impl Body {
         if accounts.iter().any(|account| self.shared_with(card).all(|known| known != *account)) {
             self.confirm_loosening(present)?;
         }
-        let shared = &mut self.card_state_mut().shared;
+        let shared = &mut self.card_state.shared;
         shared.retain(|(shared, _)| *shared != card);
         shared.extend(accounts.iter().map(|account| (card, *account)));
         Ok(())

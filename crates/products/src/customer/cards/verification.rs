@@ -68,13 +68,13 @@ impl Body {
     /// The verification in progress.
     #[must_use]
     pub fn verification(&self, now: Time) -> Option<&Verification> {
-        self.card_state().verification.as_ref().filter(|pending| now < pending.expires_at)
+        self.card_state.verification.as_ref().filter(|pending| now < pending.expires_at)
     }
 
     /// Whether a bound card's holder was verified.
     #[must_use]
     pub fn is_verified(&self, card: CardId) -> bool {
-        self.card_state().verified.contains(&card)
+        self.card_state.verified.contains(&card)
     }
 
     pub(super) fn check_name(
@@ -86,7 +86,7 @@ impl Body {
         // No code is sent for a card that could not be bound.
         bind(&mut self.clone(), card.clone())?;
         self.confirm_loosening(present)?;
-        let (state, today) = (self.card_state_mut(), BusinessDate::at(present.now));
+        let (state, today) = (&mut self.card_state, BusinessDate::at(present.now));
         let (day, started) = state.started;
         let started = if day == today { started } else { 0 };
         if started >= VERIFICATIONS_A_DAY_MAX {
@@ -114,7 +114,7 @@ impl Body {
         });
         let mut pending = pending.ok_or(Rejection::VerificationExpired)?.clone();
         pending.attempts.push(check);
-        self.card_state_mut().verification = Some(pending);
+        self.card_state.verification = Some(pending);
         Ok(self.step())
     }
 
@@ -129,8 +129,7 @@ impl Body {
         let is_name = check == pending.reference;
         match verdict {
             BankVerdict::Match if is_name => {
-                self.card_state_mut().verification =
-                    Some(Verification { is_code_sent: true, ..pending });
+                self.card_state.verification = Some(Verification { is_code_sent: true, ..pending });
                 Ok(self.step())
             }
             BankVerdict::Match => self.bind_verified(pending.card),
@@ -145,7 +144,7 @@ impl Body {
     fn bind_verified(mut self, card: Card) -> Result<Step, Rejection> {
         let id = card.id;
         bind(&mut self, card)?;
-        let state = self.card_state_mut();
+        let state = &mut self.card_state;
         state.verification = None;
         if !state.verified.contains(&id) {
             state.verified.push(id);
@@ -154,7 +153,7 @@ impl Body {
     }
 
     pub(in crate::customer) fn end_verification(&mut self) {
-        self.card_state_mut().verification = None;
+        self.card_state.verification = None;
     }
 
     fn abandon(mut self, why: Rejection) -> Step {

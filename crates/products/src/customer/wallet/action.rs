@@ -134,7 +134,7 @@ impl WalletAction {
             Self::Protect => return Ok(switch(&body, true, present)),
             Self::Unprotect(_) => {
                 body.revoke_all();
-                body.access_mut().end_sessions();
+                body.access.end_sessions();
                 return Ok(switch(&body, false, present));
             }
             Self::Authorize { nonce, verification, payments, currency, ttl_ms } => {
@@ -191,7 +191,7 @@ fn add_bound(body: &mut Body, payments: Vec<Authorized>) -> Result<(), Rejection
             body.card(card).ok_or(Rejection::CardNotFound)?;
         }
     }
-    let authorized = &mut body.level_2_mut().wallet.authorized;
+    let authorized = &mut body.wallet.authorized;
     authorized.extend(payments);
     if authorized.len() > AUTHORIZED_MAX { Err(Rejection::TooManyAuthorizations) } else { Ok(()) }
 }
@@ -202,14 +202,14 @@ fn add_standing(body: &mut Body, new: Standing, present: Present<'_>) -> Result<
         return Err(Rejection::LimitExceeded { left, limit: Limit::Single });
     }
     body.drop_standing(|old| old.terms.scope == new.terms.scope);
-    let standing = &mut body.level_2_mut().wallet.standing;
+    let standing = &mut body.wallet.standing;
     standing.push(new);
     if standing.len() > STANDING_MAX { Err(Rejection::TooManyAuthorizations) } else { Ok(()) }
 }
 
 fn revoke(body: &mut Body, id: AuthorizationId) -> Result<(), Rejection> {
     let before = body.clone();
-    body.level_2_mut().wallet.authorized.retain(|one| one.id != id);
+    body.wallet.authorized.retain(|one| one.id != id);
     body.drop_standing(|one| one.id == id);
     body.unschedule(id);
     if *body == before { Err(Rejection::AuthorizationNotFound) } else { Ok(()) }

@@ -5,8 +5,7 @@
 //! If the request fails, what is left behind allows only that same request, for five minutes.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_3;
-use ledger::{OrderId, Present, Rejection, Time};
+use ledger::{Feature, OrderId, Present, Rejection, Time};
 use sha2::{Digest, Sha256};
 
 use crate::customer::{Body, SHOWN_MS};
@@ -41,7 +40,7 @@ pub(in crate::customer) struct Consented {
 impl Body {
     pub(super) fn add_consent(&mut self, request: RequestDigest, now: Time) {
         self.take_consent(now, |given| given == request);
-        let all = self.consents();
+        let all = &mut self.consents;
         if all.len() >= CONSENTS_MAX {
             all.remove(0);
         }
@@ -50,7 +49,7 @@ impl Body {
 
     /// Removes the first valid consent that matches, and says whether there was one.
     fn take_consent(&mut self, now: Time, matches: impl Fn(RequestDigest) -> bool) -> bool {
-        let all = self.consents();
+        let all = &mut self.consents;
         all.retain(|one| now < one.expires);
         all.iter().position(|one| matches(one.request)).map(|place| all.remove(place)).is_some()
     }
@@ -62,7 +61,7 @@ impl Body {
         request: RequestDigest,
         present: Present<'_>,
     ) -> Result<(), Rejection> {
-        if present.level() < LEVEL_3 || self.password.is_none() {
+        if !present.has(Feature::BoundConsent) || self.password.is_none() {
             return self.use_check(present);
         }
         self.check_unlocked(present.now)?;

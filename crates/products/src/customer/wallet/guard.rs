@@ -99,14 +99,14 @@ impl Guard for WalletGuard {
         let counted = body.counters.commit(counted);
         if let Some((id, until)) = debit.revocable {
             let debit = Revocable { id, until: until.plus_ms(GRACE_MS), counted };
-            remember(&mut body.level_2_mut().wallet.revocable, debit);
+            remember(&mut body.wallet.revocable, debit);
         }
         Ok((encode(&body), consent.event))
     }
 
     fn release(&self, record: &Order, debit: DebitId, minor: u64) -> Option<Vec<u8>> {
         let mut body = Body::of(record);
-        let revocable = &mut body.level_2_mut().wallet.revocable;
+        let revocable = &mut body.wallet.revocable;
         let place = revocable.iter().rposition(|one| one.id == debit)?;
         let Revocable { counted, .. } = revocable.remove(place);
         body.counters.give_back(&counted, minor);

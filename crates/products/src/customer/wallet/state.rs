@@ -32,12 +32,12 @@ pub(in crate::customer) struct Consent {
 impl Body {
     /// The payments that are authorized and not yet made, the oldest first.
     pub fn authorized(&self, now: Time) -> impl Iterator<Item = &Authorized> {
-        self.level_2().wallet.authorized.iter().filter(move |one| now < one.expires)
+        self.wallet.authorized.iter().filter(move |one| now < one.expires)
     }
 
     /// The standing authorizations in force, besides scheduled repayments.
     pub fn standing(&self, now: Time) -> impl Iterator<Item = &Standing> {
-        self.level_2().wallet.standing.iter().filter(move |one| now < one.expires)
+        self.wallet.standing.iter().filter(move |one| now < one.expires)
     }
 
     /// Uses the authorization for a payment. An unprotected account may do without one.
@@ -51,7 +51,7 @@ impl Body {
         self.check_unlocked(now)?;
         self.drop_expired(now);
         let used = |id, method| WalletEvent::Used { id, method, payee, amount }.to(account);
-        let authorized = &mut self.level_2_mut().wallet.authorized;
+        let authorized = &mut self.wallet.authorized;
         // The newest first: a payer who met the limit of one method verifies again by another.
         let place = authorized.iter().rposition(|one| (one.payee, one.amount) == (payee, amount));
         if let Some(Authorized { id, method, .. }) = place.map(|place| authorized.remove(place)) {
@@ -96,24 +96,24 @@ impl Body {
 
     /// The old password may have been stolen, so a new one ends what it has authorized.
     pub(in crate::customer) fn revoke_all(&mut self) {
-        self.level_2_mut().wallet.authorized.clear();
-        self.consents().clear();
+        self.wallet.authorized.clear();
+        self.consents.clear();
         self.drop_standing(|_| true);
     }
 
     pub(super) fn drop_expired(&mut self, now: Time) {
-        let wallet = &mut self.level_2_mut().wallet;
+        let wallet = &mut self.wallet;
         wallet.authorized.retain(|one| now < one.expires);
         wallet.revocable.retain(|one| now < one.until);
         self.drop_standing(|one| one.expires <= now);
-        self.access_mut().drop_expired(now);
+        self.access.drop_expired(now);
     }
 
     /// Removes standing authorizations with their counters.
     pub(super) fn drop_standing(&mut self, is_dropped: impl Fn(&Standing) -> bool) {
-        let all = std::mem::take(&mut self.level_2_mut().wallet.standing);
+        let all = std::mem::take(&mut self.wallet.standing);
         let (dropped, kept): (Vec<_>, _) = all.into_iter().partition(is_dropped);
-        self.level_2_mut().wallet.standing = kept;
+        self.wallet.standing = kept;
         dropped.iter().for_each(|one| self.counters.remove(Count::Standing(one.id)));
     }
 }

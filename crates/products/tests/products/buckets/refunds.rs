@@ -2,10 +2,10 @@
 
 use ledger::directory::{LEVEL_2, LEVEL_3};
 use ledger::{ChildScan, Direction, EventPlace, Order};
-use products::EventKind;
 use products::merchant::{
     DEPOSIT_MS, PAY_MS, Refund, RefundNumber, RefundRequest, TRANSFERS_MAX, TTL_MS_MAX, refunds_of,
 };
+use products::{EventKind, WholeEvent};
 
 use super::*;
 
@@ -58,8 +58,8 @@ impl Run {
         let events = self.cluster.at(shop().to_u128()).events(shop(), EventPlace::default());
         let net = |(_, event): (_, ledger::Event)| match EventKind::read_whole(&event.what).unwrap()
         {
-            (EventKind::ChargeSettled { net, .. }, ..) => i128::from(net),
-            (.., details) => details.get().map_or(0, |details| details.net.into()),
+            WholeEvent { kind: EventKind::ChargeSettled { net, .. }, .. } => i128::from(net),
+            WholeEvent { details, .. } => details.map_or(0, |details| details.net.into()),
         };
         events.into_iter().map(net).sum()
     }

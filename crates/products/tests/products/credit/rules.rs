@@ -4,7 +4,7 @@
 //! must hold at level 3. If it corrects a rule of level 2, it must also find a counterexample there.
 
 use ledger::directory::{LEVEL_2, LEVEL_3};
-use ledger::{Command, Currency};
+use ledger::{Command, Currency, Feature};
 use products::BusinessDate;
 use products::credit::line::Line;
 use products::credit::order::{Body, Terms, line_id};
@@ -151,15 +151,15 @@ fn a_line_is_upgraded_by_its_first_step_after_the_raise() {
     holds_from_level_3(2, |case| {
         let mut it = case.borrower();
         it.buy(case.between(1, LIMIT));
-        ensure!(it.body().line.is_level_3(), "the line has the rules of level 2");
+        ensure!(it.body().line.has(Feature::SmallBills), "the line has the rules of level 2");
         Ok(())
     });
     let mut it = Case { level: LEVEL_2, dice: Dice::seeded() }.borrower();
     it.buy(500);
     it.scene.raise_level_to(LEVEL_3);
-    assert!(it.shown().is_level_3() && !it.body().line.is_level_3());
+    assert!(it.shown().has(Feature::SmallBills) && !it.body().line.has(Feature::SmallBills));
     it.ask(&super::repay(100, None)).unwrap();
     assert!(it.body().line.has_earlier_debt());
     it.ask(&super::repay(400, None)).unwrap();
-    assert!(it.body().line.is_level_3() && !it.body().line.has_earlier_debt());
+    assert!(it.body().line.has(Feature::SmallBills) && !it.body().line.has_earlier_debt());
 }

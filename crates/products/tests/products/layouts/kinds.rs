@@ -17,7 +17,7 @@ pub(super) const KINDS: &[(&str, Decoder)] = &[
     ("charge/event-details", decode::<merchant::EventDetails>),
     ("charge/numbered-refund", decode::<merchant::NumberedRefund>),
     ("charge/refund", decode::<merchant::Refund>),
-    ("charge/terms", decode::<merchant::FullTerms>),
+    ("charge/terms", decode::<merchant::NewCharge>),
     ("closure/action", decode::<closure::Action>),
     ("closure/body", decode::<closure::Body>),
     ("closure/terms", decode::<closure::Terms>),

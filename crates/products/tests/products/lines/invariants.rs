@@ -11,6 +11,8 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 
+use ledger::Feature;
+
 use super::{Books, grant, ppm};
 use crate::mutants::Mutants;
 
@@ -30,10 +32,10 @@ fn books() -> impl Strategy<Value = Books> {
     let start = select(vec!["1970-01-01", "2024-01-31", "2025-12-15", "9999-03-01"]);
     (base, late, early, due, 0..33_u8, start, any::<bool>()).prop_filter_map(
         "valid options",
-        |(base, late_charge, early_settlement, due, day, start, is_level_3)| {
+        |(base, late_charge, early_settlement, due, day, start, is_upgraded)| {
             let options = Options { late_charge, early_settlement, due, ..base };
             let mut books = Books::open(options, day, LIMIT_MAX, start.parse().unwrap()).ok()?;
-            if is_level_3 {
+            if is_upgraded {
                 books.line.upgrade();
             }
             Some(books)
@@ -93,7 +95,7 @@ fn act(books: &mut Books, operation: Operation, bounces: bool) {
     if bounces && !books.repayments.is_empty() {
         let (receipt, before, after) =
             books.repayments.remove(books.steps.len() % books.repayments.len());
-        if before.is_level_3() {
+        if before.has(Feature::ExactBounces) {
             let bounced = Bounced { receipt, spent: 0, before: &before, after: &after };
             books.commit(books.line.bounce(bounced).unwrap());
         } else {
@@ -122,7 +124,7 @@ proptest! {
             act(&mut lazy, operation, bounces);
             act(&mut daily, operation, bounces);
             // An order's body stores the part of level 3.
-            if !lazy.line.is_level_3() {
+            if !lazy.line.has(Feature::SmallBills) {
                 let bytes = bincode::encode_to_vec(&lazy.line, standard()).unwrap();
                 lazy.line = bincode::decode_from_slice(&bytes, standard()).unwrap().0;
             }
@@ -146,7 +148,7 @@ proptest! {
     /// A line of level 2, in any state, goes on under each level with the same calls, but borrows no more.
     #[test]
     fn raising_the_level_makes_no_debt_dearer(
-        mut old in books().prop_filter("level 2", |books| !books.line.is_level_3()),
+        mut old in books().prop_filter("level 2", |books| !books.line.has(Feature::SmallBills)),
         earlier in history(),
         later in history(),
     ) {

@@ -10,6 +10,8 @@ use products::credit::line::{
 };
 use products::credit::{DayCount, Model};
 
+use ledger::Feature;
+
 use super::naive::{Borrower, Early, Price, Rules};
 use super::{Books, ppm};
 use crate::mutants::Mutants;
@@ -88,12 +90,12 @@ impl<'a> Year<'a> {
         if has_late_fee {
             options.late_charge = LateCharge::Once(ppm(50_000), 500);
         }
-        let (grace, is_level_3) = (grace_days.into(), number % 3 == 2);
-        let rules = Rules { limit: LIMIT, grace, tolerance, has_late_fee, early, is_level_3 };
+        let (grace, is_upgraded) = (grace_days.into(), number % 3 == 2);
+        let rules = Rules { limit: LIMIT, grace, tolerance, has_late_fee, early, is_upgraded };
         let model = Borrower::new(rules, 2024, bill_day.into());
         let mut books =
             Books::open(options, bill_day, LIMIT, "2023-12-31".parse().unwrap()).unwrap();
-        if is_level_3 {
+        if is_upgraded {
             books.line.upgrade();
         }
         if let Some(autopay) = [Autopay::Full, Autopay::Minimum].get(number % 7) {
@@ -190,7 +192,7 @@ impl<'a> Year<'a> {
         let plan = plans.get(self.dice.below(plans.len() + 1)).copied();
         let cash = Operation::Spend(Spending::Draw(Funds::Wallet), amount);
         match self.dice.below(300) {
-            36..45 if self.books.line.is_level_3() => {}
+            36..45 if self.books.line.has(Feature::DatedPlans) => {}
             0..20
                 if self.borrow(
                     "purchase",
@@ -241,7 +243,7 @@ impl<'a> Year<'a> {
                 Pricing::Agreed(Model::EqualPrincipal(rate, days)),
             ),
             ("daily plan", Price::Daily, Pricing::Daily),
-        ][self.dice.below(if self.books.line.is_level_3() { 1 } else { 4 })];
+        ][self.dice.below(if self.books.line.has(Feature::DatedPlans) { 1 } else { 4 })];
         let operation = Operation::StartPlan(PlanRequest { financed, periods, pricing });
         if matches!(financed, Financed::Arrears(_)) {
             self.model.restructure(amount, price, periods);

@@ -13,7 +13,7 @@ use products::customer::{self, Proof, ServiceAction};
 use products::service_order::{
     Action, Item, Lines, RiskFundKind, Source, authorization, authorization_id, charge_of,
 };
-use products::{EventKind, merchant, score};
+use products::{EventKind, WholeEvent, merchant, score};
 
 use super::{CARD, Shop, TENANT};
 use crate::cluster::person;
@@ -148,7 +148,7 @@ impl Script {
         let merchant = self.shop.merchant;
         for (place, event) in self.shop.scene.home(merchant).events(merchant, self.seen) {
             self.seen = place;
-            if let Some((EventKind::ServiceOrder(it), number, _)) =
+            if let Some(WholeEvent { kind: EventKind::ServiceOrder(it), number, .. }) =
                 EventKind::read_whole(&event.what)
             {
                 let at = Timestamp::from_millisecond(event.at.0.cast_signed()).unwrap();

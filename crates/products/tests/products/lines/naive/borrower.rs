@@ -27,7 +27,7 @@ pub(crate) struct Rules {
     pub(crate) has_late_fee: bool,
     pub(crate) early: Early,
     /// The model knows the bills and flat-fee purchases of level 3, but not its other plans, early repayments or bounces.
-    pub(crate) is_level_3: bool,
+    pub(crate) is_upgraded: bool,
 }
 
 #[derive(Default)]
@@ -150,7 +150,7 @@ impl Borrower {
 
     fn judge(&mut self, mut bill: Bill) {
         let (unpaid, tolerated) = (total(&bill.parts, ..), std::mem::take(&mut self.tolerated));
-        if self.rules.is_level_3 {
+        if self.rules.is_upgraded {
             let has_only_charges =
                 bill.parts.keys().all(|(kind, plan)| *kind < DAILY && *plan == 0);
             if let Some(oldest) = self.bills.first_mut().filter(|_| has_only_charges) {
@@ -161,7 +161,7 @@ impl Borrower {
             }
         }
         if unpaid <= self.rules.tolerance && tolerated == 0 {
-            self.tolerated = if self.rules.is_level_3 { unpaid } else { 0 };
+            self.tolerated = if self.rules.is_upgraded { unpaid } else { 0 };
             return add(&mut self.open, bill.parts);
         }
         bill.is_overdue = bill.minimum_left > 0;
@@ -207,7 +207,7 @@ impl Borrower {
             let kind = if plan.price == Price::Daily { DAILY } else { INSTALMENT };
             let room = plan.room_on_dates(&self.bill_days, self.today, DAYS_TO_PAY);
             let [principal, interest, fee] =
-                plan.bill(month, room.filter(|_| self.rules.is_level_3)).unwrap();
+                plan.bill(month, room.filter(|_| self.rules.is_upgraded)).unwrap();
             plan.lent_days += principal * DAYS_TO_PAY;
             let period = [
                 (kind, principal),
@@ -311,7 +311,7 @@ impl Borrower {
             (plan.balance, money) = (plan.balance - part, money - part);
         }
         pay(&mut self.open, &mut money, |(kind, _)| kind == PURCHASES);
-        if self.rules.is_level_3 {
+        if self.rules.is_upgraded {
             self.allocate(&mut money, |(kind, _)| !matches!(kind, DAILY | BEARING));
             for bill in &mut self.bills {
                 bill.minimum_left = bill.minimum_left.max(total(&bill.parts, ..BEARING));

@@ -4,15 +4,27 @@
 //! leader refuses a call above the cluster's level, and the ledger holds back whatever gets past it.
 
 use bincode::Decode;
-#[cfg(next_level)]
-use ledger::directory::LEVEL_NEXT;
 use ledger::directory::{LEVEL_2, LEVEL_3, LEVEL_FIRST};
-use ledger::{Input, codec};
+use ledger::{Feature, Input, codec};
 
-use crate::appended::Appended;
+use crate::credit::line::Line;
 use crate::credit::order::CreditEvent;
 use crate::event::EventKind;
 use crate::{customer, endpoint, envelope, merchant, offer, repayment};
+
+impl Line {
+    /// Whether it follows a feature's rules. A line has no [`ledger::Present`], so it goes by its
+    /// last upgrade. A feature above level 3 needs a further stored upgrade before a line can have it.
+    #[must_use]
+    pub const fn has(&self, feature: Feature) -> bool {
+        feature.is_on_at(if self.is_upgraded { LEVEL_3 } else { LEVEL_2 })
+    }
+}
+
+/// Whether a line's next step at this level runs [`Line::upgrade`].
+pub(crate) const fn upgrades_lines(level: u32) -> bool {
+    level >= LEVEL_3
+}
 
 /// Something encoded that exists from a feature level on.
 pub(crate) trait Leveled: Decode<()> {
@@ -36,10 +48,11 @@ pub(crate) fn of_event(event: &[u8]) -> u32 {
     EventKind::read(event).map_or(LEVEL_FIRST, |event| event.level())
 }
 
-impl Leveled for envelope::FullTerms {
+impl Leveled for envelope::NewEnvelope {
     fn level(&self) -> u32 {
         use envelope::Split;
-        let (envelope::Terms { sender: _, total: _, shares: _, split }, _) = self;
+        let Self { terms: envelope::Terms { sender: _, total: _, shares: _, split }, ttl_ms: _ } =
+            self;
         match split {
             Split::Even | Split::Lucky | Split::Directed(_) => LEVEL_FIRST,
         }
@@ -57,7 +70,7 @@ impl Leveled for repayment::Terms {
     fn level(&self) -> u32 {
         use repayment::Kind;
         if self.lender().is_some() {
-            return LEVEL_2;
+            return Feature::CreditLines.level();
         }
         let Self { kind, account: _, amount: _, fee: _, from: _, to: _, payee: _, counted: _ } =
             self;
@@ -75,11 +88,11 @@ impl Leveled for repayment::Terms {
     }
 }
 
-impl Leveled for merchant::FullTerms {
+impl Leveled for merchant::NewCharge {
     fn level(&self) -> u32 {
-        let (merchant::Terms { merchant: _, amount: _, fee: _, share_cap: _ }, rest) = self;
-        let Appended((_, ttl_ms)) = rest;
-        if ttl_ms.get().is_some() { LEVEL_2 } else { LEVEL_FIRST }
+        let Self { terms, out_trade_no: _, ttl_ms } = self;
+        let merchant::Terms { merchant: _, amount: _, fee: _, share_cap: _ } = terms;
+        if ttl_ms.is_some() { Feature::ChargeDetails.level() } else { LEVEL_FIRST }
     }
 }
 
@@ -90,10 +103,14 @@ impl Leveled for customer::Terms {
     }
 }
 
-impl Leveled for endpoint::FullTerms {
+impl Leveled for endpoint::NewEndpoint {
     fn level(&self) -> u32 {
-        let (endpoint::Terms { account, url: _ }, Appended((_, Appended(header)))) = self;
-        if header.is_some() || account.is_all() { LEVEL_2 } else { LEVEL_FIRST }
+        let Self { terms: endpoint::Terms { account, url: _ }, without_postings: _, header } = self;
+        if header.is_some() || account.is_all() {
+            Feature::WebhookOptions.level()
+        } else {
+            LEVEL_FIRST
+        }
     }
 }
 
@@ -110,7 +127,7 @@ impl Leveled for offer::Action {
         match self {
             Self::Accept { .. } | Self::Return => LEVEL_FIRST,
             #[cfg(next_level)]
-            Self::Remind => LEVEL_NEXT,
+            Self::Remind => Feature::NextRelease.level(),
         }
     }
 }
@@ -129,7 +146,7 @@ impl Leveled for merchant::Action {
     fn level(&self) -> u32 {
         match self {
             Self::Close | Self::Refund(..) | Self::Share(..) | Self::Settle => LEVEL_FIRST,
-            Self::RefundWith(..) => LEVEL_2,
+            Self::RefundWith(..) => Feature::ChargeDetails.level(),
         }
     }
 }
@@ -152,8 +169,9 @@ impl Leveled for customer::Action {
             | Self::Remind(..)
             | Self::IdentifyAs(..)
             | Self::Repay(..) => LEVEL_FIRST,
-            Self::Card(..) => LEVEL_2,
-            Self::Own(_) | Self::Access(_) => LEVEL_3,
+            Self::Card(..) => Feature::CardPlans.level(),
+            Self::Own(_) => Feature::Owners.level(),
+            Self::Access(_) => Feature::Sessions.level(),
             Self::Service(action) => action.level(),
             Self::Wallet(action) => action.level(),
         }
@@ -163,8 +181,8 @@ impl Leveled for customer::Action {
 impl Leveled for customer::ServiceAction {
     fn level(&self) -> u32 {
         match self {
-            Self::Authorize { .. } | Self::Prefer(_) => LEVEL_2,
-            Self::AuthorizeWithin { .. } => LEVEL_3,
+            Self::Authorize { .. } | Self::Prefer(_) => Feature::ServiceOrders.level(),
+            Self::AuthorizeWithin { .. } => Feature::ServiceOrderControls.level(),
         }
     }
 }
@@ -172,18 +190,19 @@ impl Leveled for customer::ServiceAction {
 impl Leveled for customer::wallet::WalletAction {
     fn level(&self) -> u32 {
         use customer::wallet::Scope;
-        match self {
-            Self::Protect | Self::Unprotect(_) | Self::Revoke(_) => LEVEL_2,
+        let feature = match self {
+            Self::Protect | Self::Unprotect(_) | Self::Revoke(_) => Feature::ProtectedWallets,
             Self::Authorize { payments, .. } => {
                 let names_credit = payments.iter().any(|(payee, _)| payee.credit().is_some());
-                if names_credit { LEVEL_3 } else { LEVEL_2 }
+                if names_credit { Feature::CreditAuthorizations } else { Feature::ProtectedWallets }
             }
             Self::AuthorizeStanding { terms, .. } => match terms.scope {
-                Scope::PaymentCode | Scope::Account(_) => LEVEL_2,
-                Scope::CreditCode(_) => LEVEL_3,
+                Scope::PaymentCode | Scope::Account(_) => Feature::ProtectedWallets,
+                Scope::CreditCode(_) => Feature::CreditAuthorizations,
             },
-            Self::Consent(..) => LEVEL_3,
-        }
+            Self::Consent(..) => Feature::BoundConsent,
+        };
+        feature.level()
     }
 }
 
@@ -196,8 +215,10 @@ impl Leveled for endpoint::Action {
             | Self::Replay(..)
             | Self::Sent { .. }
             | Self::SetWithoutPostings(..) => LEVEL_FIRST,
-            Self::SetWithHeader { .. } | Self::Record(..) | Self::Part(_) => LEVEL_2,
-            Self::RecordRetries(_) | Self::Load(_) => LEVEL_3,
+            Self::SetWithHeader { .. } | Self::Record(..) | Self::Part(_) => {
+                Feature::WebhookOptions.level()
+            }
+            Self::RecordRetries(_) | Self::Load(_) => Feature::WebhookBacklog.level(),
         }
     }
 }
@@ -246,19 +267,20 @@ impl Leveled for EventKind {
             | Self::EnvelopeCreated { .. }
             | Self::OfferCreated { .. }
             | Self::RepaymentCreated { .. } => LEVEL_FIRST,
-            Self::Credit(CreditEvent::Case(..) | CreditEvent::PastDue { .. }) => LEVEL_3,
-            Self::AccountUpdated { .. }
-            | Self::Service(_)
-            | Self::Credit(_)
-            | Self::PlanMissed { .. }
-            | Self::Closure(_)
-            | Self::ServiceOrder(_)
-            | Self::Score(_)
-            | Self::SharedCardOwes { .. }
-            | Self::Wallet(_) => LEVEL_2,
-            Self::LimitSet { .. } | Self::Transaction { .. } => LEVEL_3,
+            Self::Credit(CreditEvent::Case(..)) => Feature::CreditServicing.level(),
+            Self::Credit(CreditEvent::PastDue { .. }) => Feature::FullArrears.level(),
+            Self::Credit(_) => Feature::CreditLines.level(),
+            Self::AccountUpdated { .. } => Feature::Attachments.level(),
+            Self::Service(_) => Feature::Onboarding.level(),
+            Self::PlanMissed { .. } | Self::SharedCardOwes { .. } => Feature::CardPlans.level(),
+            Self::Closure(_) => Feature::Closures.level(),
+            Self::ServiceOrder(_) => Feature::ServiceOrders.level(),
+            Self::Score(_) => Feature::PayScore.level(),
+            Self::Wallet(_) => Feature::ProtectedWallets.level(),
+            Self::LimitSet { .. } => Feature::Overdrafts.level(),
+            Self::Transaction { .. } => Feature::Transactions.level(),
             #[cfg(next_level)]
-            Self::OfferWaiting { .. } => LEVEL_NEXT,
+            Self::OfferWaiting { .. } => Feature::NextRelease.level(),
         }
     }
 }

@@ -1,0 +1,55 @@
+//! The bytes of a credit line's order.
+
+use bincode::de::Decoder;
+use bincode::enc::Encoder;
+use bincode::error::{DecodeError, EncodeError};
+use bincode::{Decode, Encode};
+
+use super::person::Personal;
+use super::{Body, Earned};
+use crate::stored::{Version2, has_more};
+
+/// The level-2 fields, and then those of level 3 if the line has been upgraded.
+impl Encode for Body {
+    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        (Version2, self.account, &self.product, self.opened_at).encode(encoder)?;
+        (&self.decision, self.approved, self.autopay_card, &self.line).encode(encoder)?;
+        (self.ceiling, &self.pending, &self.plan_payees, &self.unscored).encode(encoder)?;
+        (self.has_paid, self.used_on).encode(encoder)?;
+        if self.line.is_upgraded {
+            self.line.encode_upgrade(encoder)?;
+            (&self.personal, self.earned).encode(encoder)?;
+        }
+        Ok(())
+    }
+}
+
+impl<C> Decode<C> for Body {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        Version2::decode(decoder)?;
+        let mut body = Self {
+            account: Decode::decode(decoder)?,
+            product: Decode::decode(decoder)?,
+            opened_at: Decode::decode(decoder)?,
+            decision: Decode::decode(decoder)?,
+            approved: Decode::decode(decoder)?,
+            autopay_card: Decode::decode(decoder)?,
+            line: Decode::decode(decoder)?,
+            ceiling: Decode::decode(decoder)?,
+            pending: Decode::decode(decoder)?,
+            plan_payees: Decode::decode(decoder)?,
+            unscored: Decode::decode(decoder)?,
+            has_paid: Decode::decode(decoder)?,
+            used_on: Decode::decode(decoder)?,
+            personal: Personal::default(),
+            earned: Earned::default(),
+        };
+        if has_more(decoder) {
+            body.line.decode_upgrade(decoder)?;
+            (body.personal, body.earned) = Decode::decode(decoder)?;
+        }
+        Ok(body)
+    }
+}
+
+bincode::impl_borrow_decode!(Body);

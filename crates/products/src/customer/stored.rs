@@ -1,0 +1,22 @@
+//! The bytes of a customer's record, and of the notes that its orders keep for it.
+
+use super::Body;
+use super::counters::Origin;
+use crate::stored::{Version2, layout};
+
+layout! {
+    Body { owner, account, level, day_max, cards, autopays, counters, password, identity }
+    then { cycles, reminders }
+    then { shown_until }
+    then Version2 { wallet, card_state }
+    then { preferred_sources }
+    then { consents }
+    then { access }
+}
+
+layout! {
+    Origin {}
+    then { attempt }
+    then { portion }
+    then { requester }
+}

@@ -1,0 +1,24 @@
+//! The bytes of an envelope and of its terms.
+
+use super::order::encode;
+use super::{Body, NewEnvelope, Terms};
+use crate::stored::layout;
+
+layout! {
+    Body { sender, is_paid, envelope }
+    then { ttl_ms }
+}
+
+layout! {
+    NewEnvelope { terms }
+    then { ttl_ms }
+}
+
+impl Terms {
+    /// The same, of an envelope that expires so many milliseconds after it is paid: [`OPEN_MS`] at the most, and that long for 0.
+    #[must_use]
+    pub fn encode_lasting(&self, ttl_ms: u64) -> Vec<u8> {
+        // The bytes of a `NewEnvelope`, without a copy of the named shares.
+        if ttl_ms == 0 { encode(self) } else { encode(&(self, ttl_ms)) }
+    }
+}

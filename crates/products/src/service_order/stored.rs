@@ -1,0 +1,23 @@
+//! The bytes of a service order, of an authorization, and of the message that grants one.
+
+use super::authorization::Body as Authorization;
+use super::{Body, Grant};
+use crate::stored::{Version2, layout};
+
+layout! {
+    Body Version2 {
+        terms, fingerprint, stage, created_at, confirmed, cap, is_deposit_paid, decision,
+        collection, payments, paid_by, reason, ended_at,
+    }
+    then { is_counted }
+}
+
+layout! {
+    Authorization Version2 { parties, code, granted_at, withdrawn_at, open_orders }
+    then { bounds, day, overdue }
+}
+
+layout! {
+    Grant { parties, code, request }
+    then { bounds }
+}

@@ -1,0 +1,172 @@
+//! How a stored record grows without changing the bytes of older ones.
+//!
+//! Rules see a flat struct. The `stored.rs` beside it lists its fields with [`layout!`]: first those
+//! that it always has, and then one *section* for each time that it grew. A section takes no bytes
+//! while it and all later ones hold their defaults, and a record that ends early reads as having
+//! those. So such a record must be the last thing in its bytes.
+//!
+//! A level-1 body can begin with any byte, so a version cannot stand in front. It follows the level-1
+//! fields instead, where a level-1 body ends:
+//!
+//! ```text
+//! version 1   level-1 fields
+//! version 2   level-1 fields | 0x02 | level-2 fields
+//! ```
+//!
+//! A body is upgraded by its first step at the new level, so raising the level rewrites nothing.
+
+use bincode::de::Decoder;
+use bincode::de::read::Reader;
+use bincode::enc::Encoder;
+use bincode::error::{DecodeError, EncodeError};
+use bincode::{Decode, Encode};
+
+/// Implements `Encode` and `Decode`. It does not compile unless every field is listed.
+///
+/// | Section | Bytes |
+/// | --- | --- |
+/// | `then { a, b }` | The fields |
+/// | `then Version2 { a, b }` | The version byte, and the fields |
+/// | `then Version2(flag) { a, b }` | The same, even with default values if the field `flag` is true. Reading the section sets it |
+///
+/// A released section never changes. A new field goes into a new last section, and rules leave it
+/// at its default below its feature's level.
+macro_rules! layout {
+    (
+        $record:ident $($front:ident)? { $($always:ident),* $(,)? }
+        $(then $($version:ident $(($flag:ident))?)? { $($field:ident),+ $(,)? })+
+    ) => {
+        impl bincode::Encode for $record {
+            fn encode<E: bincode::enc::Encoder>(
+                &self,
+                encoder: &mut E,
+            ) -> Result<(), bincode::error::EncodeError> {
+                $(bincode::Encode::encode(&$front, encoder)?;)?
+                $(bincode::Encode::encode(&self.$always, encoder)?;)*
+                let mut is_filled = [$(
+                    $($(self.$flag ||)?)? $(!$crate::stored::is_default(&self.$field))||+
+                ),+]
+                .into_iter();
+                $(
+                    if !is_filled.as_slice().contains(&true) {
+                        return Ok(());
+                    }
+                    is_filled.next();
+                    $(bincode::Encode::encode(&$version, encoder)?;)?
+                    $(bincode::Encode::encode(&self.$field, encoder)?;)+
+                )+
+                Ok(())
+            }
+        }
+
+        impl<C> bincode::Decode<C> for $record {
+            fn decode<D: bincode::de::Decoder<Context = C>>(
+                decoder: &mut D,
+            ) -> Result<Self, bincode::error::DecodeError> {
+                $(let $front = bincode::Decode::decode(decoder)?;)?
+                $(let $always = bincode::Decode::decode(decoder)?;)*
+                let is_there = true;
+                $(
+                    let is_there = is_there && $crate::stored::has_more(decoder);
+                    $(
+                        let $version = $crate::stored::decode_if(is_there, decoder)?;
+                        $(let $flag = is_there;)?
+                    )?
+                    $(let $field = $crate::stored::decode_if(is_there, decoder)?;)+
+                )+
+                Ok(Self { $($always,)* $($($($flag,)?)? $($field,)+)+ })
+            }
+        }
+
+        bincode::impl_borrow_decode!($record);
+    };
+}
+
+pub(crate) use layout;
+
+#[inline]
+pub(crate) fn is_default<T: Default + PartialEq>(field: &T) -> bool {
+    *field == T::default()
+}
+
+#[inline]
+pub(crate) fn has_more(decoder: &mut impl Decoder) -> bool {
+    decoder.reader().peek_read(1).is_some()
+}
+
+/// Reads a field of a section, or gives its default if the record ended before the section.
+#[inline]
+pub(crate) fn decode_if<D: Decoder, T: Decode<D::Context> + Default>(
+    is_there: bool,
+    decoder: &mut D,
+) -> Result<T, DecodeError> {
+    if is_there { T::decode(decoder) } else { Ok(T::default()) }
+}
+
+const VERSION_2: u8 = 2;
+
+/// The version byte. It stands in front of a record that level 2 introduced.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Version2;
+
+impl Encode for Version2 {
+    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        VERSION_2.encode(encoder)
+    }
+}
+
+impl<C> Decode<C> for Version2 {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        match u8::decode(decoder)? {
+            VERSION_2 => Ok(Self),
+            _ => Err(DecodeError::Other("the record's version is not known to this release")),
+        }
+    }
+}
+
+bincode::impl_borrow_decode!(Version2);
+
+#[cfg(test)]
+mod tests {
+    use ledger::codec;
+
+    use super::*;
+
+    #[derive(Clone, Copy, Debug, Default, PartialEq)]
+    struct Record {
+        first: u8,
+        second: u8,
+        has_third: bool,
+        third: u8,
+        fourth: u8,
+    }
+
+    layout! {
+        Record { first }
+        then { second }
+        then Version2(has_third) { third }
+        then { fourth }
+    }
+
+    #[test]
+    fn a_record_ends_with_its_last_filled_section() {
+        let oldest = Record { first: 7, ..Record::default() };
+        for (record, stored) in [
+            (oldest, &[7][..]),
+            (Record { second: 2, ..oldest }, &[7, 2]),
+            (Record { has_third: true, ..oldest }, &[7, 0, 2, 0]),
+            (Record { has_third: true, fourth: 9, ..oldest }, &[7, 0, 2, 0, 9]),
+        ] {
+            let mut bytes = Vec::new();
+            codec::put_hot(&record, &mut bytes);
+            assert_eq!(bytes, stored);
+            assert_eq!(codec::get_hot::<Record>(stored).unwrap(), record);
+        }
+    }
+
+    #[test]
+    fn an_unknown_version_or_half_a_section_is_not_read() {
+        assert!(codec::get_hot::<Record>(&[7, 0, 3, 0]).is_err());
+        assert!(codec::get_hot::<Record>(&[7, 0, 2]).is_err());
+    }
+}
