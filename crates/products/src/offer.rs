@@ -138,12 +138,12 @@ impl Product for Offers {
         match trigger {
             #[cfg(next_level)]
             Trigger::Paid { payer, amount, .. } if present.has(ledger::Feature::NextRelease) => {
-                pay(Body::of(order), (payer, amount), now).map(|step| reminder::schedule(step, now))
+                pay(Body::of(order), payer, amount, now).map(|step| reminder::schedule(step, now))
             }
             #[cfg(next_level)]
             Trigger::Due if now < Body::of(order).expires_at => Ok(reminder::send(Body::of(order))),
             Trigger::Made { terms, seed: _ } => make(order, terms, present),
-            Trigger::Paid { payer, amount, .. } => pay(Body::of(order), (payer, amount), now),
+            Trigger::Paid { payer, amount, .. } => pay(Body::of(order), payer, amount, now),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
                 ask(order, action, now)
@@ -196,7 +196,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
 }
 
 /// Its sender pays exactly what it offers, once.
-fn pay(body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
+fn pay(body: Body, payer: AccountId, amount: Amount, now: Time) -> Result<Step, Rejection> {
     let Terms { sender, receiver, amount: offered } = body.terms;
     let is_waiting = body.state == State::Unpaid && now < body.expires_at;
     if !is_waiting || payer != sender || amount != offered {

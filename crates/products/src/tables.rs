@@ -377,7 +377,7 @@ mod tests {
             let date = BusinessDate::default().plus_days(day);
             let cards = Cards::at(&directory, date.start().plus_ms(DAY_MS / 2));
             let most = cards.order_max(false);
-            let cost = cards.repayment().cost(date, Funding::Card, 1_000_000, (Used::NONE, most));
+            let cost = cards.repayment().cost(date, Funding::Card, 1_000_000, Used::NONE, most);
             cost.unwrap().fee
         };
         // 2017-11-30, when nothing was published: what is built in, which says the same; 2017-12-15, 2018-03-01, 2018-08-01.

@@ -43,8 +43,7 @@ impl Used {
     ///
     /// # Errors
     /// [`Refused::LimitExceeded`].
-    pub const fn reserve(self, minor: u64, limit: (Limit, u64)) -> Result<Self, Refused> {
-        let (limit, most) = limit;
+    pub const fn reserve(self, minor: u64, limit: Limit, most: u64) -> Result<Self, Refused> {
         let left = most.saturating_sub(self.sum());
         if minor > left {
             return Err(Refused::LimitExceeded { limit, left, requested: minor });
@@ -84,13 +83,13 @@ mod tests {
 
     #[test]
     fn what_is_reserved_counts_until_it_is_released() {
-        let limit = (Limit::Day, 1_000);
-        let used = Used::default().reserve(600, limit).unwrap();
+        let (limit, most) = (Limit::Day, 1_000);
+        let used = Used::default().reserve(600, limit, most).unwrap();
         let refused = Refused::LimitExceeded { limit: Limit::Day, left: 400, requested: 401 };
-        assert_eq!(used.reserve(401, limit), Err(refused));
-        let used = used.reserve(400, limit).unwrap().commit(600);
+        assert_eq!(used.reserve(401, limit, most), Err(refused));
+        let used = used.reserve(400, limit, most).unwrap().commit(600);
         assert_eq!(used.sum(), 1_000);
         let used = used.release(400);
-        assert_eq!((used.sum(), used.reserve(400, limit).is_ok()), (600, true));
+        assert_eq!((used.sum(), used.reserve(400, limit, most).is_ok()), (600, true));
     }
 }

@@ -17,7 +17,7 @@ pub(crate) fn returned(details: &ChargeDetails, earlier: u64, amount: u64) -> Op
     let paid = Amount::from_minor(details.charge.amount.unsigned_abs()).ok()?;
     // The returned fee does not depend on the day.
     let day = BusinessDate::at(details.charge.expires_at);
-    let mut payment = Payment::new((paid, day), charged(details)?, Rate::ZERO);
+    let mut payment = Payment::new(paid, day, charged(details)?, Rate::ZERO);
     if let Ok(earlier) = Amount::from_minor(earlier) {
         payment = payment.refund(earlier, day).ok()?;
     }

@@ -87,7 +87,7 @@ impl Closure<'_> {
         let record = present.open_order(record_id(order.tenant, wallet.id));
         let record = record.ok_or(Rejection::CardNotFound)?;
         let mut customer = customer::Body::of(record);
-        let (terms, event) = customer.approve_payout(payout, (record, present))?;
+        let (terms, event) = customer.approve_payout(payout, record, present)?;
         let terms = repayment::Terms { fee: 0, payee: Some(order.id.payee()), ..terms }.encode();
 
         let (kind, paid) =

@@ -73,7 +73,8 @@ impl Body {
 pub(super) fn ask(
     mut body: Body,
     action: CardAction,
-    (order, present): (&Order, Present<'_>),
+    order: &Order,
+    present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let now = present.now;
     let card = match action {
@@ -81,7 +82,7 @@ pub(super) fn ask(
         CardAction::CheckCode(card, check) => return body.check_code(card, check, now),
         CardAction::Checked(check, verdict) => return body.checked(check, verdict, now),
         CardAction::SetPlan(plan) => {
-            body.set_plan(&plan, (order, present))?;
+            body.set_plan(&plan, order, present)?;
             plan.card
         }
         CardAction::CancelPlan(card) => {

@@ -152,7 +152,8 @@ impl Counters {
     /// [`Refused::LimitExceeded`] by the limit that leaves the least.
     pub(super) fn count(
         &mut self,
-        (today, minor): (BusinessDate, u64),
+        today: BusinessDate,
+        minor: u64,
         limits: &[(Count, (Limit, u64))],
     ) -> Result<Counted, Refused> {
         let left = |(count, (limit, most)): &(Count, (Limit, u64))| {
@@ -162,10 +163,10 @@ impl Counters {
         if let Some((left, limit)) = tightest.filter(|(left, _)| minor > *left) {
             return Err(Refused::LimitExceeded { limit, left, requested: minor });
         }
-        for (count, limit) in limits {
-            let used = self.used(*count, today).reserve(minor, *limit)?;
-            self.0.retain(|one| one.count != *count);
-            self.0.push(Counter { count: *count, on: today, used });
+        for &(count, (limit, most)) in limits {
+            let used = self.used(count, today).reserve(minor, limit, most)?;
+            self.0.retain(|one| one.count != count);
+            self.0.push(Counter { count, on: today, used });
         }
         let counts = limits.iter().map(|(count, _)| *count).collect();
         Ok(Counted { on: today, minor, counts, origin: Origin::default() })
@@ -236,11 +237,11 @@ mod tests {
         // 1970-12-31 and the first day of the next year.
         let (last, first) =
             (BusinessDate::default().plus_days(364), BusinessDate::default().plus_days(365));
-        let counted = counters.count((last, 600), &limits).unwrap();
+        let counted = counters.count(last, 600, &limits).unwrap();
         let refused = Refused::LimitExceeded { limit: Limit::Year, left: 400, requested: 401 };
-        assert_eq!(counters.count((last, 401), &limits), Err(refused));
+        assert_eq!(counters.count(last, 401, &limits), Err(refused));
         assert_eq!(counters.used(Count::Moved, last).sum(), 600, "a no counts nothing");
-        let later = counters.count((first, 1_000), &limits).unwrap();
+        let later = counters.count(first, 1_000, &limits).unwrap();
         // Its day and its year are over: what it gives back is nobody's.
         counters.end(&counted, false);
         assert_eq!(counters.used(Count::Year, first).sum(), 1_000);
@@ -253,7 +254,7 @@ mod tests {
         let mut counters = Counters::default();
         let limits = [(Count::Out, (Limit::User, 500)), (Count::Moved, (Limit::Day, 300))];
         let refused = Refused::LimitExceeded { limit: Limit::Day, left: 300, requested: 700 };
-        assert_eq!(counters.count((BusinessDate::default(), 700), &limits), Err(refused));
+        assert_eq!(counters.count(BusinessDate::default(), 700, &limits), Err(refused));
     }
 
     /// A repayment stores this note in its terms, so these bytes of feature level 1 never change.

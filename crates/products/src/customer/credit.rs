@@ -115,17 +115,17 @@ impl<'a> Borrower<'a> {
             body.check_unlocked(present.now)?;
         }
         let payee = self.payee(&body, usage, amount);
-        let consent = payee.map(|payee| body.authorize((payee, amount), way, present));
+        let consent = payee.map(|payee| body.authorize(payee, amount, way, present));
         let consent = consent.transpose()?.unwrap_or_default();
         let mut limits = self.limits(&body, usage, consent.is_verified);
         limits.extend(consent.limit);
-        let others = Others::of(body.owner, (record, present));
+        let others = Others::of(body.owner, record, present);
         // A use has one counted amount, and the limit of an attested method needs the whole.
         let minor = match (usage, consent.limit) {
             (CreditUse::Repayment { top_up: minor @ 1.., .. }, None) => minor,
             _ => amount.minor(),
         };
-        let counted = body.count((BusinessDate::at(present.now), minor), &limits, &others)?;
+        let counted = body.count(BusinessDate::at(present.now), minor, &limits, &others)?;
 
         self.changed = Some(body);
         self.events.extend(consent.event.map(Effect::Report));
@@ -229,6 +229,6 @@ pub(crate) fn wallets_of_person(
     present: Present<'_>,
 ) -> Vec<AccountId> {
     let record = present.open_order(record_id(tenant, account));
-    let others = record.map(|record| Others::of(owner_of(record), (record, present)));
+    let others = record.map(|record| Others::of(owner_of(record), record, present));
     others.iter().flat_map(Others::accounts).chain([account]).collect()
 }

@@ -35,7 +35,7 @@ impl FeeQuote {
         let (today, tariffs) = (BusinessDate::at(now), table.repayment());
         let used = records.iter().map(|record| record.counters.used(Count::ByCard, today));
         let used = used.fold(Used::NONE, Used::plus);
-        let cost = tariffs.cost(today, Funding::Card, minor, (used, u64::MAX)).ok()?;
+        let cost = tariffs.cost(today, Funding::Card, minor, used, u64::MAX).ok()?;
         let quota = tariffs.on(today).map_or(0, |tariff| tariff.quota);
         let quota_left = quota.saturating_sub(used.sum());
         (kind == Kind::Repayment).then_some(Self { fee: cost.fee, quota, quota_left })
@@ -47,17 +47,14 @@ impl Body {
     pub(crate) fn approve_payout(
         &mut self,
         CardPayout { card, amount, currency }: CardPayout,
-        (record, present): (&Order, Present<'_>),
+        record: &Order,
+        present: Present<'_>,
     ) -> Result<(repayment::Terms, Option<ledger::Report>), Rejection> {
         payers_card(self, card)?;
-        let consent = self.authorize((Payee::Card(card), amount), super::Way::Online, present)?;
+        let consent = self.authorize(Payee::Card(card), amount, super::Way::Online, present)?;
         let wanted = Wanted { kind: Kind::Withdrawal, card, from: None, amount, currency };
-        let making = moves_within(
-            self,
-            (wanted, consent.limit),
-            Origin::requested(None),
-            (record, present),
-        )?;
+        let making =
+            moves_within(self, wanted, consent.limit, Origin::requested(None), record, present)?;
         let terms = ledger::codec::get_hot(&making.terms).map_err(|_| Rejection::InvalidCommand)?;
         Ok((terms, consent.event))
     }
@@ -82,28 +79,31 @@ pub(super) fn moves(
     body: &mut Body,
     wanted: Wanted,
     origin: Origin,
-    (customer, present): (&Order, Present<'_>),
+    customer: &Order,
+    present: Present<'_>,
 ) -> Result<Making, Rejection> {
     if present.is_protected(body.account) {
         body.check_unlocked(present.now)?;
     }
-    moves_within(body, (wanted, None), origin, (customer, present))
+    moves_within(body, wanted, None, origin, customer, present)
 }
 
 /// What moves the money. What goes to a card is counted against his limits, and against the month's quota if another card pays it: the
 /// ledger does all of that, or nothing.
 pub(super) fn moves_within(
     body: &mut Body,
-    (wanted, consent_limit): (Wanted, Option<Cap>),
+    wanted: Wanted,
+    consent_limit: Option<Cap>,
     origin: Origin,
-    (customer, present): (&Order, Present<'_>),
+    customer: &Order,
+    present: Present<'_>,
 ) -> Result<Making, Rejection> {
     let Wanted { kind, card, from, amount, .. } = wanted;
     if wanted.currency != customer.currency {
         return Err(Rejection::CurrencyMismatch);
     }
     let Present { now, directory, .. } = present;
-    let others = Others::of(body.owner, (customer, present));
+    let others = Others::of(body.owner, customer, present);
     let (account, requested, today) = (body.account, amount.minor(), BusinessDate::at(now));
     let table = Cards::at(directory, now);
     let (named, is_others) = body.bank_card(card)?;
@@ -119,7 +119,7 @@ pub(super) fn moves_within(
             let funding = if from.is_some() { Funding::Card } else { Funding::Wallet };
             let before =
                 body.counters.used(Count::ByCard, today).plus(others.used(Count::ByCard, today));
-            let cost = table.repayment().cost(today, funding, requested, (before, most))?;
+            let cost = table.repayment().cost(today, funding, requested, before, most)?;
             (from, Some(named), cost.fee)
         }
         // Whoever pays says whom, and that is another question.
@@ -146,7 +146,7 @@ pub(super) fn moves_within(
         let of_class = if to.is_some() { Body::class_limits } else { Body::top_up_limits };
         limits.extend(of_class(body, &Payments::at(directory, now)));
     }
-    let mut counted = body.count((today, requested), &limits, &others)?;
+    let mut counted = body.count(today, requested, &limits, &others)?;
     counted.origin = origin;
 
     let is_paid = from.is_none();

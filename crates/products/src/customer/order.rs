@@ -221,11 +221,9 @@ impl Product for Customers {
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
-                ask(Body::of(order), action, (order, present))
+                ask(Body::of(order), action, order, present)
             }
-            Trigger::Received { from, message } => {
-                services::receive(from, message, (order, present))
-            }
+            Trigger::Received { from, message } => services::receive(from, message, order, present),
             Trigger::Undelivered { message, why, .. } => {
                 Ok(services::not_granted(order, message, why))
             }
@@ -233,13 +231,13 @@ impl Product for Customers {
                 let Ended { note, has_moved, is_kept } =
                     codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
                 let mut body = Body::of(order);
-                let rest = is_kept.then(|| body.count_kept(&note, (order, present))).flatten();
+                let rest = is_kept.then(|| body.count_kept(&note, order, present)).flatten();
                 Ok(ended(body, &rest.unwrap_or(note), has_moved, now))
             }
             Trigger::Spent { note, refused } => {
                 Ok(ended(Body::of(order), note, refused.is_none(), now))
             }
-            Trigger::Due => Ok(go_on(Body::of(order), (order, present))),
+            Trigger::Due => Ok(go_on(Body::of(order), order, present)),
             Trigger::Refused(_) => {
                 let mut body = Body::of(order);
                 let event = body.not_paid(now);
@@ -281,7 +279,8 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
 fn ask(
     mut body: Body,
     action: Action,
-    (order, present): (&Order, Present<'_>),
+    order: &Order,
+    present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let now = present.now;
     let changed = changed(&action);
@@ -316,15 +315,15 @@ fn ask(
         Action::Autopay(card, schedule) => {
             reschedule(&mut body, card, schedule, order.id, present)?;
         }
-        Action::Move(wanted) => return moved(body, (wanted, None), (order, present)),
+        Action::Move(wanted) => return moved(body, wanted, None, order, present),
         Action::Repay(wanted, portion) => {
-            return moved(body, (wanted, Some(portion)), (order, present));
+            return moved(body, wanted, Some(portion), order, present);
         }
-        Action::Password { old, new } => return Ok(password::change(body, (old, new), now)),
-        Action::Wallet(action) => return action.run(body, (order, present)),
+        Action::Password { old, new } => return Ok(password::change(body, old, new, now)),
+        Action::Wallet(action) => return action.run(body, order, present),
         Action::Prove(proof) => return password::prove(body, proof, now),
         Action::Pay(wanted) => {
-            return payment::pay(&mut body, (wanted, None), Limits::Enforce, (order, present));
+            return payment::pay(&mut body, wanted, None, Limits::Enforce, order, present);
         }
         Action::Identify(identity) => {
             if !identity.is_sound() {
@@ -333,13 +332,13 @@ fn ask(
             body.identity = identity;
         }
         Action::IdentifyAs(identity, owner) => {
-            body.own(owner, (order, present))?;
-            return ask(body, Action::Identify(identity), (order, present));
+            body.own(owner, order, present)?;
+            return ask(body, Action::Identify(identity), order, present);
         }
-        Action::Own(owner) => body.own(owner, (order, present))?,
+        Action::Own(owner) => body.own(owner, order, present)?,
         Action::Access(action) => return action.run(body, present),
-        Action::Card(action) => return cards::ask(body, action, (order, present)),
-        Action::Service(action) => return services::ask(body, action, (order, present)),
+        Action::Card(action) => return cards::ask(body, action, order, present),
+        Action::Service(action) => return services::ask(body, action, order, present),
         Action::Remind(card, days) => body.set_reminder(card, days, now)?,
         Action::Owes(card, bill) => {
             let asking = body.autopays.iter_mut().find(|one| one.card == card && one.is_asking);
@@ -365,13 +364,15 @@ fn loosens(body: &Body, action: &Action) -> bool {
 
 fn moved(
     mut body: Body,
-    (wanted, portion): (Wanted, Option<Portion>),
-    (order, present): (&Order, Present<'_>),
+    wanted: Wanted,
+    portion: Option<Portion>,
+    order: &Order,
+    present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let payee = if wanted.kind == Kind::TopUp { Payee::TopUp } else { Payee::Card };
-    let consent = body.authorize((payee(wanted.card), wanted.amount), Way::Online, present)?;
+    let consent = body.authorize(payee(wanted.card), wanted.amount, Way::Online, present)?;
     let origin = Origin::requested(portion);
-    let makes = money::moves_within(&mut body, (wanted, consent.limit), origin, (order, present))?;
+    let makes = money::moves_within(&mut body, wanted, consent.limit, origin, order, present)?;
     Ok(body.step().with(Effect::Make(makes)).report(consent.event))
 }
 
@@ -473,10 +474,10 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
 }
 
 /// The time of an autopay, a planned repayment or a reminder has come: to ask for the bill, or to repay.
-fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
+fn go_on(mut body: Body, order: &Order, present: Present<'_>) -> Step {
     let (now, account) = (present.now, body.account);
     let Some(autopay) = body.due(now) else {
-        if let Some(step) = body.run_plan((order, present)) {
+        if let Some(step) = body.run_plan(order, present) {
             return later(step, now);
         }
         let is_asking = body.ask_for_reminders(now);
@@ -518,7 +519,7 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
                 // What is refused has taken nothing of any limit.
                 let mut after = body.clone();
                 let origin = Origin::autopay(attempt);
-                let makes = money::moves(&mut after, wanted, origin, (order, present))?;
+                let makes = money::moves(&mut after, wanted, origin, order, present)?;
                 after.repaid(card);
                 body = after;
                 Ok(makes)

@@ -52,7 +52,7 @@ pub(crate) fn wallets_of_owner(
 pub(super) struct Others(Vec<Body>);
 
 impl Others {
-    pub(super) fn of(owner: Option<Owner>, (own, present): (&Order, Present<'_>)) -> Self {
+    pub(super) fn of(owner: Option<Owner>, own: &Order, present: Present<'_>) -> Self {
         let all = records(owner, own.tenant, present);
         let others = all.filter(|other| other.id != own.id && other.currency == own.currency);
         Self(others.map(Body::of).collect())
@@ -70,9 +70,14 @@ impl Others {
 
 impl Body {
     /// An account gets its owner once: what it has used could be shed otherwise.
-    pub(super) fn own(&mut self, owner: Owner, at: (&Order, Present<'_>)) -> Result<(), Rejection> {
+    pub(super) fn own(
+        &mut self,
+        owner: Owner,
+        record: &Order,
+        present: Present<'_>,
+    ) -> Result<(), Rejection> {
         let is_anothers = self.owner.is_some_and(|known| known != owner);
-        if is_anothers || Others::of(Some(owner), at).0.len() >= OWNER_ACCOUNTS_MAX {
+        if is_anothers || Others::of(Some(owner), record, present).0.len() >= OWNER_ACCOUNTS_MAX {
             return Err(Rejection::OwnerConflict);
         }
         self.owner = Some(owner);
@@ -82,13 +87,14 @@ impl Body {
     /// Counts an order against what his other accounts have left of each limit.
     pub(super) fn count(
         &mut self,
-        (today, minor): (BusinessDate, u64),
+        today: BusinessDate,
+        minor: u64,
         limits: &[(Count, (Limit, u64))],
         others: &Others,
     ) -> Result<Counted, Refused> {
         let left = limits.iter().map(|&(count, (limit, most))| {
             (count, (limit, most.saturating_sub(others.used(count, today).sum())))
         });
-        self.counters.count((today, minor), &left.collect::<Vec<_>>())
+        self.counters.count(today, minor, &left.collect::<Vec<_>>())
     }
 }

@@ -122,11 +122,7 @@ pub(super) fn verify(
 }
 
 /// A customer has another password from now on, or none. He shows the one before it, unless it is an operator who says so.
-pub(super) fn change(
-    mut body: Body,
-    (old, new): (Option<Proof>, Option<Proof>),
-    now: Time,
-) -> Step {
+pub(super) fn change(mut body: Body, old: Option<Proof>, new: Option<Proof>, now: Time) -> Step {
     if let (Some(password), Some(old)) = (body.password, old) {
         let (password, said) = password.shown(old, now);
         if let Err(why) = said {

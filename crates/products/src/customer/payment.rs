@@ -74,13 +74,15 @@ pub(super) enum Limits {
 /// A service order, which has a ticket, got its consent when it was confirmed.
 pub(super) fn pay(
     body: &mut Body,
-    (payment, ticket): (Payment, Option<Ticket>),
+    payment: Payment,
+    ticket: Option<Ticket>,
     limits_apply: Limits,
-    (customer, present): (&Order, Present<'_>),
+    customer: &Order,
+    present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let Payment { payee, amount, currency, way, is_confirmed, from, until } = payment;
     let Present { now, directory, .. } = present;
-    let others = Others::of(body.owner, (customer, present));
+    let others = Others::of(body.owner, customer, present);
     if until.is_some_and(|until| until <= now) {
         return Err(Rejection::CodeExpired);
     }
@@ -93,7 +95,7 @@ pub(super) fn pay(
     let is_protected = present.is_protected(body.account);
     let consent = match ticket {
         Some(_) => Consent::default(),
-        None => body.authorize((Payee::of(payee), amount), way, present)?,
+        None => body.authorize(Payee::of(payee), amount, way, present)?,
     };
     let is_confirmed = consent.is_verified || (is_confirmed && !is_protected);
     let table = Payments::at(directory, now);
@@ -106,7 +108,7 @@ pub(super) fn pay(
     if limits_apply == Limits::CountOnly {
         limits.iter_mut().for_each(|(_, (_, most))| *most = u64::MAX);
     }
-    let mut counted = body.count((BusinessDate::at(now), amount.minor()), &limits, &others)?;
+    let mut counted = body.count(BusinessDate::at(now), amount.minor(), &limits, &others)?;
     counted.origin = ticket.map(Origin::service_order).unwrap_or_default();
 
     let (account, note) = (body.account, counted.encode());

@@ -66,7 +66,8 @@ impl Body {
 pub(super) fn ask(
     mut body: Body,
     action: ServiceAction,
-    (record, present): (&Order, Present<'_>),
+    record: &Order,
+    present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let request = RequestDigest::new(record.id, &Action::Service(action.clone()).encode());
     body.use_consent(request, present)?;
@@ -110,7 +111,8 @@ pub(super) fn ask(
 pub(super) fn receive(
     from: OrderId,
     message: &[u8],
-    (record, present): (&Order, Present<'_>),
+    record: &Order,
+    present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let (mut body, unchanged) = (Body::of(record), Step::unchanged(record));
     let message = ToCustomer::read(message)?;
@@ -141,7 +143,7 @@ pub(super) fn receive(
                 until: None,
             };
             let ticket = Some(Ticket { order: from, number });
-            let step = payment::pay(&mut body, (payment, ticket), limits, (record, present))?;
+            let step = payment::pay(&mut body, payment, ticket, limits, record, present)?;
             Ok(step.with(card.map(|_| Reply::BankAsked.to(from))))
         }
         ToCustomer::Granted(request) => Ok(unchanged.with(Effect::Answer(request, Ok(())))),

@@ -43,13 +43,13 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// The next share of what is left, in minor units, from 64 even bits. `left` is the money and the shares that it is for; no share
+/// The next share of what is left, in minor units, from 64 even bits. `minor` is the money that is left for `shares` shares; no share
 /// is above the cap.
 ///
 /// # Panics
 /// When what is left cannot be divided into so many shares of 1 … `cap`.
 #[must_use]
-pub fn lucky_share((minor, shares): (u64, u64), cap: u64, even_bits: u64) -> u64 {
+pub fn lucky_share(minor: u64, shares: u64, cap: u64, even_bits: u64) -> u64 {
     let others = shares.checked_sub(1).expect("there is a share left");
     let is_divisible = shares <= minor && minor <= shares.saturating_mul(cap);
     assert!(is_divisible, "{minor} cannot be divided into {shares} shares of at most {cap}");
@@ -86,7 +86,7 @@ mod tests {
     fn split(total: u64, count: u64, cap: u64, bits: impl Iterator<Item = u64>) -> Vec<u64> {
         let mut left = total;
         let shares = bits.zip((1..=count).rev()).map(|(bits, shares)| {
-            let share = lucky_share((left, shares), cap, bits);
+            let share = lucky_share(left, shares, cap, bits);
             left -= share;
             share
         });
@@ -111,7 +111,7 @@ mod tests {
             for shares in 2..=8_u64 {
                 for minor in shares..=shares * cap {
                     for bits in [0, 1 << 62, 1 << 63, u64::MAX] {
-                        let share = lucky_share((minor, shares), cap, bits);
+                        let share = lucky_share(minor, shares, cap, bits);
                         let rest = minor - share;
                         assert!((1..=cap).contains(&share), "{share} of {minor} in {shares}");
                         assert!((shares - 1..=(shares - 1) * cap).contains(&rest));

@@ -126,7 +126,7 @@ impl Envelope {
             Division::Even => division::part(self.total.minor(), count(self.shares), count(index)),
             Division::Lucky(secret) => {
                 let shares_left = count(self.shares.saturating_sub(index));
-                lucky_share((self.left, shares_left), SHARE_MAX, secret.draw(count(index)))
+                lucky_share(self.left, shares_left, SHARE_MAX, secret.draw(count(index)))
             }
             Division::Directed(named) => {
                 let own = named.iter().find(|share| share.receiver == receiver);

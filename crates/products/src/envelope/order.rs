@@ -142,7 +142,7 @@ impl Product for Envelopes {
         let now = present.now;
         match trigger {
             Trigger::Made { terms, seed } => make(terms, seed, now),
-            Trigger::Paid { payer, amount, .. } => pay(Body::of(order), (payer, amount), present),
+            Trigger::Paid { payer, amount, .. } => pay(Body::of(order), payer, amount, present),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
                 let Action::Open { receiver } = action;
@@ -216,7 +216,8 @@ fn make(terms: &[u8], seed: &[u8; 32], now: Time) -> Result<Step, Rejection> {
 /// Its sender pays exactly what is to be in it, once.
 fn pay(
     mut body: Body,
-    (payer, amount): (AccountId, Amount),
+    payer: AccountId,
+    amount: Amount,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let now = present.now;

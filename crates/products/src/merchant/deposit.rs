@@ -24,7 +24,8 @@ pub(super) struct Deposit {
 /// Takes a deposit, unless the charge would then hold more than can still be refunded.
 pub(super) fn take(
     order: &Order,
-    (from, amount): (AccountId, Amount),
+    from: AccountId,
+    amount: Amount,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let mut body = Body::upgraded(order, present);

@@ -38,7 +38,8 @@ impl Funded {
 /// The merchant sends the whole of a refund. It is due now, so the ledger asks at once what to do.
 pub(super) fn fund_refund(
     order: &Order,
-    (from, amount): (AccountId, Amount),
+    from: AccountId,
+    amount: Amount,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let (mut body, now) = (Body::upgraded(order, present), present.now);

@@ -75,7 +75,7 @@ impl Payment {
     /// # Panics
     /// When the fee is above the payment.
     #[must_use]
-    pub fn new((paid, paid_on): (Amount, BusinessDate), fee: u64, share_cap: Rate) -> Self {
+    pub fn new(paid: Amount, paid_on: BusinessDate, fee: u64, share_cap: Rate) -> Self {
         assert!(fee <= paid.minor(), "a fee of {fee} on {}", paid.minor());
         Self {
             paid,
@@ -210,7 +210,7 @@ mod tests {
     /// 100 yuan, 0.6 % for the service, 30 % to be shared.
     fn payment() -> Payment {
         let day = BusinessDate::default();
-        Payment::new((amount(10_000), day), 60, Rate::from_ppm(300_000).unwrap())
+        Payment::new(amount(10_000), day, 60, Rate::from_ppm(300_000).unwrap())
     }
 
     fn refund(payment: Payment, minor: u64) -> Result<Payment, Refused> {
@@ -264,7 +264,7 @@ mod tests {
     #[test]
     fn nobody_has_the_whole_as_a_share() {
         let (all, day) = (Rate::from_ppm(1_000_000).unwrap(), BusinessDate::default());
-        let free = Payment::new((amount(100), day), 0, all);
+        let free = Payment::new(amount(100), day, 0, all);
         let refused = Refused::ShareCapExceeded { left: 99, requested: 100 };
         assert_eq!(share(free, &[100]), Err(refused));
         let refused = Refused::ShareCapExceeded { left: 0, requested: 1 };

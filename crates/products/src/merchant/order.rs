@@ -50,11 +50,11 @@ impl Product for Charges {
             Trigger::Made { terms, seed: _ } => make(order, terms, present),
             Trigger::Paid { payer, amount, purpose } => match purpose {
                 Purpose::Payment | Purpose::Financed { .. } => {
-                    return pay(order, (payer, amount), purpose, present);
+                    return pay(order, payer, amount, purpose, present);
                 }
-                Purpose::ShareReturn => take_back(order, (payer, amount), present),
-                Purpose::RefundFunding => funded::fund_refund(order, (payer, amount), present),
-                Purpose::RefundDeposit => deposit::take(order, (payer, amount), present),
+                Purpose::ShareReturn => take_back(order, payer, amount, present),
+                Purpose::RefundFunding => funded::fund_refund(order, payer, amount, present),
+                Purpose::RefundDeposit => deposit::take(order, payer, amount, present),
             },
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
@@ -201,7 +201,8 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
 /// Anybody else pays exactly what it asks for, once.
 fn pay(
     order: &Order,
-    (payer, amount): (AccountId, Amount),
+    payer: AccountId,
+    amount: Amount,
     purpose: Purpose,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
@@ -229,7 +230,7 @@ fn pay(
         body.lender = Some(lender);
         fee = fee.saturating_add(instalment_fee).min(amount.minor());
     }
-    let payment = Payment::new((amount, today), fee, share_cap);
+    let payment = Payment::new(amount, today, fee, share_cap);
     let event = body.report(EventKind::ChargePaid { payer, amount });
     body.paid = Some((payer, payment));
     body.paid_at = body.has_details.then_some(now);
@@ -242,7 +243,8 @@ fn pay(
 /// A partner returns part of a share. After settlement it goes on to the merchant at once.
 fn take_back(
     order: &Order,
-    (partner, amount): (AccountId, Amount),
+    partner: AccountId,
+    amount: Amount,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let mut body = Body::upgraded(order, present);
@@ -274,11 +276,11 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
         (Action::Close, Some(_)) => Err(Rejection::ChargePaid),
         (Action::Share(_) | Action::Settle, None) => Err(Rejection::ChargeUnpaid),
         (Action::Share(_) | Action::Settle, _) if has_ended => Err(Rejection::SharingFinished),
-        (Action::Share(shares), Some(paid)) => {
+        (Action::Share(shares), Some((payer, payment))) => {
             body.check_unfrozen(order, present)?;
-            share(order, body, paid, shares)
+            share(order, body, payer, payment, shares)
         }
-        (Action::Settle, Some(paid)) => settle(order, body, paid, now),
+        (Action::Settle, Some((payer, payment))) => settle(order, body, payer, payment, now),
     }
 }
 
@@ -290,7 +292,8 @@ fn close(body: &Body, now: Time) -> Step {
 fn share(
     order: &Order,
     mut body: Body,
-    (payer, payment): (AccountId, Payment),
+    payer: AccountId,
+    payment: Payment,
     shares: Vec<(AccountId, Amount)>,
 ) -> Result<Step, Rejection> {
     if shares.len() > RECEIVERS_MAX {
@@ -322,7 +325,8 @@ fn share(
 fn settle(
     order: &Order,
     mut body: Body,
-    (payer, payment): (AccountId, Payment),
+    payer: AccountId,
+    payment: Payment,
     now: Time,
 ) -> Result<Step, Rejection> {
     let (after, fee) = payment.finish()?;
@@ -367,7 +371,7 @@ fn go_on(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
         return Ok(body.step(next));
     }
     if !payment.is_finished() {
-        return settle(order, body, (payer, payment), now);
+        return settle(order, body, payer, payment, now);
     }
     let step = match (body.deposit, over(&payment)) {
         (Some(held), _) => Step::wait(held.until),

@@ -77,7 +77,8 @@ impl Tariffs {
         date: BusinessDate,
         funding: Funding,
         minor: u64,
-        (used, most): (Used, u64),
+        used: Used,
+        most: u64,
     ) -> Result<Cost, Refused> {
         if minor > most {
             let limit = Limit::Single;
@@ -90,7 +91,7 @@ impl Tariffs {
             let free = tariff.quota.saturating_sub(used.sum());
             tariff.fee.on(minor.saturating_sub(free))
         });
-        Ok(Cost { fee, used: used.reserve(minor, (Limit::Month, u64::MAX))? })
+        Ok(Cost { fee, used: used.reserve(minor, Limit::Month, u64::MAX)? })
     }
 }
 
@@ -112,12 +113,12 @@ mod tests {
     use super::*;
 
     fn used(minor: u64) -> Used {
-        Used::default().reserve(minor, (Limit::Month, u64::MAX)).unwrap()
+        Used::default().reserve(minor, Limit::Month, u64::MAX).unwrap()
     }
 
     fn fee(day: u32, funding: Funding, minor: u64, before: u64) -> Result<(u64, u64), Refused> {
         let date = BusinessDate::default().plus_days(day);
-        let cost = wechat().cost(date, funding, minor, (used(before), ORDER_MAX_OWN))?;
+        let cost = wechat().cost(date, funding, minor, used(before), ORDER_MAX_OWN)?;
         Ok((cost.fee, cost.used.sum()))
     }
 

@@ -104,7 +104,8 @@ impl Course {
     #[must_use]
     pub fn new(
         funding: Funding,
-        (amount, fee): (Amount, u64),
+        amount: Amount,
+        fee: u64,
         now: Time,
         cut_off_ms: u64,
     ) -> (Self, Option<Move>) {
@@ -134,12 +135,7 @@ impl Course {
     /// Its course after one of its banks has said something, and the money that moves for it. What is said of a payment that nobody
     /// has asked for changes nothing.
     #[must_use]
-    pub fn after(
-        self,
-        (bank, word): (Bank, Word),
-        now: Time,
-        cut_off_ms: u64,
-    ) -> (Self, Option<Move>) {
+    pub fn after(self, bank: Bank, word: Word, now: Time, cut_off_ms: u64) -> (Self, Option<Move>) {
         let before = self.payment(bank);
         let after = before.map(|payment| payment.after(word, now));
         let heard = match bank {
@@ -324,14 +320,14 @@ mod tests {
     impl Case {
         fn new(funding: Funding, fee: u64) -> Self {
             let amount = Amount::from_minor(60_000).unwrap();
-            let (course, step) = Course::new(funding, (amount, fee), NOW, HOUR);
+            let (course, step) = Course::new(funding, amount, fee, NOW, HOUR);
             let mut books = Books { wallet: 100_000, ..Books::default() };
             books.book(step, 60_000, fee.cast_signed());
             Self { course, books }
         }
 
         fn hear(&mut self, bank: Bank, word: Word, at: Time) -> (State, Books) {
-            let (course, step) = self.course.after((bank, word), at, HOUR);
+            let (course, step) = self.course.after(bank, word, at, HOUR);
             self.books.book(step, 60_000, self.course.fee.cast_signed());
             self.course = course;
             assert_eq!(self.books.sum(), 100_000);

@@ -25,7 +25,7 @@ pub(super) fn make(terms: Terms, now: Time) -> Step {
     let course = Some(if terms.from.is_some() {
         Course::top_up(terms.amount, Goal::Account, now, terms.window_ms(Bank::Payers))
     } else {
-        Course::new(Funding::Wallet, (terms.amount, 0), now, terms.window_ms(Bank::Cards)).0
+        Course::new(Funding::Wallet, terms.amount, 0, now, terms.window_ms(Bank::Cards)).0
     });
     Body { terms, course, until: now, progress: Vec::new(), refunds: Refunds::default() }.step(now)
 }

@@ -330,10 +330,14 @@ impl Product for Repayments {
     fn made_again(
         &self,
         order: &Order,
-        asked: (Currency, &[u8]),
+        (currency, terms): (Currency, &[u8]),
         _: Present<'_>,
     ) -> Result<(), Rejection> {
-        if settlement::is_settled_as(order, asked) { Ok(()) } else { Err(Rejection::OrderExists) }
+        if settlement::is_settled_as(order, currency, terms) {
+            Ok(())
+        } else {
+            Err(Rejection::OrderExists)
+        }
     }
 
     fn privileged(
@@ -350,17 +354,17 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
     let now = present.now;
     match trigger {
         Trigger::Made { terms, seed: _ } => make(order, terms, present),
-        Trigger::Paid { payer, amount, .. } => pay(order, (payer, amount), now),
+        Trigger::Paid { payer, amount, .. } => pay(order, payer, amount, now),
         Trigger::Asked(action) => {
             match codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)? {
-                Action::Hear(side, word) => hear(order, (side, word), present),
+                Action::Hear(side, word) => hear(order, side, word, present),
                 Action::NotPaid(side) => resolve_not_paid(order, side, present),
                 Action::Release(receiver) => suspense::release(order, receiver, now),
                 Action::HearFrom(bank, side, word) => {
                     let terms = Body::of(order).terms;
                     let is_its = terms.card(side).is_some_and(|card| card.bank == bank);
                     if is_its {
-                        hear(order, (side, word), present)
+                        hear(order, side, word, present)
                     } else {
                         Err(Rejection::OrderNotFound)
                     }
@@ -433,7 +437,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
             Some(Course::top_up(*amount, goal, now, window_ms))
         }
         (Some(_), Some(_)) => {
-            Some(Course::new(Funding::Card, (*amount, terms.fee), now, window_ms).0)
+            Some(Course::new(Funding::Card, *amount, terms.fee, now, window_ms).0)
         }
     };
     // Where a bank has the money, it is due now, so the ledger asks at once what to do.
@@ -474,10 +478,10 @@ fn written_down(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
 }
 
 /// Its payer pays exactly what it is about, once. It is due now, so the ledger asks at once what to do.
-fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
+fn pay(order: &Order, payer: AccountId, amount: Amount, now: Time) -> Result<Step, Rejection> {
     let body = Body::of(order);
     if body.terms.kind == Kind::Clearing {
-        return suspense::collect(order, (payer, amount), now);
+        return suspense::collect(order, payer, amount, now);
     }
     let is_waiting = body.course.is_none() && now < body.until;
     let is_returned = body.terms.kind == Kind::Refund && OrderId::of_payee(payer).is_some();
@@ -487,9 +491,9 @@ fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result
     if !is_waiting || !is_payer || Ok(amount) != body.terms.whole() {
         return Err(Rejection::OrderNotPayable);
     }
-    let (cost, window_ms) =
-        ((body.terms.amount, body.terms.fee), body.terms.window_ms(Bank::Cards));
-    let (course, _paid) = Course::new(Funding::Wallet, cost, now, window_ms);
+    let window_ms = body.terms.window_ms(Bank::Cards);
+    let (course, _paid) =
+        Course::new(Funding::Wallet, body.terms.amount, body.terms.fee, now, window_ms);
     Ok(Body { course: Some(course), ..body }.step(now))
 }
 
@@ -501,18 +505,18 @@ fn resolve_not_paid(order: &Order, side: Bank, present: Present<'_>) -> Result<S
     {
         return Err(Rejection::BankMayStillPay { until: payment.cut_off() });
     }
-    hear(order, (side, Word::Declined), present)
+    hear(order, side, Word::Declined, present)
 }
 
 /// What a bank says twice, or when it is too late, changes nothing.
-fn hear(order: &Order, said: (Bank, Word), present: Present<'_>) -> Result<Step, Rejection> {
+fn hear(order: &Order, side: Bank, word: Word, present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     if order.ended_at.is_some() {
         return Ok(Step::unchanged(order));
     }
     let body = Body::of(order);
     let Some(before) = body.course else { return Err(Rejection::OrderNotFound) };
-    let (course, moved) = before.after(said, now, body.terms.window_ms(Bank::Cards));
+    let (course, moved) = before.after(side, word, now, body.terms.window_ms(Bank::Cards));
     let due = order.due.unwrap_or(now);
     let Some(moved) = moved else {
         let heard = Body { course: Some(course), ..body };
@@ -523,10 +527,10 @@ fn hear(order: &Order, said: (Bank, Word), present: Present<'_>) -> Result<Step,
     let is_stopped =
         course.paying().is_some() && present.freeze(body.terms.account, order.tenant).is_some();
     let moved = if is_stopped { Move::FromCard } else { moved };
-    move_money(Body { course: Some(course), ..body }, moved, (due, now))
+    move_money(Body { course: Some(course), ..body }, moved, due, now)
 }
 
-fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step, Rejection> {
+fn move_money(body: Body, moved: Move, due: Time, now: Time) -> Result<Step, Rejection> {
     if let Some(step) = credit::decided(&body, moved, now) {
         return Ok(step);
     }

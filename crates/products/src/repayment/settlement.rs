@@ -24,7 +24,8 @@ pub const SETTLE_DAYS_MAX: u64 = RETENTION_MS / DAY_MS - 1;
 #[must_use]
 pub fn settlement(
     order: OrderId,
-    (bank, side): (u16, Bank),
+    bank: u16,
+    side: Bank,
     date: BusinessDate,
     amount: Amount,
 ) -> Terms {
@@ -35,7 +36,7 @@ pub fn settlement(
 }
 
 /// Whether an order has settled a day just as is asked again.
-pub(super) fn is_settled_as(order: &Order, (currency, terms): (Currency, &[u8])) -> bool {
+pub(super) fn is_settled_as(order: &Order, currency: Currency, terms: &[u8]) -> bool {
     let settled = Body::of(order).terms;
     settled.kind == Kind::Settlement
         && order.currency == currency

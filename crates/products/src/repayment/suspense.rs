@@ -48,7 +48,8 @@ pub fn clearing(order: &Order, now: Time) -> Option<Terms> {
 /// [`Rejection::OrderNotFound`] unless it is booked as made by that bank, which is for ever.
 pub fn correction(
     order: &Order,
-    (bank, side): (u16, Bank),
+    bank: u16,
+    side: Bank,
     listed: u64,
     first: Option<&Order>,
 ) -> Result<Option<Terms>, Rejection> {
@@ -122,7 +123,8 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
 /// Somebody pays what a bank has paid out. It is due now, so the ledger books it in the same entry.
 pub(super) fn collect(
     order: &Order,
-    (payer, amount): (AccountId, Amount),
+    payer: AccountId,
+    amount: Amount,
     now: Time,
 ) -> Result<Step, Rejection> {
     let mut body = Body::of(order);

@@ -13,18 +13,20 @@ use crate::repayment::wechat;
 
 /// Every value of a table as it applies at a log time, as JSON; `None` when no product reads a table of this name.
 ///
-/// `published` is the content that is in force then, if any is. `charges` are the fee and the part that may be shared that merchants agree to
+/// `published` is the content that is in force then, if any is. `fee` and `share_cap` are the fee and the part that may be shared that merchants agree to
 /// without a table.
 #[must_use]
 pub fn applied(
-    (name, published): (&str, Option<&str>),
+    name: &str,
+    published: Option<&str>,
     at: Time,
-    charges: (Rate, Rate),
+    fee: Rate,
+    share_cap: Rate,
 ) -> Option<String> {
     if name.strip_prefix(CREDIT_PREFIX).is_some_and(|product| !CreditProduct::is_shipped(product)) {
         published?;
     }
-    let Value::Object(mut values) = built_in(name, at, charges)? else { return None };
+    let Value::Object(mut values) = built_in(name, at, fee, share_cap)? else { return None };
     if let Some(published) = published {
         let named: Map<String, Value> = serde_json::from_str(published).ok()?;
         values.extend(named.into_iter().filter(|(_, value)| !value.is_null()));
@@ -35,10 +37,10 @@ pub fn applied(
 /// Whether a product reads the table of this name. Such a table applies to every tenant.
 #[must_use]
 pub fn is_built_in(name: &str) -> bool {
-    built_in(name, Time(0), (Rate::ZERO, Rate::ZERO)).is_some()
+    built_in(name, Time(0), Rate::ZERO, Rate::ZERO).is_some()
 }
 
-fn built_in(name: &str, at: Time, (fee, share_cap): (Rate, Rate)) -> Option<Value> {
+fn built_in(name: &str, at: Time, fee: Rate, share_cap: Rate) -> Option<Value> {
     let values = match name {
         CARDS => to_value(Cards { repayment: Some(repayment(at)), ..Cards::default() }),
         PAYMENTS => to_value(Payments::default()),
@@ -63,11 +65,9 @@ mod tests {
     use super::super::{check, read};
     use super::*;
 
-    const FREE: (Rate, Rate) = (Rate::ZERO, Rate::ZERO);
-
     fn cards(published: Option<&str>, day: &str) -> Cards {
         let at = day.parse::<BusinessDate>().unwrap().start();
-        read(&applied((CARDS, published), at, FREE).unwrap()).unwrap()
+        read(&applied(CARDS, published, at, Rate::ZERO, Rate::ZERO).unwrap()).unwrap()
     }
 
     #[test]
@@ -92,9 +92,9 @@ mod tests {
     #[test]
     fn what_is_built_in_can_be_published() {
         for name in [SCORE, CARDS, PAYMENTS, CHARGES, BANK_DAYS, AUTHORIZATIONS] {
-            let content = applied((name, None), Time(0), FREE).unwrap();
+            let content = applied(name, None, Time(0), Rate::ZERO, Rate::ZERO).unwrap();
             assert_eq!(check(name, &content), Ok(()), "{content}");
         }
-        assert_eq!(applied(("holidays", Some("{}")), Time(0), FREE), None);
+        assert_eq!(applied("holidays", Some("{}"), Time(0), Rate::ZERO, Rate::ZERO), None);
     }
 }

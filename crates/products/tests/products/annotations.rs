@@ -77,7 +77,7 @@ fn holders(cluster: &Cluster, object: Annotated, annotation: &Annotation) -> Vec
     (0..3).filter(|shard| has(&cluster.shards[*shard])).collect()
 }
 
-fn indexed(cluster: &Cluster, kind: ObjectType, (key, value): (&str, &str)) -> Vec<Annotated> {
+fn indexed(cluster: &Cluster, kind: ObjectType, key: &str, value: &str) -> Vec<Annotated> {
     let scan =
         ChildScan::new(metadata_index(TenantId(0), kind, key, value), Direction::OldestFirst, 9);
     let children = cluster.shards.iter().flat_map(|world| world.children(&scan));
@@ -114,7 +114,7 @@ fn the_longest_transfer_sends_one_copy_to_each_shard_and_is_indexed_once() {
     let command = with(&full, Command::MultiTransfer { initiator: person(0), currency: CNY, legs });
     let object = Annotated::Transfer(run(&mut cluster, command).unwrap().transfer);
     assert_eq!(holders(&cluster, object, &full), [0, 1, 2]);
-    assert_eq!(indexed(&cluster, ObjectType::Transfer, ("29", &"v".repeat(100))), [object]);
+    assert_eq!(indexed(&cluster, ObjectType::Transfer, "29", &"v".repeat(100)), [object]);
     let payer = &cluster.shards[0].ledger;
     assert_eq!((payer.last_sent(1), payer.unsettled(1)), (33, 0));
 }
@@ -130,7 +130,7 @@ fn a_copy_goes_ahead_of_its_money_and_a_rejection_leaves_nothing() {
         matches!(sent[..], [Message::Pay(_), Message::Annotation(_), Message::Pay(_)]),
         "{sent:?}"
     );
-    assert_eq!(indexed(&cluster, ObjectType::Transfer, ("k", "too much")), []);
+    assert_eq!(indexed(&cluster, ObjectType::Transfer, "k", "too much"), []);
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn every_post_inherits_from_its_hold() {
             run(&mut cluster, Command::Post { hold, amount, release_rest: false }).unwrap();
         assert_eq!(holders(&cluster, Annotated::Transfer(posted.transfer), &note), [0, 2]);
     }
-    assert_eq!(indexed(&cluster, ObjectType::Hold, ("k", "room 12")), [Annotated::Hold(hold)]);
+    assert_eq!(indexed(&cluster, ObjectType::Hold, "k", "room 12"), [Annotated::Hold(hold)]);
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn an_update_keeps_the_memo_and_the_first_version() {
     assert_eq!(holders(&cluster, object, &note("savings", "new")), [0]);
     assert_eq!(holders(&cluster, Annotated::Opening(account), &note("savings", "old")), [0]);
     assert_eq!(holders(&cluster, Annotated::Opening(person(0)), &Annotation::default()), [0]);
-    assert_eq!(indexed(&cluster, ObjectType::Account, ("k", "new")).len(), 2);
+    assert_eq!(indexed(&cluster, ObjectType::Account, "k", "new").len(), 2);
 
     let foreign =
         ledger::Request { tenant: TenantId(7), ..request(99, Command::SetMetadata { account }) };
@@ -200,7 +200,7 @@ fn a_greeting_reaches_the_sender_and_each_receiver() {
     let action = envelope::Action::Open { receiver: person(2) }.encode();
     run(&mut cluster, Command::Act { order, action }).unwrap();
     assert_eq!(holders(&cluster, Annotated::Order(order), &greeting), [0, 1, 2]);
-    assert_eq!(indexed(&cluster, ObjectType::Envelope, ("k", "family")), [Annotated::Order(order)]);
+    assert_eq!(indexed(&cluster, ObjectType::Envelope, "k", "family"), [Annotated::Order(order)]);
 }
 
 #[test]
@@ -224,7 +224,7 @@ fn the_payer_of_a_charge_gets_its_annotation_and_that_of_a_refund() {
     let refund = Command::Act { order, action: merchant::Action::Refund(minor(3)).encode() };
     let refund = Annotated::Transfer(run(&mut cluster, with(&cold, refund)).unwrap().transfer);
     assert_eq!(holders(&cluster, refund, &cold), [0, 1]);
-    assert_eq!(indexed(&cluster, ObjectType::Refund, ("k", "2")), [refund]);
+    assert_eq!(indexed(&cluster, ObjectType::Refund, "k", "2"), [refund]);
 }
 
 #[test]

@@ -106,13 +106,15 @@ impl Run {
     }
 
     fn repay(&mut self, card: u64, units: u64) -> (OrderId, Outcome) {
-        self.moves((Kind::Repayment, card, None), units)
+        self.moves(Kind::Repayment, card, None, units)
     }
 
     /// Moves money, and says under which id.
     fn moves(
         &mut self,
-        (kind, card, from): (Kind, u64, Option<u64>),
+        kind: Kind,
+        card: u64,
+        from: Option<u64>,
         units: u64,
     ) -> (OrderId, Outcome) {
         let (card, from) = (CardId(card), from.map(CardId));
@@ -124,10 +126,10 @@ impl Run {
     }
 
     fn hear(&mut self, order: OrderId, word: Word) -> Outcome {
-        self.hear_of(order, (Bank::Cards, word))
+        self.hear_of(order, Bank::Cards, word)
     }
 
-    fn hear_of(&mut self, order: OrderId, (bank, word): (Bank, Word)) -> Outcome {
+    fn hear_of(&mut self, order: OrderId, bank: Bank, word: Word) -> Outcome {
         self.ask(Command::Act { order, action: repayment::Action::Hear(bank, word).encode() }).0
     }
 
@@ -274,12 +276,12 @@ fn a_table_counts_from_its_time_on() {
     let message = Some((1, Message::Record { name, version: 1, record }));
     let (books, from, acked) = (AccountId::from_u128(0), 1, 0);
     run.ask(Command::Deliver { books, from, acked, message }).0.unwrap();
-    run.moves((Kind::Withdrawal, 1, None), 50_000).1.unwrap();
+    run.moves(Kind::Withdrawal, 1, None, 50_000).1.unwrap();
     assert_eq!(run.has(), OPENING - 50_050, "a thousandth, as before");
     run.pass(DAY_MS);
-    let refused = run.moves((Kind::Withdrawal, 1, None), 501).1;
+    let refused = run.moves(Kind::Withdrawal, 1, None, 501).1;
     assert_eq!(refused, Err(Rejection::LimitExceeded { left: 500, limit: Limit::Single }));
-    run.moves((Kind::Withdrawal, 1, None), 500).1.unwrap();
+    run.moves(Kind::Withdrawal, 1, None, 500).1.unwrap();
     assert_eq!(run.has(), OPENING - 50_050 - 505);
 }
 
@@ -483,31 +485,31 @@ fn its_customer_is_told_what_a_card_owes() {
 #[test]
 fn money_comes_from_a_card_and_goes_to_one() {
     let mut run = Run::new();
-    let (top_up, made) = run.moves((Kind::TopUp, 1, None), 50_000);
+    let (top_up, made) = run.moves(Kind::TopUp, 1, None, 50_000);
     made.unwrap();
     assert!(run.repayments.contains(&top_up), "its bank is asked in the same entry");
     assert_eq!(run.has(), OPENING, "nothing has come yet");
-    run.hear_of(top_up, (Bank::Payers, Word::Paid)).unwrap();
+    run.hear_of(top_up, Bank::Payers, Word::Paid).unwrap();
     assert_eq!((run.has(), run.total(AccountKind::BankIn(7))), (OPENING + 50_000, 50_000));
 
-    let (withdrawal, made) = run.moves((Kind::Withdrawal, 1, None), 50_000);
+    let (withdrawal, made) = run.moves(Kind::Withdrawal, 1, None, 50_000);
     made.unwrap();
     assert_eq!(run.has(), OPENING - 50, "a thousandth is the fee");
     run.hear(withdrawal, Word::Paid).unwrap();
     assert_eq!((run.total(AccountKind::BankOut(7)), run.total(AccountKind::Fees)), (50_000, 50));
-    let (back, made) = run.moves((Kind::Withdrawal, 1, None), 50_000);
+    let (back, made) = run.moves(Kind::Withdrawal, 1, None, 50_000);
     made.unwrap();
     run.hear(back, Word::Declined).unwrap();
     assert_eq!(run.has(), OPENING - 50, "with the fee");
     assert_eq!((run.used(), run.total(AccountKind::Repayment)), (50_000, 0));
 
-    let (declined, made) = run.moves((Kind::TopUp, 1, None), 700);
+    let (declined, made) = run.moves(Kind::TopUp, 1, None, 700);
     made.unwrap();
-    run.hear_of(declined, (Bank::Payers, Word::Declined)).unwrap();
+    run.hear_of(declined, Bank::Payers, Word::Declined).unwrap();
     assert_eq!(run.has(), OPENING - 50);
-    run.hear_of(declined, (Bank::Payers, Word::Paid)).unwrap();
+    run.hear_of(declined, Bank::Payers, Word::Paid).unwrap();
     assert_eq!(run.has(), OPENING + 650, "taken all the same: it is his");
-    let refused = run.moves((Kind::TopUp, 100, None), 1).1;
+    let refused = run.moves(Kind::TopUp, 100, None, 1).1;
     assert_eq!(refused, Err(Rejection::LimitExceeded { left: 0, limit: Limit::Single }));
 }
 
@@ -516,22 +518,22 @@ fn money_comes_from_a_card_and_goes_to_one() {
 fn a_card_repays_another() {
     let mut run = Run::new();
     run.act(&Action::Bind(card(2))).unwrap();
-    let (order, made) = run.moves((Kind::Repayment, 1, Some(2)), 300_000);
+    let (order, made) = run.moves(Kind::Repayment, 1, Some(2), 300_000);
     made.unwrap();
     assert_eq!((run.has(), run.used(), run.by_card()), (OPENING, 300_000, 300_000));
-    run.hear_of(order, (Bank::Payers, Word::Paid)).unwrap();
+    run.hear_of(order, Bank::Payers, Word::Paid).unwrap();
     assert_eq!(run.total(AccountKind::Repayment), 300_300, "in transit");
     run.hear(order, Word::Paid).unwrap();
     let totals = [AccountKind::BankIn(7), AccountKind::BankOut(7), AccountKind::Fees];
     assert_eq!(totals.map(|kind| run.total(kind)), [300_300, 300_000, 300]);
 
-    let (order, made) = run.moves((Kind::Repayment, 1, Some(2)), 1_000);
+    let (order, made) = run.moves(Kind::Repayment, 1, Some(2), 1_000);
     made.unwrap();
-    run.hear_of(order, (Bank::Payers, Word::Declined)).unwrap();
+    run.hear_of(order, Bank::Payers, Word::Declined).unwrap();
     assert_eq!((run.has(), run.used(), run.by_card()), (OPENING, 300_000, 300_000));
-    let (order, made) = run.moves((Kind::Repayment, 1, Some(2)), 1_000);
+    let (order, made) = run.moves(Kind::Repayment, 1, Some(2), 1_000);
     made.unwrap();
-    run.hear_of(order, (Bank::Payers, Word::Paid)).unwrap();
+    run.hear_of(order, Bank::Payers, Word::Paid).unwrap();
     run.hear(order, Word::Declined).unwrap();
     assert_eq!(run.has(), OPENING + 1_010, "what his card has paid, in his account");
     assert_eq!((run.used(), run.total(AccountKind::Repayment)), (300_000, 0));
@@ -794,13 +796,13 @@ fn a_second_account_brings_no_second_limit_or_quota() {
         let made = posted.made(AccountKind::Repayment, person(1).slot());
         Ok(repayment::Body::of(run.world.ledger.order(&made).unwrap()).terms.fee)
     };
-    let (first, _) = run.moves((Kind::Repayment, 1, Some(2)), 420_000);
+    let (first, _) = run.moves(Kind::Repayment, 1, Some(2), 420_000);
     run.world.checkpoint();
     run.world.restart(0);
     assert_eq!(fee_of_second(&mut run, 300_000), Ok(220));
     let refused = Err(Rejection::LimitExceeded { left: 280_000, limit: Limit::Day });
     assert_eq!(fee_of_second(&mut run, 280_001), refused);
-    run.hear_of(first, (Bank::Payers, Word::Declined)).unwrap();
+    run.hear_of(first, Bank::Payers, Word::Declined).unwrap();
     assert_eq!(fee_of_second(&mut run, 200_000), Ok(0), "what one releases the other has");
 }
 

@@ -225,7 +225,7 @@ impl Run {
     fn step(&mut self, step: &Step) {
         match *step {
             Step::Send { from, shares, each, split, pays } => {
-                self.send((from, shares, each), split, pays);
+                self.send(from, shares, each, split, pays);
             }
             Step::Open { envelope, who, again } if !self.envelopes.is_empty() => {
                 let envelope = envelope % self.envelopes.len();
@@ -255,7 +255,7 @@ impl Run {
         }
     }
 
-    fn send(&mut self, (from, shares, each): (u8, u16, u64), split: u8, pays: bool) {
+    fn send(&mut self, from: u8, shares: u16, each: u64, split: u8, pays: bool) {
         let sender = person(from);
         let number = u128::try_from(self.envelopes.len()).unwrap();
         let shard = u8::try_from(number % 3).unwrap();
@@ -422,7 +422,7 @@ impl Run {
 #[test]
 fn an_envelope_from_its_making_to_its_end() {
     let mut run = Run::new();
-    run.send((0, 3, 334), 0, true);
+    run.send(0, 3, 334, 0, true);
     run.settle();
     let (order, sender) = (run.envelopes[0].id, person(0));
     assert_eq!(run.balance(0), i128::from(OPENING) - 1_002);
@@ -452,7 +452,7 @@ fn an_envelope_from_its_making_to_its_end() {
 #[test]
 fn nobody_claims_for_an_account_of_the_shards_own() {
     let mut run = Run::new();
-    run.send((0, 2, 5), 0, true);
+    run.send(0, 2, 5, 0, true);
     run.settle();
     let order = run.envelopes[0].id;
     let shards = run.shards[0].ledger.books().shards;
@@ -474,7 +474,7 @@ fn nobody_claims_for_an_account_of_the_shards_own() {
 #[test]
 fn whoever_closes_his_account_has_his_shares_first() {
     let mut run = Run::new();
-    run.send((0, 1, 5), 0, true);
+    run.send(0, 1, 5, 0, true);
     run.step(&Step::Freeze(3));
     run.open(0, 3);
     let close = |run: &mut Run| {

@@ -85,7 +85,7 @@ impl Run {
 
     fn step(&mut self, step: &Step) {
         match *step {
-            Step::Send(from, to, units, pays) => self.send((from, to), units, pays),
+            Step::Send(from, to, units, pays) => self.send(from, to, units, pays),
             Step::Accept(offer, who) if !self.offers.is_empty() => {
                 let offer = offer % self.offers.len();
                 let action = Action::Accept { receiver: person(who) };
@@ -112,7 +112,7 @@ impl Run {
         }
     }
 
-    fn send(&mut self, (from, to): (u8, u8), units: u64, pays: bool) {
+    fn send(&mut self, from: u8, to: u8, units: u64, pays: bool) {
         let (sender, receiver) = (person(from), person(to));
         let number = u128::try_from(self.offers.len()).unwrap();
         let id = OrderId::new(AccountKind::Offer, number << 16, receiver.slot());
@@ -163,7 +163,7 @@ impl Run {
             assert!(!(*accepted && *returned), "{id} was told to have two ends");
             let is_paid = self.cluster.outcomes.get(payment).is_some_and(Result::is_ok);
             assert!(is_paid || !accepted, "{id} was accepted unpaid");
-            self.check_told((*id, *amount), (*from, *to), is_paid.then_some((*accepted, *by_hand)));
+            self.check_told(*id, *amount, *from, *to, is_paid.then_some((*accepted, *by_hand)));
             if *accepted {
                 expected[usize::from(*from)] -= i128::from(*amount);
                 expected[usize::from(*to)] += i128::from(*amount);
@@ -182,12 +182,7 @@ impl Run {
 
 impl Run {
     /// Its receiver hears that an offer was paid, and both hear once how it ended.
-    fn check_told(
-        &self,
-        (id, amount): (OrderId, u64),
-        (from, to): (u8, u8),
-        paid: Option<(bool, bool)>,
-    ) {
+    fn check_told(&self, id: OrderId, amount: u64, from: u8, to: u8, paid: Option<(bool, bool)>) {
         let amount = Amount::from_minor(amount).unwrap();
         let end = paid.map(|(accepted, by_hand)| match (accepted, by_hand) {
             (true, _) => EventKind::OfferAccepted { amount },

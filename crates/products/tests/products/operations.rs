@@ -40,7 +40,8 @@ fn act(party: Party, order: OrderId, action: Vec<u8>) -> Step {
 fn make(
     scene: &mut Scene,
     tenant: TenantId,
-    (kind, beside): (AccountKind, AccountId),
+    kind: AccountKind,
+    beside: AccountId,
     terms: Vec<u8>,
 ) -> OrderId {
     let order = OrderId::new(kind, beside.to_u128(), beside.slot());
@@ -97,7 +98,7 @@ pub(super) fn charge(scene: &mut Scene, of: Party, units: u64) -> OrderId {
     let (merchant, amount) = (of.account, minor(units));
     let share_cap = Rate::from_ppm(300_000).unwrap();
     let terms = merchant::Terms { merchant, amount, fee: Rate::ZERO, share_cap };
-    make(scene, of.tenant, (AccountKind::Charge, merchant.bucket(2)), terms.encode())
+    make(scene, of.tenant, AccountKind::Charge, merchant.bucket(2), terms.encode())
 }
 
 /// A charge that a third account, of the merchant's own tenant, has paid.
@@ -161,7 +162,8 @@ fn envelope(scene: &mut Scene, from: Party) -> OrderId {
     make(
         scene,
         from.tenant,
-        (AccountKind::Envelope, scene.payer.account),
+        AccountKind::Envelope,
+        scene.payer.account,
         terms.encode_lasting(60_000),
     )
 }
@@ -185,7 +187,7 @@ pub(super) fn expire_envelope(scene: &mut Scene) -> Step {
 
 fn offer(scene: &mut Scene, from: Party, to: Party) -> OrderId {
     let terms = offer::Terms { sender: from.account, receiver: to.account, amount: minor(UNITS) };
-    make(scene, from.tenant, (AccountKind::Offer, to.account), terms.encode())
+    make(scene, from.tenant, AccountKind::Offer, to.account, terms.encode())
 }
 
 pub(super) fn send_offer(scene: &mut Scene) -> Step {
@@ -264,7 +266,7 @@ pub(super) fn clear_suspense(scene: &mut Scene, is_collected: bool) -> Step {
     let account = if is_collected { scene.payee.account } else { scene.payer.account };
     let (kind, amount, fee, payee, counted) = (Kind::Clearing, minor(UNITS), 0, None, None);
     let terms = repayment::Terms { kind, account, amount, fee, from, to, payee, counted };
-    let order = make(scene, OPERATOR, (AccountKind::Repayment, account), terms.encode());
+    let order = make(scene, OPERATOR, AccountKind::Repayment, account, terms.encode());
     if is_collected {
         return payer_pays(scene, order.payee());
     }

@@ -135,7 +135,7 @@ impl Run {
         self.cluster.outcomes[&scoped]
     }
 
-    fn pay(&mut self, (from, to): (u8, u8), payment: Payment) {
+    fn pay(&mut self, from: u8, to: u8, payment: Payment) {
         let order = customer_of(person(from));
         let action = customer::Action::Pay(payment).encode();
         let scoped = self.cluster.ask(Command::Act { order, action });
@@ -154,7 +154,7 @@ impl Run {
         match *step {
             Step::Pay(from, to, units, is_card) => {
                 let from_card = is_card.then_some(CARD);
-                self.pay((from, to), Payment { from: from_card, ..payment(person(to), units) });
+                self.pay(from, to, Payment { from: from_card, ..payment(person(to), units) });
             }
             Step::Charge(from, to, units, exact) => {
                 let (merchant, amount) = (person(to), minor(units));
@@ -165,7 +165,7 @@ impl Run {
                 let (currency, seed) = (Currency::CNY, [0; 32]);
                 self.cluster.ask(Command::Make { order, currency, terms, seed });
                 let units = if exact { units } else { units + 1 };
-                self.pay((from, to), payment(order.payee(), units));
+                self.pay(from, to, payment(order.payee(), units));
             }
             Step::Hear(which, is_paid) => self.hear(which, is_paid),
             Step::Freeze(who, is_frozen) => {
@@ -325,7 +325,7 @@ fn a_payment_to_itself_stays_with_its_payer() {
     let (ledger, at) = (&run.cluster.shards[0].ledger, run.cluster.shards[0].at);
     let transfer = TransferId { shard: 0, index: ledger.index() + 1, position: 0 };
     let itself = Posted { transfer, at }.made(AccountKind::Repayment, person(0).slot());
-    run.pay((0, 0), Payment { from: Some(CARD), ..payment(itself.payee(), 500) });
+    run.pay(0, 0, Payment { from: Some(CARD), ..payment(itself.payee(), 500) });
     assert!(matches!(run.sent[..], [Sent { how: How::Card(made), .. }] if made == itself));
     run.hear(0, true);
     let has = run.cluster.shards[0].ledger.account(&person(0)).unwrap().posted;
@@ -344,7 +344,7 @@ impl Run {
         };
         let order = OrderId::new(kind, 1 << 16, merchant.slot());
         run.cluster.ask(Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] });
-        run.pay((0, with), Payment { from: Some(CARD), ..payment(order.payee(), 1_000) });
+        run.pay(0, with, Payment { from: Some(CARD), ..payment(order.payee(), 1_000) });
         run.hear(0, true);
         run.rest(1);
         (run, order)

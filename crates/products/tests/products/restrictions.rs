@@ -132,8 +132,8 @@ fn every_operation_respects_every_freeze_and_another_tenant() {
             let case = Case { name: format!("{name}, {layout:?}"), layout, gauge, prepare };
             for by in AUTHORITIES {
                 for scope in [FreezeScope::Debit, FreezeScope::All] {
-                    case.frozen(true, (by, scope), payer);
-                    case.frozen(false, (by, scope), payee);
+                    case.frozen(true, by, scope, payer);
+                    case.frozen(false, by, scope, payee);
                 }
             }
             if tenants != Own {
@@ -154,7 +154,7 @@ struct Case {
 }
 
 impl Case {
-    fn frozen(&self, is_payer: bool, (by, scope): (Option<Authority>, FreezeScope), stop: Stop) {
+    fn frozen(&self, is_payer: bool, by: Option<Authority>, scope: FreezeScope, stop: Stop) {
         let name = format!("{}, payer frozen: {is_payer}, {by:?}, {scope:?}", self.name);
         let mut scene = Scene::new(LEVEL_2, self.layout, 1);
         let step = (self.prepare)(&mut scene);

@@ -63,7 +63,7 @@ fn make_charge(number: u128, merchant: u8, units: u64, currency: Currency) -> (O
     (order, Command::Make { order, currency, terms, seed: [0; 32] })
 }
 
-fn sell(scene: &mut Scene, number: u128, (payer, merchant): (u8, u8), units: u64) -> OrderId {
+fn sell(scene: &mut Scene, number: u128, payer: u8, merchant: u8, units: u64) -> OrderId {
     let (order, make) = make_charge(number, merchant, units, CNY);
     scene.ask(TENANT, make).unwrap();
     let (debit, credit, amount) = (person(payer), order.payee(), minor(units));
@@ -113,7 +113,7 @@ fn an_account_that_closes_during_a_raise_gives_the_whole_cap_back() {
 #[test]
 fn an_overdraft_pays_a_charge_and_a_cut_shows_it_apart() {
     let mut scene = with_overdraft();
-    sell(&mut scene, 1, (2, 1), 400);
+    sell(&mut scene, 1, 2, 1, 400);
     scene.ask(OPERATOR, Command::WholeCut { books: BOOKS, cut: 1 }).unwrap();
     let ledger = &scene.home(person(2)).ledger;
     let (part, image) = (ledger.cut_of(1).unwrap(), ledger.cut_image(1).unwrap());
@@ -204,20 +204,20 @@ fn a_merchants_own_rate_applies_until_it_is_removed() {
     let own = Command::Direct { books: BOOKS, name: name.clone(), record: Record::Number(0) };
     assert_eq!(scene.ask(TENANT, own), Err(Rejection::InvalidCommand));
     scene.direct(name.clone(), Record::Number(2_000)).unwrap();
-    sell(&mut scene, 1, (0, 1), 10_000);
+    sell(&mut scene, 1, 0, 1, 10_000);
     assert_eq!(scene.total(AccountKind::Fees), 20);
-    sell(&mut scene, 2, (1, 0), 10_000);
+    sell(&mut scene, 2, 1, 0, 10_000);
     assert_eq!(scene.total(AccountKind::Fees), 120, "another merchant has the usual rate");
     scene.direct(name, Record::Gone).unwrap();
-    sell(&mut scene, 3, (0, 1), 10_000);
+    sell(&mut scene, 3, 0, 1, 10_000);
     assert_eq!(scene.total(AccountKind::Fees), 220);
 }
 
 #[test]
 fn payouts_from_one_cut_never_exceed_it_together() {
     let mut scene = scene();
-    sell(&mut scene, 1, (0, 1), 10_000);
-    sell(&mut scene, 2, (1, 0), 5_000);
+    sell(&mut scene, 1, 0, 1, 10_000);
+    sell(&mut scene, 2, 1, 0, 5_000);
     let before = [0, 1].map(|who| balance(&scene, who));
     let racing = [(0, 90), (1, 90), (1, 60), (0, 1)].map(|(who, units)| payout(&scene, who, units));
     assert_eq!(scene.ask(TENANT, racing[0].clone()), Err(Rejection::InvalidCommand));
@@ -243,7 +243,7 @@ fn one_shards_loss_counts_against_anothers_income() {
 #[test]
 fn a_returned_payout_can_be_paid_again_and_a_retry_replays() {
     let mut scene = scene();
-    sell(&mut scene, 1, (0, 1), 10_000);
+    sell(&mut scene, 1, 0, 1, 10_000);
     let returned = Rejection::Returned { why: Refusal::AccountNotFound, legs: 1 };
     assert_eq!(pay_out(&mut scene, 2, 100), Err(returned));
     assert_eq!([AccountKind::IncomePaid, AccountKind::Suspense].map(|it| scene.total(it)), [0, 0]);
@@ -251,14 +251,14 @@ fn a_returned_payout_can_be_paid_again_and_a_retry_replays() {
         let request = request(u64::MAX, payout(&scene, 0, 100));
         let answer = scene.groups[0].apply(vec![request])[0];
         assert_eq!((answer.outcome.is_ok(), answer.replayed), (true, is_retry));
-        sell(&mut scene, 2 + u128::from(is_retry), (0, 1), 100);
+        sell(&mut scene, 2 + u128::from(is_retry), 0, 1, 100);
     }
 }
 
 #[test]
 fn own_funds_cover_a_fee_that_is_refunded_after_its_payout() {
     let mut scene = scene();
-    let order = sell(&mut scene, 1, (0, 1), 10_000);
+    let order = sell(&mut scene, 1, 0, 1, 10_000);
     pay_out(&mut scene, 0, 100).unwrap();
     scene
         .ask(TENANT, Command::Act { order, action: Action::Refund(minor(5_000)).encode() })

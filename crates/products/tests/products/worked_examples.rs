@@ -189,16 +189,16 @@ fn a_card_repays_another_above_the_free_quota() {
     run.pass(DAY_MS);
     let day = BusinessDate::at(march);
     let books = [AccountKind::BankIn(BANK), AccountKind::BankOut(BANK), AccountKind::Reserve(BANK)];
-    settle(&mut run, (Bank::Payers, day), 720_220).unwrap();
+    settle(&mut run, Bank::Payers, day, 720_220).unwrap();
     assert_eq!(books.map(|kind| run.total(kind)), [0, 720_000, 720_220]);
-    settle(&mut run, (Bank::Cards, day), 720_000).unwrap();
+    settle(&mut run, Bank::Cards, day, 720_000).unwrap();
     assert_eq!(books.map(|kind| run.total(kind)), [0, 0, 220], "the reserve has the fee");
 }
 
-fn settle(run: &mut Run, (side, date): (Bank, BusinessDate), units: u64) -> Outcome {
+fn settle(run: &mut Run, side: Bank, date: BusinessDate, units: u64) -> Outcome {
     let bits = u128::from(date.day()) << 32 | u128::from(side == Bank::Cards) << 24;
     let order = OrderId::new(AccountKind::Repayment, bits, person(0).slot());
-    let terms = repayment::settlement(order, (BANK, side), date, fen(units)).encode();
+    let terms = repayment::settlement(order, BANK, side, date, fen(units)).encode();
     run.ask(Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] })
 }
 
@@ -206,16 +206,18 @@ fn settle(run: &mut Run, (side, date): (Bank, BusinessDate), units: u64) -> Outc
 fn a_day_is_settled_once_and_only_while_that_is_remembered() {
     let mut run = Run::new(world::START, &[0]);
     let today = BusinessDate::at(world::START);
-    let day = (Bank::Payers, today);
-    assert_eq!(settle(&mut run, (day.0, today.plus_days(1)), 9), Err(Rejection::InvalidCommand));
+    assert_eq!(
+        settle(&mut run, Bank::Payers, today.plus_days(1), 9),
+        Err(Rejection::InvalidCommand)
+    );
     for days in [1, repayment::SETTLE_DAYS_MAX - 1] {
         run.pass(days * DAY_MS);
-        settle(&mut run, day, 500).unwrap();
-        assert_eq!(settle(&mut run, day, 501), Err(Rejection::OrderExists));
+        settle(&mut run, Bank::Payers, today, 500).unwrap();
+        assert_eq!(settle(&mut run, Bank::Payers, today, 501), Err(Rejection::OrderExists));
         assert_eq!(run.total(AccountKind::Reserve(BANK)), 500);
     }
     run.pass(DAY_MS);
-    assert_eq!(settle(&mut run, (Bank::Cards, today), 9), Err(Rejection::InvalidCommand));
+    assert_eq!(settle(&mut run, Bank::Cards, today, 9), Err(Rejection::InvalidCommand));
     run.world.ledger.audit().unwrap();
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{Feature, AccountId, Time};
+use ledger::{AccountId, Feature, Time};
 use products::BusinessDate;
 use products::credit::line::{Autopay, Record};
 use products::credit::order::{Activity, ActivityId, ActivityKind, ActivityState};
@@ -112,7 +112,8 @@ impl Statement {
 impl<'a> Replay<'a> {
     fn new(statement: &'a Statement) -> Self {
         let today = nights::first_day();
-        let rules = Rules { is_upgraded: statement.body.line.has(Feature::SmallBills), ..PAY_LATER };
+        let rules =
+            Rules { is_upgraded: statement.body.line.has(Feature::SmallBills), ..PAY_LATER };
         let mut model = Borrower::new(rules, today.year().unsigned_abs().into(), 1);
         model.start_day();
         let (plans, bills, autopays) = Default::default();
@@ -123,8 +124,9 @@ impl<'a> Replay<'a> {
     fn collectable(&self) -> u64 {
         let body = &self.statement.body;
         let autopay = body.line.autopay();
-        let applies =
-            autopay != Autopay::Off && body.autopay_card.is_none() && body.line.has(Feature::AutopayRetries);
+        let applies = autopay != Autopay::Off
+            && body.autopay_card.is_none()
+            && body.line.has(Feature::AutopayRetries);
         if applies {
             self.model.autopay_lacks(autopay == Autopay::Full).min(self.wallet)
         } else {

@@ -265,7 +265,7 @@ pub fn table(
     let published = directory.table_at(&name, at);
     let published = published.filter(|(_, _, content)| tables::check(&name, content).is_ok());
     let content = published.map(|(_, _, content)| content);
-    let applied = tables::applied((&name, content), at, (tariff.fee, tariff.share_cap));
+    let applied = tables::applied(&name, content, at, tariff.fee, tariff.share_cap);
     // What is shown can be published again, so it has no key that the level does not know.
     let applied = applied.map(|it| tables::at_level(&name, it, directory.level()));
     let content = content.or(applied.as_deref()).ok_or(Refusal::TableNotFound)?.to_owned();

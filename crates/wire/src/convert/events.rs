@@ -70,7 +70,9 @@ pub fn event(
         time: Some(timestamp(event.at)),
         ..v1::Event::default()
     };
-    let Some(WholeEvent { kind: event_kind, number: out_trade_no, details }) = EventKind::read_whole(&event.what) else {
+    let Some(WholeEvent { kind: event_kind, number: out_trade_no, details }) =
+        EventKind::read_whole(&event.what)
+    else {
         return shown;
     };
     let shown =

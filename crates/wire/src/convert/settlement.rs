@@ -38,9 +38,9 @@ pub fn bank_settlement(
     let money = fields.money(asked.amount.as_ref());
     let ((bank, date), (amount, currency)) = fields.done(bank.zip(date).zip(money))?;
 
-    let bank = (bank.number, if asked.is_funding { Bank::Payers } else { Bank::Cards });
-    let order = settlement_id(bank, date, currency);
-    let terms = settlement(order, bank, date, amount).encode();
+    let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
+    let order = settlement_id((bank.number, side), date, currency);
+    let terms = settlement(order, bank.number, side, date, amount).encode();
     let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     Ok(Intent { made: Some(Made::Repayment(order.into())), ..make })
 }

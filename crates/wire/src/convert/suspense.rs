@@ -107,7 +107,8 @@ impl NewCorrection {
     /// # Errors
     /// When no such payment is booked, or there is no more to book.
     pub fn after(&self, booked: &Order, first: Option<&Order>) -> Result<Intent, Rejection> {
-        let terms = correction(booked, self.bank, self.listed, first)?;
+        let (bank, side) = self.bank;
+        let terms = correction(booked, bank, side, self.listed, first)?;
         let terms = terms.ok_or(Rejection::OrderExists)?.encode();
         let order = if first.is_some() { self.second } else { self.first };
         let make = Command::Make { order, currency: booked.currency, terms, seed: [0; 32] };

@@ -158,9 +158,11 @@ impl Args {
         // A published `charges` has both its values, so their defaults do not matter.
         let applied = |content| {
             serde_json::from_str::<Value>(&tables::applied(
-                (&self.name, content),
+                &self.name,
+                content,
                 at,
-                (Rate::ZERO, Rate::ZERO),
+                Rate::ZERO,
+                Rate::ZERO,
             )?)
             .ok()
         };

@@ -23,7 +23,7 @@ pub(in crate::bench) fn sizes_expected(rush: Rush, record: &RushRecord) -> Vec<u
 fn drawn(rush: Rush) -> impl Iterator<Item = u64> {
     let mut left = rush.total();
     (1..=u64::from(rush.shares)).rev().map(move |shares| {
-        let share = lucky_share((left, shares), SHARE_MAX, rand::random::<u64>());
+        let share = lucky_share(left, shares, SHARE_MAX, rand::random::<u64>());
         left = left.saturating_sub(share);
         share
     })

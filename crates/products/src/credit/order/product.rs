@@ -194,7 +194,7 @@ fn receive(
     } else {
         match Message::read(message)? {
             Message::Collect { payee, charge, amount } => {
-                draft.pay_for(from, (payee, charge), amount, present)?;
+                draft.pay_for(from, payee, charge, amount, present)?;
             }
             Message::Resolved { note, has_moved } => draft.resolve(decode(&note)?, has_moved)?,
         }

@@ -141,7 +141,8 @@ impl Draft<'_> {
     pub(super) fn pay_for(
         &mut self,
         collector: OrderId,
-        (payee, charge): (AccountId, AccountId),
+        payee: AccountId,
+        charge: AccountId,
         amount: Amount,
         present: Present<'_>,
     ) -> Result<(), Rejection> {

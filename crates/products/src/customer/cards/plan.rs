@@ -88,7 +88,8 @@ impl Body {
     pub(super) fn set_plan(
         &mut self,
         new: &NewPlan,
-        (order, present): (&Order, Present<'_>),
+        order: &Order,
+        present: Present<'_>,
     ) -> Result<(), Rejection> {
         let NewPlan { card, from, currency, ref entries } = *new;
         let is_others = self.card(card).ok_or(Rejection::CardNotFound)?.is_others;
@@ -133,14 +134,15 @@ impl Body {
     /// The step for the entry that is due, if one is.
     pub(in crate::customer) fn run_plan(
         &mut self,
-        (order, present): (&Order, Present<'_>),
+        order: &Order,
+        present: Present<'_>,
     ) -> Option<Step> {
         let (id, from) = self.due_entry(present.now)?;
         let EntryId { card, amount, .. } = id;
         let wanted = Wanted { kind: Kind::Repayment, card, from, amount, currency: order.currency };
         // A rejected attempt must not count against any limit.
         let mut after = self.clone();
-        let Ok(making) = money::moves(&mut after, wanted, Origin::planned(id), (order, present))
+        let Ok(making) = money::moves(&mut after, wanted, Origin::planned(id), order, present)
         else {
             let event = self.retry_plan(present.now);
             return Some(self.step().report(event));

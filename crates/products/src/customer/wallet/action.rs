@@ -106,19 +106,23 @@ impl WalletAction {
     pub(in crate::customer) fn run(
         self,
         mut body: Body,
-        at: (&Order, Present<'_>),
+        record: &Order,
+        present: Present<'_>,
     ) -> Result<Step, Rejection> {
-        body.drop_expired(at.1.now);
+        body.drop_expired(present.now);
         match self.proof() {
-            Some(proof) => password::verify(body, proof, at.1.now, |body| self.change(body, at)),
-            None => self.change(body, at),
+            Some(proof) => password::verify(body, proof, present.now, |body| {
+                self.change(body, record, present)
+            }),
+            None => self.change(body, record, present),
         }
     }
 
     fn change(
         self,
         mut body: Body,
-        (record, present): (&Order, Present<'_>),
+        record: &Order,
+        present: Present<'_>,
     ) -> Result<Step, Rejection> {
         let now = present.now;
         let expiry = |currency, ttl_ms, max| {

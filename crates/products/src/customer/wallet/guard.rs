@@ -84,17 +84,16 @@ impl Guard for WalletGuard {
     ) -> Result<(Vec<u8>, Option<Report>), Rejection> {
         let Present { now, directory, .. } = present;
         let mut body = Body::of(record);
-        let payment = (Payee::of(debit.payee), requested(&body, debit, now));
-        let consent = body.authorize(payment, Way::Online, present)?;
+        let amount = requested(&body, debit, now);
+        let consent = body.authorize(Payee::of(debit.payee), amount, Way::Online, present)?;
         let mut limits = vec![body.own_limit()];
         limits.extend(body.class_limits(&Payments::at(directory, now)));
         limits.extend(consent.limit);
         if OrderId::of_payee(debit.payee).and_then(OrderId::kind) == Some(AccountKind::Repayment) {
             limits.push(body.card_limit(directory, now));
         }
-        let others = Others::of(body.owner, (record, present));
-        let counted =
-            body.count((BusinessDate::at(now), debit.amount.minor()), &limits, &others)?;
+        let others = Others::of(body.owner, record, present);
+        let counted = body.count(BusinessDate::at(now), debit.amount.minor(), &limits, &others)?;
 
         let counted = body.counters.commit(counted);
         if let Some((id, until)) = debit.revocable {

@@ -54,12 +54,13 @@ impl Body {
     pub(in crate::customer) fn count_kept(
         &mut self,
         note: &[u8],
-        (record, present): (&Order, Present<'_>),
+        record: &Order,
+        present: Present<'_>,
     ) -> Option<Vec<u8>> {
         let mut payment = Counted::read(note).filter(|_| present.is_protected(self.account))?;
         let limits = self.top_up_limits(&Payments::at(present.directory, present.now));
-        let others = Others::of(self.owner, (record, present));
-        let top_up = self.count((BusinessDate::at(present.now), payment.minor), &limits, &others);
+        let others = Others::of(self.owner, record, present);
+        let top_up = self.count(BusinessDate::at(present.now), payment.minor, &limits, &others);
         if let Ok(top_up) = &top_up {
             self.counters.end(top_up, true);
         }

@@ -43,7 +43,8 @@ impl Body {
     /// Uses the authorization for a payment. An unprotected account may do without one.
     pub(in crate::customer) fn authorize(
         &mut self,
-        (payee, amount): (Payee, Amount),
+        payee: Payee,
+        amount: Amount,
         way: Way,
         present: Present<'_>,
     ) -> Result<Consent, Rejection> {

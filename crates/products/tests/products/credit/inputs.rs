@@ -83,7 +83,7 @@ fn a_bad_table_says_what_is_wrong() {
         let error = tables::check("credit.x", table).unwrap_err();
         assert!(error.contains(part), "{error}");
     }
-    let shown = |name| tables::applied((name, None), Time(0), (Rate::ZERO, Rate::ZERO));
+    let shown = |name| tables::applied(name, None, Time(0), Rate::ZERO, Rate::ZERO);
     assert_eq!(tables::check("credit.x", &shown("credit.cash-loan").unwrap()), Ok(()));
     assert_eq!(shown("credit.x"), None);
 }
