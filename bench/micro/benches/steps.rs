@@ -1,6 +1,5 @@
 //! The steps of a batch's way on a shard's leader, by the clock. `cargo bench -p micro`
 
-
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
