@@ -44,7 +44,9 @@ use crate::repayment::{ORDER_MAX_OTHER, ORDER_MAX_OWN, Tariff, Tariffs, WITHDRAW
 
 pub use applied::{applied, is_built_in};
 pub use authorizations::{AUTHORIZATIONS, Authorizations};
-pub use credit::{CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER, at_level, needs_level_3};
+pub use credit::{
+    CASH_LOAN, CREDIT_PREFIX, CreditProduct, PAY_LATER, at_level, has_application_policy,
+};
 pub use score::{SCORE, ScoreTable, Uplift};
 
 /// The name of the table of [`Cards`].
@@ -375,7 +377,7 @@ mod tests {
             let date = BusinessDate::default().plus_days(day);
             let cards = Cards::at(&directory, date.start().plus_ms(DAY_MS / 2));
             let most = cards.order_max(false);
-            let cost = cards.repayment().cost(date, Funding::Card, 1_000_000, (Used::NONE, most));
+            let cost = cards.repayment().cost(date, Funding::Card, 1_000_000, Used::NONE, most);
             cost.unwrap().fee
         };
         // 2017-11-30, when nothing was published: what is built in, which says the same; 2017-12-15, 2018-03-01, 2018-08-01.

@@ -60,17 +60,9 @@ pub(super) struct CardState {
 }
 
 impl Body {
-    const fn card_state(&self) -> &CardState {
-        &self.level_2().cards
-    }
-
-    const fn card_state_mut(&mut self) -> &mut CardState {
-        &mut self.level_2_mut().cards
-    }
-
     /// Drops what belongs to a card that was unbound, including the plans that it pays for.
     pub(super) fn forget_card(&mut self, card: CardId) {
-        let state = self.card_state_mut();
+        let state = &mut self.card_state;
         state.verification.take_if(|verification| verification.card.id == card);
         state.verified.retain(|verified| *verified != card);
         state.plans.retain(|plan| plan.card != card && plan.from != Some(card));
@@ -81,7 +73,8 @@ impl Body {
 pub(super) fn ask(
     mut body: Body,
     action: CardAction,
-    (order, present): (&Order, Present<'_>),
+    order: &Order,
+    present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let now = present.now;
     let card = match action {
@@ -89,7 +82,7 @@ pub(super) fn ask(
         CardAction::CheckCode(card, check) => return body.check_code(card, check, now),
         CardAction::Checked(check, verdict) => return body.checked(check, verdict, now),
         CardAction::SetPlan(plan) => {
-            body.set_plan(&plan, (order, present))?;
+            body.set_plan(&plan, order, present)?;
             plan.card
         }
         CardAction::CancelPlan(card) => {

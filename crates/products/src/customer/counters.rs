@@ -8,7 +8,6 @@ use super::cards::EntryId;
 use super::cycle::Attempt;
 use super::order::Portion;
 use super::wallet::AuthorizationId;
-use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::refused::Refused;
 use crate::service_order::Ticket;
@@ -92,28 +91,29 @@ pub(super) struct Counted {
     on: BusinessDate,
     pub(super) minor: u64,
     counts: Vec<Count>,
-    pub(super) origin: Appended<Origin>,
+    pub(super) origin: Origin,
 }
 
 /// How an order came about.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Origin {
     /// The autopay that made it, if one did.
     pub(super) attempt: Option<Attempt>,
-    /// How the customer chose its amount, and what else asked for it.
-    portion: Appended<(Option<Portion>, Appended<Option<Requester>>)>,
+    /// How the customer chose its amount.
+    pub(super) portion: Option<Portion>,
+    pub(super) requester: Option<Requester>,
 }
 
 /// What asks for an order, from feature level 2 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-enum Requester {
+pub(super) enum Requester {
     Plan(EntryId),
     ServiceOrder(Ticket),
 }
 
 impl Origin {
     pub(super) const fn requested(portion: Option<Portion>) -> Self {
-        Self { attempt: None, portion: Appended((portion, Appended(None))) }
+        Self { attempt: None, portion, requester: None }
     }
 
     pub(super) fn autopay(attempt: Attempt) -> Self {
@@ -121,29 +121,19 @@ impl Origin {
     }
 
     pub(super) const fn planned(entry: EntryId) -> Self {
-        Self { attempt: None, portion: Appended((None, Appended(Some(Requester::Plan(entry))))) }
+        Self { attempt: None, portion: None, requester: Some(Requester::Plan(entry)) }
     }
 
     pub(super) const fn service_order(ticket: Ticket) -> Self {
-        Self {
-            attempt: None,
-            portion: Appended((None, Appended(Some(Requester::ServiceOrder(ticket))))),
-        }
-    }
-
-    pub(super) const fn portion(&self) -> Option<Portion> {
-        let Appended((portion, _)) = self.portion;
-        portion
+        Self { attempt: None, portion: None, requester: Some(Requester::ServiceOrder(ticket)) }
     }
 
     pub(super) const fn entry(&self) -> Option<EntryId> {
-        let Appended((_, Appended(requester))) = self.portion;
-        if let Some(Requester::Plan(entry)) = requester { Some(entry) } else { None }
+        if let Some(Requester::Plan(entry)) = self.requester { Some(entry) } else { None }
     }
 
     pub(super) const fn ticket(&self) -> Option<Ticket> {
-        let Appended((_, Appended(requester))) = self.portion;
-        if let Some(Requester::ServiceOrder(ticket)) = requester { Some(ticket) } else { None }
+        if let Some(Requester::ServiceOrder(ticket)) = self.requester { Some(ticket) } else { None }
     }
 }
 
@@ -162,7 +152,8 @@ impl Counters {
     /// [`Refused::LimitExceeded`] by the limit that leaves the least.
     pub(super) fn count(
         &mut self,
-        (today, minor): (BusinessDate, u64),
+        today: BusinessDate,
+        minor: u64,
         limits: &[(Count, (Limit, u64))],
     ) -> Result<Counted, Refused> {
         let left = |(count, (limit, most)): &(Count, (Limit, u64))| {
@@ -172,13 +163,13 @@ impl Counters {
         if let Some((left, limit)) = tightest.filter(|(left, _)| minor > *left) {
             return Err(Refused::LimitExceeded { limit, left, requested: minor });
         }
-        for (count, limit) in limits {
-            let used = self.used(*count, today).reserve(minor, *limit)?;
-            self.0.retain(|one| one.count != *count);
-            self.0.push(Counter { count: *count, on: today, used });
+        for &(count, (limit, most)) in limits {
+            let used = self.used(count, today).reserve(minor, limit, most)?;
+            self.0.retain(|one| one.count != count);
+            self.0.push(Counter { count, on: today, used });
         }
         let counts = limits.iter().map(|(count, _)| *count).collect();
-        Ok(Counted { on: today, minor, counts, origin: Appended::default() })
+        Ok(Counted { on: today, minor, counts, origin: Origin::default() })
     }
 
     /// Completes a debit at once.
@@ -217,7 +208,7 @@ impl Counted {
     /// Takes out the part that counts against the class.
     pub(super) fn split_off_class(&mut self) -> Self {
         let class = self.counts.extract_if(.., |count| matches!(count, Count::Ever | Count::Year));
-        Self { counts: class.collect(), origin: Appended::default(), ..*self }
+        Self { counts: class.collect(), origin: Origin::default(), ..*self }
     }
 
     /// As the order remembers it.
@@ -246,11 +237,11 @@ mod tests {
         // 1970-12-31 and the first day of the next year.
         let (last, first) =
             (BusinessDate::default().plus_days(364), BusinessDate::default().plus_days(365));
-        let counted = counters.count((last, 600), &limits).unwrap();
+        let counted = counters.count(last, 600, &limits).unwrap();
         let refused = Refused::LimitExceeded { limit: Limit::Year, left: 400, requested: 401 };
-        assert_eq!(counters.count((last, 401), &limits), Err(refused));
+        assert_eq!(counters.count(last, 401, &limits), Err(refused));
         assert_eq!(counters.used(Count::Moved, last).sum(), 600, "a no counts nothing");
-        let later = counters.count((first, 1_000), &limits).unwrap();
+        let later = counters.count(first, 1_000, &limits).unwrap();
         // Its day and its year are over: what it gives back is nobody's.
         counters.end(&counted, false);
         assert_eq!(counters.used(Count::Year, first).sum(), 1_000);
@@ -263,7 +254,7 @@ mod tests {
         let mut counters = Counters::default();
         let limits = [(Count::Out, (Limit::User, 500)), (Count::Moved, (Limit::Day, 300))];
         let refused = Refused::LimitExceeded { limit: Limit::Day, left: 300, requested: 700 };
-        assert_eq!(counters.count((BusinessDate::default(), 700), &limits), Err(refused));
+        assert_eq!(counters.count(BusinessDate::default(), 700, &limits), Err(refused));
     }
 
     /// A repayment stores this note in its terms, so these bytes of feature level 1 never change.

@@ -4,8 +4,7 @@
 //! is treated as a card is: the class limits apply to it only in a protected wallet.
 
 use bincode::{Decode, Encode};
-use ledger::directory::LEVEL_3;
-use ledger::{AccountId, Amount, Effect, Limit, Order, Present, Rejection, TenantId};
+use ledger::{AccountId, Amount, Effect, Feature, Limit, Order, Present, Rejection, TenantId};
 
 use super::counters::{Cap, Counted};
 use super::money::payers_card;
@@ -116,17 +115,17 @@ impl<'a> Borrower<'a> {
             body.check_unlocked(present.now)?;
         }
         let payee = self.payee(&body, usage, amount);
-        let consent = payee.map(|payee| body.authorize((payee, amount), way, present));
+        let consent = payee.map(|payee| body.authorize(payee, amount, way, present));
         let consent = consent.transpose()?.unwrap_or_default();
         let mut limits = self.limits(&body, usage, consent.is_verified);
         limits.extend(consent.limit);
-        let others = Others::of(body.owner, (record, present));
+        let others = Others::of(body.owner, record, present);
         // A use has one counted amount, and the limit of an attested method needs the whole.
         let minor = match (usage, consent.limit) {
             (CreditUse::Repayment { top_up: minor @ 1.., .. }, None) => minor,
             _ => amount.minor(),
         };
-        let counted = body.count((BusinessDate::at(present.now), minor), &limits, &others)?;
+        let counted = body.count(BusinessDate::at(present.now), minor, &limits, &others)?;
 
         self.changed = Some(body);
         self.events.extend(consent.event.map(Effect::Report));
@@ -146,7 +145,7 @@ impl<'a> Borrower<'a> {
         };
         let exact = plain.on_credit(CreditTerms { line, plan }).unwrap_or(plain);
         // An authorization to pay the wallet itself can only mean a draw.
-        let must_name_credit = self.present.level() >= LEVEL_3
+        let must_name_credit = self.present.has(Feature::CreditAuthorizations)
             && self.present.is_protected(self.account)
             && !matches!(usage, CreditUse::Draw(None, None));
         let is_named =
@@ -171,7 +170,7 @@ impl<'a> Borrower<'a> {
                 [None, None]
             }
             CreditUse::Repayment { card: None, .. } | CreditUse::Autopay(None)
-                if self.present.level() < LEVEL_3 =>
+                if !self.present.has(Feature::UnlimitedRepayments) =>
             {
                 [own.filter(|_| is_protected), None]
             }
@@ -230,6 +229,6 @@ pub(crate) fn wallets_of_person(
     present: Present<'_>,
 ) -> Vec<AccountId> {
     let record = present.open_order(record_id(tenant, account));
-    let others = record.map(|record| Others::of(owner_of(record), (record, present)));
+    let others = record.map(|record| Others::of(owner_of(record), record, present));
     others.iter().flat_map(Others::accounts).chain([account]).collect()
 }

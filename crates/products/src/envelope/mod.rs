@@ -11,13 +11,14 @@
 mod draw;
 mod opened;
 mod order;
+mod stored;
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Plant, Rejection, Time};
 
 pub use draw::{Secret, lucky_share};
-pub use order::{Action, Body, PAY_MS, Split, Terms, receiver};
-pub(crate) use order::{Envelopes, FullTerms};
+pub(crate) use order::Envelopes;
+pub use order::{Action, Body, NewEnvelope, PAY_MS, Split, Terms, receiver};
 
 use crate::division;
 use opened::Opened;
@@ -125,7 +126,7 @@ impl Envelope {
             Division::Even => division::part(self.total.minor(), count(self.shares), count(index)),
             Division::Lucky(secret) => {
                 let shares_left = count(self.shares.saturating_sub(index));
-                lucky_share((self.left, shares_left), SHARE_MAX, secret.draw(count(index)))
+                lucky_share(self.left, shares_left, SHARE_MAX, secret.draw(count(index)))
             }
             Division::Directed(named) => {
                 let own = named.iter().find(|share| share.receiver == receiver);

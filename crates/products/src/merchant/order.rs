@@ -15,22 +15,20 @@
 //! A partner returns a share by a transfer to [`OrderId::return_payee`]. The charge keeps that money,
 //! or passes it on to the merchant if it is settled.
 
-use ledger::directory::LEVEL_3;
 use ledger::lists::Listing;
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Effect, Family, FreezeScope, Input, Links,
-    Movement, Order, OrderId, Parent, Payout, Present, Product, Purpose, Rejection, Step, TenantId,
-    Time, Trigger, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Effect, Family, Feature, FreezeScope,
+    Input, Links, Movement, Order, OrderId, Parent, Payout, Present, Product, Purpose, Rejection,
+    Step, TenantId, Time, Trigger, codec,
 };
 
 use super::body::{Body, State};
 use super::refund::{EventDetails, RefundRequest, refund};
-use super::terms::{Action, FullTerms, TTL_MS_MAX, Terms, encode, is_trade_no};
+use super::terms::{Action, NewCharge, TTL_MS_MAX, Terms, encode, is_trade_no};
 use super::{PARTNERS_MAX, Payment, RECEIVERS_MAX, REFUND_DAYS, REFUNDS, deposit, funded};
-use crate::appended::Appended;
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
-use crate::level;
+use crate::feature;
 use crate::lists;
 use crate::rate::Rate;
 use crate::tables;
@@ -52,11 +50,11 @@ impl Product for Charges {
             Trigger::Made { terms, seed: _ } => make(order, terms, present),
             Trigger::Paid { payer, amount, purpose } => match purpose {
                 Purpose::Payment | Purpose::Financed { .. } => {
-                    return pay(order, (payer, amount), purpose, present);
+                    return pay(order, payer, amount, purpose, present);
                 }
-                Purpose::ShareReturn => take_back(order, (payer, amount), present),
-                Purpose::RefundFunding => funded::fund_refund(order, (payer, amount), present),
-                Purpose::RefundDeposit => deposit::take(order, (payer, amount), present),
+                Purpose::ShareReturn => take_back(order, payer, amount, present),
+                Purpose::RefundFunding => funded::fund_refund(order, payer, amount, present),
+                Purpose::RefundDeposit => deposit::take(order, payer, amount, present),
             },
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
@@ -74,13 +72,13 @@ impl Product for Charges {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        level::of_input::<FullTerms, Action>(input)
+        feature::of_input::<NewCharge, Action>(input)
     }
 
     /// A refund names no recipient: only the charge knows its payer.
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
         if let Input::Terms(terms) = input
-            && let Ok((terms, _)) = codec::get_hot::<FullTerms>(terms)
+            && let Ok(NewCharge { terms, .. }) = codec::get_hot(terms)
         {
             each(terms.merchant);
         } else if let Input::Action(action) = input
@@ -172,9 +170,8 @@ fn with_transfer(step: Step, order: &Order, present: Present<'_>) -> Step {
 
 /// The new charge that encoded terms describe, with the rates in force.
 fn read_terms(tenant: TenantId, terms: &[u8], present: Present<'_>) -> Result<Body, Rejection> {
-    let (mut terms, Appended((out_trade_no, ttl_ms))): FullTerms =
+    let NewCharge { mut terms, out_trade_no, ttl_ms } =
         codec::get_hot(terms).map_err(|_| Rejection::InvalidCommand)?;
-    let ttl_ms = ttl_ms.get().copied();
     let is_number_valid = out_trade_no.is_empty() || is_trade_no(&out_trade_no);
     if !is_number_valid || ttl_ms.is_some_and(|ms| !(1..=TTL_MS_MAX).contains(&ms)) {
         return Err(Rejection::InvalidCommand);
@@ -204,7 +201,8 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
 /// Anybody else pays exactly what it asks for, once.
 fn pay(
     order: &Order,
-    (payer, amount): (AccountId, Amount),
+    payer: AccountId,
+    amount: Amount,
     purpose: Purpose,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
@@ -220,23 +218,23 @@ fn pay(
     let today = BusinessDate::at(now);
     let mut fee = fee.of(amount.minor());
     if let Purpose::Financed { lender, fee: instalment_fee } = purpose {
-        if present.level() >= LEVEL_3
+        if present.has(Feature::OnePerson)
             && crate::person::is_same(order.tenant, payer, merchant, present)
         {
             return Err(Rejection::PurchaseFromSelf);
         }
-        body.set_lender(lender);
         // A shard that has not heard of level 2 yet could not send refunds to the line.
-        body.lender().ok_or(Rejection::OrderNotPayable)?;
+        if !body.has_details {
+            return Err(Rejection::OrderNotPayable);
+        }
+        body.lender = Some(lender);
         fee = fee.saturating_add(instalment_fee).min(amount.minor());
     }
-    let payment = Payment::new((amount, today), fee, share_cap);
+    let payment = Payment::new(amount, today, fee, share_cap);
     let event = body.report(EventKind::ChargePaid { payer, amount });
     body.paid = Some((payer, payment));
-    if let Some(fields) = body.level_2_mut() {
-        fields.paid_at = Some(now);
-    }
-    if present.level() >= LEVEL_3 {
+    body.paid_at = body.has_details.then_some(now);
+    if present.has(Feature::ChargeTransfers) {
         body.add_transfer(present.transfer());
     }
     Ok(body.step(settlement(&payment)).report(event))
@@ -245,7 +243,8 @@ fn pay(
 /// A partner returns part of a share. After settlement it goes on to the merchant at once.
 fn take_back(
     order: &Order,
-    (partner, amount): (AccountId, Amount),
+    partner: AccountId,
+    amount: Amount,
     present: Present<'_>,
 ) -> Result<Step, Rejection> {
     let mut body = Body::upgraded(order, present);
@@ -277,11 +276,11 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
         (Action::Close, Some(_)) => Err(Rejection::ChargePaid),
         (Action::Share(_) | Action::Settle, None) => Err(Rejection::ChargeUnpaid),
         (Action::Share(_) | Action::Settle, _) if has_ended => Err(Rejection::SharingFinished),
-        (Action::Share(shares), Some(paid)) => {
+        (Action::Share(shares), Some((payer, payment))) => {
             body.check_unfrozen(order, present)?;
-            share(order, body, paid, shares)
+            share(order, body, payer, payment, shares)
         }
-        (Action::Settle, Some(paid)) => settle(order, body, paid, now),
+        (Action::Settle, Some((payer, payment))) => settle(order, body, payer, payment, now),
     }
 }
 
@@ -293,7 +292,8 @@ fn close(body: &Body, now: Time) -> Step {
 fn share(
     order: &Order,
     mut body: Body,
-    (payer, payment): (AccountId, Payment),
+    payer: AccountId,
+    payment: Payment,
     shares: Vec<(AccountId, Amount)>,
 ) -> Result<Step, Rejection> {
     if shares.len() > RECEIVERS_MAX {
@@ -325,7 +325,8 @@ fn share(
 fn settle(
     order: &Order,
     mut body: Body,
-    (payer, payment): (AccountId, Payment),
+    payer: AccountId,
+    payment: Payment,
     now: Time,
 ) -> Result<Step, Rejection> {
     let (after, fee) = payment.finish()?;
@@ -358,7 +359,7 @@ fn go_on(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
     let Some((payer, payment)) = body.paid else { return Ok(close(&body, now)) };
     let next = if payment.is_finished() { now } else { settlement(&payment) };
     let soon = next.max(now.plus_ms(1));
-    if body.deposit().is_some_and(|held| held.until <= now) {
+    if body.deposit.is_some_and(|held| held.until <= now) {
         let due = if body.owed() > 0 { now.plus_ms(1) } else { soon };
         return Ok(deposit::give_back(body, due));
     }
@@ -370,9 +371,9 @@ fn go_on(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
         return Ok(body.step(next));
     }
     if !payment.is_finished() {
-        return settle(order, body, (payer, payment), now);
+        return settle(order, body, payer, payment, now);
     }
-    let step = match (body.deposit(), over(&payment)) {
+    let step = match (body.deposit, over(&payment)) {
         (Some(held), _) => Step::wait(held.until),
         (None, over) if over > now => Step::wait(over),
         (None, _) => Step::END,

@@ -17,15 +17,14 @@
 
 use bincode::{Decode, Encode};
 use ledger::{
-    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, FreezeScope, Input, Limit,
-    Links, Movement, Order, OrderId, Payout, Present, Product, Rejection, Spending, Step, Time,
-    Trigger, codec,
+    AccountId, AccountKind, Amount, Clearing, Currency, Draw, Effect, Feature, FreezeScope, Input,
+    Limit, Links, Movement, Order, OrderId, Payout, Present, Product, Rejection, Spending, Step,
+    Time, Trigger, codec,
 };
 
-use crate::appended::Appended;
 use crate::bank::{BankPayment, Fate, Word};
 use crate::event::EventKind;
-use crate::level;
+use crate::feature;
 use crate::repayment::cost::Funding;
 use crate::repayment::course::{Bank, Course, Goal, Move, State};
 use crate::repayment::refunds::{self, Refunds};
@@ -107,12 +106,14 @@ pub struct Terms {
 }
 
 /// How a repayment has ended, for the customer's record that has made it.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ended {
     /// What the record wanted to be reminded of.
     pub note: Vec<u8>,
     /// Whether the money has gone where it was to go; otherwise its payer has it back, or never paid it.
     pub has_moved: bool,
+    /// Whether a card's money has stayed in the account.
+    pub is_kept: bool,
 }
 
 /// What is asked of a repayment: by the shard's leader, and by operators who have asked a bank in person.
@@ -129,7 +130,7 @@ pub enum Action {
 }
 
 /// What the ledger keeps of a repayment.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// What it was made with.
     pub terms: Terms,
@@ -140,7 +141,7 @@ pub struct Body {
     /// Each state that it was in, and since when, the first first.
     pub progress: Vec<(State, Time)>,
     /// What has come back, of a payment by a card.
-    pub(super) refunds: Appended<Refunds>,
+    pub(super) refunds: Refunds,
 }
 
 /// What the leader is to ask a bank for.
@@ -301,7 +302,7 @@ impl Product for Repayments {
     }
 
     fn level(&self, input: Input<'_>) -> u32 {
-        level::of_input::<Terms, Action>(input)
+        feature::of_input::<Terms, Action>(input)
     }
 
     fn recipients(&self, input: Input<'_>, each: &mut dyn FnMut(AccountId)) {
@@ -329,10 +330,14 @@ impl Product for Repayments {
     fn made_again(
         &self,
         order: &Order,
-        asked: (Currency, &[u8]),
+        (currency, terms): (Currency, &[u8]),
         _: Present<'_>,
     ) -> Result<(), Rejection> {
-        if settlement::is_settled_as(order, asked) { Ok(()) } else { Err(Rejection::OrderExists) }
+        if settlement::is_settled_as(order, currency, terms) {
+            Ok(())
+        } else {
+            Err(Rejection::OrderExists)
+        }
     }
 
     fn privileged(
@@ -349,17 +354,17 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
     let now = present.now;
     match trigger {
         Trigger::Made { terms, seed: _ } => make(order, terms, present),
-        Trigger::Paid { payer, amount, .. } => pay(order, (payer, amount), now),
+        Trigger::Paid { payer, amount, .. } => pay(order, payer, amount, now),
         Trigger::Asked(action) => {
             match codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)? {
-                Action::Hear(side, word) => hear(order, (side, word), present),
+                Action::Hear(side, word) => hear(order, side, word, present),
                 Action::NotPaid(side) => resolve_not_paid(order, side, present),
                 Action::Release(receiver) => suspense::release(order, receiver, now),
                 Action::HearFrom(bank, side, word) => {
                     let terms = Body::of(order).terms;
                     let is_its = terms.card(side).is_some_and(|card| card.bank == bank);
                     if is_its {
-                        hear(order, (side, word), present)
+                        hear(order, side, word, present)
                     } else {
                         Err(Rejection::OrderNotFound)
                     }
@@ -401,7 +406,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     let are_there = (from.is_some(), to.is_some(), terms.payee.is_some());
     let is_way = match kind {
         Kind::Withdrawal if terms.closure().is_some() => {
-            are_there == (false, true, true) && present.level() >= ledger::directory::LEVEL_2
+            are_there == (false, true, true) && present.has(Feature::Closures)
         }
         Kind::Repayment => matches!(are_there, (_, true, false)),
         Kind::Withdrawal | Kind::Refund => are_there == (false, true, false),
@@ -432,7 +437,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
             Some(Course::top_up(*amount, goal, now, window_ms))
         }
         (Some(_), Some(_)) => {
-            Some(Course::new(Funding::Card, (*amount, terms.fee), now, window_ms).0)
+            Some(Course::new(Funding::Card, *amount, terms.fee, now, window_ms).0)
         }
     };
     // Where a bank has the money, it is due now, so the ledger asks at once what to do.
@@ -441,7 +446,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     let owner = is_paid.then_some(Effect::RequireOwner(*account));
     let created = EventKind::RepaymentCreated { kind: *kind, amount: *amount };
     let event = created.to(*account).filter(|_| !is_paid);
-    let body = Body { terms, course, until, progress: Vec::new(), refunds: Appended::default() };
+    let body = Body { terms, course, until, progress: Vec::new(), refunds: Refunds::default() };
     Ok(body.step(if is_paid { now } else { until }).with(owner).report(event))
 }
 
@@ -456,7 +461,7 @@ fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
     if !is_bare || !is_one {
         return Err(Rejection::InvalidCommand);
     }
-    Ok(Body { terms, course: None, until: now, progress: Vec::new(), refunds: Appended::default() }
+    Ok(Body { terms, course: None, until: now, progress: Vec::new(), refunds: Refunds::default() }
         .step(now))
 }
 
@@ -473,10 +478,10 @@ fn written_down(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
 }
 
 /// Its payer pays exactly what it is about, once. It is due now, so the ledger asks at once what to do.
-fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
+fn pay(order: &Order, payer: AccountId, amount: Amount, now: Time) -> Result<Step, Rejection> {
     let body = Body::of(order);
     if body.terms.kind == Kind::Clearing {
-        return suspense::collect(order, (payer, amount), now);
+        return suspense::collect(order, payer, amount, now);
     }
     let is_waiting = body.course.is_none() && now < body.until;
     let is_returned = body.terms.kind == Kind::Refund && OrderId::of_payee(payer).is_some();
@@ -486,9 +491,9 @@ fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result
     if !is_waiting || !is_payer || Ok(amount) != body.terms.whole() {
         return Err(Rejection::OrderNotPayable);
     }
-    let (cost, window_ms) =
-        ((body.terms.amount, body.terms.fee), body.terms.window_ms(Bank::Cards));
-    let (course, _paid) = Course::new(Funding::Wallet, cost, now, window_ms);
+    let window_ms = body.terms.window_ms(Bank::Cards);
+    let (course, _paid) =
+        Course::new(Funding::Wallet, body.terms.amount, body.terms.fee, now, window_ms);
     Ok(Body { course: Some(course), ..body }.step(now))
 }
 
@@ -500,18 +505,18 @@ fn resolve_not_paid(order: &Order, side: Bank, present: Present<'_>) -> Result<S
     {
         return Err(Rejection::BankMayStillPay { until: payment.cut_off() });
     }
-    hear(order, (side, Word::Declined), present)
+    hear(order, side, Word::Declined, present)
 }
 
 /// What a bank says twice, or when it is too late, changes nothing.
-fn hear(order: &Order, said: (Bank, Word), present: Present<'_>) -> Result<Step, Rejection> {
+fn hear(order: &Order, side: Bank, word: Word, present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     if order.ended_at.is_some() {
         return Ok(Step::unchanged(order));
     }
     let body = Body::of(order);
     let Some(before) = body.course else { return Err(Rejection::OrderNotFound) };
-    let (course, moved) = before.after(said, now, body.terms.window_ms(Bank::Cards));
+    let (course, moved) = before.after(side, word, now, body.terms.window_ms(Bank::Cards));
     let due = order.due.unwrap_or(now);
     let Some(moved) = moved else {
         let heard = Body { course: Some(course), ..body };
@@ -522,10 +527,10 @@ fn hear(order: &Order, said: (Bank, Word), present: Present<'_>) -> Result<Step,
     let is_stopped =
         course.paying().is_some() && present.freeze(body.terms.account, order.tenant).is_some();
     let moved = if is_stopped { Move::FromCard } else { moved };
-    move_money(Body { course: Some(course), ..body }, moved, (due, now))
+    move_money(Body { course: Some(course), ..body }, moved, due, now)
 }
 
-fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step, Rejection> {
+fn move_money(body: Body, moved: Move, due: Time, now: Time) -> Result<Step, Rejection> {
     if let Some(step) = credit::decided(&body, moved, now) {
         return Ok(step);
     }
@@ -579,15 +584,15 @@ pub(super) fn not_paid(body: Body, now: Time) -> Step {
 
 pub(super) fn tell_customer(body: &Body, has_moved: bool) -> Option<Effect> {
     let (customer, note) = body.terms.counted.clone()?;
-    Some(Effect::Tell(customer, encode(&Ended { note, has_moved })))
+    Some(Effect::Tell(customer, encode(&Ended { note, has_moved, is_kept: false })))
 }
 
 /// Tells the customer's record the final state, and whether a card's money has stayed in the account.
 fn tell_end(body: &Body) -> Option<Effect> {
     let ((customer, note), state) = (body.terms.counted.clone()?, body.course?.state());
     let is_kept = state == State::Refunded && body.terms.from.is_some();
-    let ended = Ended { note, has_moved: state == State::Done };
-    Some(Effect::Tell(customer, encode(&(ended, Appended(is_kept)))))
+    let ended = Ended { note, has_moved: state == State::Done, is_kept };
+    Some(Effect::Tell(customer, encode(&ended)))
 }
 
 /// A payment's payee has the money, or its payer has kept it. What follows is done at `due`.

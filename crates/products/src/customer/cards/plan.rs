@@ -82,13 +82,14 @@ impl Body {
     /// The repayment plans, at most one for each card.
     #[must_use]
     pub fn plans(&self) -> &[Plan] {
-        &self.card_state().plans
+        &self.card_state.plans
     }
 
     pub(super) fn set_plan(
         &mut self,
         new: &NewPlan,
-        (order, present): (&Order, Present<'_>),
+        order: &Order,
+        present: Present<'_>,
     ) -> Result<(), Rejection> {
         let NewPlan { card, from, currency, ref entries } = *new;
         let is_others = self.card(card).ok_or(Rejection::CardNotFound)?.is_others;
@@ -117,12 +118,12 @@ impl Body {
             amount,
             state: EntryState::Scheduled { next: at, tries: 0 },
         });
-        self.card_state_mut().plans.push(Plan { card, from, entries: entries.collect() });
+        self.card_state.plans.push(Plan { card, from, entries: entries.collect() });
         Ok(())
     }
 
     pub(in crate::customer) fn remove_plan(&mut self, card: CardId) {
-        self.card_state_mut().plans.retain(|plan| plan.card != card);
+        self.card_state.plans.retain(|plan| plan.card != card);
     }
 
     /// The next attempt of any plan.
@@ -133,14 +134,15 @@ impl Body {
     /// The step for the entry that is due, if one is.
     pub(in crate::customer) fn run_plan(
         &mut self,
-        (order, present): (&Order, Present<'_>),
+        order: &Order,
+        present: Present<'_>,
     ) -> Option<Step> {
         let (id, from) = self.due_entry(present.now)?;
         let EntryId { card, amount, .. } = id;
         let wanted = Wanted { kind: Kind::Repayment, card, from, amount, currency: order.currency };
         // A rejected attempt must not count against any limit.
         let mut after = self.clone();
-        let Ok(making) = money::moves(&mut after, wanted, Origin::planned(id), (order, present))
+        let Ok(making) = money::moves(&mut after, wanted, Origin::planned(id), order, present)
         else {
             let event = self.retry_plan(present.now);
             return Some(self.step().report(event));
@@ -191,7 +193,7 @@ impl Body {
     }
 
     fn entry_mut(&mut self, id: EntryId) -> Option<&mut PlanEntry> {
-        let plan = self.card_state_mut().plans.iter_mut().find(|plan| plan.card == id.card)?;
+        let plan = self.card_state.plans.iter_mut().find(|plan| plan.card == id.card)?;
         plan.entries.iter_mut().find(|entry| entry.at == id.at)
     }
 }
