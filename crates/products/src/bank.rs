@@ -1,8 +1,9 @@
-//! One payment at a bank: asked for under one name, however often, until the bank has said for certain what became of it.
+//! The state of one payment at a bank. It is requested under one id, and retried until the bank's
+//! answer is certain.
 //!
-//! A bank may answer late, twice, in another order, or not at all, and money moves there meanwhile. So silence is never a no. A
-//! payment stays *open* until the bank says that it was made or declined; or until it says that it knows of none, after the time up to
-//! which it might still make it, and its file of the next day does not list it either.
+//! A bank may answer late, twice, out of order or not at all, so a missing answer never counts as a
+//! decline. A payment stays *open* until the bank reports it as paid or declined. It also fails if
+//! the bank does not know it after the cut-off and the next day's file does not list it.
 
 use bincode::{Decode, Encode};
 use ledger::{Plant, Time};
@@ -13,46 +14,43 @@ const SECOND: u64 = 1_000;
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 
-/// How long after it was asked for a payment is inquired after, while it is open. After the last of these it is every hour.
+/// Delays from the request to each status inquiry. After the last one, inquiries are hourly.
 const INQUIRIES: [u64; 7] =
     [5 * SECOND, 15 * SECOND, 30 * SECOND, MINUTE, 3 * MINUTE, 10 * MINUTE, 30 * MINUTE];
 
-/// Days after which somebody has to ask the bank in person.
+/// Days after which an open payment needs a manual inquiry at the bank.
 const DAYS_TO_MANUAL: u32 = 3;
 
-/// What a bank says about a payment, by whatever way: its answer, a call back, an inquiry, or its file of the next day.
+/// A bank's report on a payment, from its response, a callback, an inquiry or the next day's file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Word {
-    /// It was made.
+    /// The payment was made.
     Paid,
-    /// It was not, and never will be.
+    /// The payment was declined for good.
     Declined,
-    /// It is being worked on; or nothing intelligible was heard.
+    /// The payment is in progress, or the bank gave no usable answer.
     Processing,
-    /// There is none of this name, yet.
+    /// The bank has no payment with this id yet.
     NotFound,
-    /// The file of the next day does not list it.
+    /// The next day's file does not list the payment.
     NotInFile,
 }
 
-/// Where a payment stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Fate {
-    /// It may have been made, or still be.
+    /// The outcome is not known yet.
     Open,
-    /// It was made.
     Paid,
-    /// It was not made.
     Failed,
-    /// It was made after all, although all had said that it was not.
+    /// The bank reported it as paid after it had been recorded as failed.
     PaidLate,
 }
 
-/// A payment that a bank was asked for.
+/// A payment that was requested from a bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BankPayment {
     asked_at: Time,
-    /// Until when the bank may still make it.
+    /// The bank may execute the payment until this time.
     cut_off: Time,
     inquiries: u32,
     is_unknown_there: bool,
@@ -61,7 +59,6 @@ pub struct BankPayment {
 }
 
 impl BankPayment {
-    /// Asked for now; until its cut-off the bank may still make it.
     #[must_use]
     pub const fn new(asked_at: Time, cut_off: Time) -> Self {
         Self {
@@ -74,7 +71,8 @@ impl BankPayment {
         }
     }
 
-    /// The payment after the bank has said something. What was settled stays so, but for one that was made after all.
+    /// Applies a report from the bank. A final result stays, except that a failed payment can
+    /// become [`Fate::PaidLate`].
     #[must_use]
     pub fn after(self, word: Word, now: Time) -> Self {
         let is_over = self.cut_off <= now;
@@ -95,31 +93,30 @@ impl BankPayment {
         Self { fate, ..heard }
     }
 
-    /// The payment after it was inquired after once more.
+    /// Counts one more status inquiry.
     #[must_use]
     pub const fn inquired(self) -> Self {
         Self { inquiries: self.inquiries.saturating_add(1), ..self }
     }
 
-    /// When it was asked for.
     #[must_use]
     pub const fn asked_at(&self) -> Time {
         self.asked_at
     }
 
-    /// Until when the bank may still make it: at this very millisecond it may not.
+    /// The time from which the bank may no longer execute the payment.
     #[must_use]
     pub const fn cut_off(&self) -> Time {
         self.cut_off
     }
 
-    /// How often it was inquired after.
+    /// The number of status inquiries so far.
     #[must_use]
     pub const fn inquiries(&self) -> u32 {
         self.inquiries
     }
 
-    /// When to inquire after it next; never, once it is settled.
+    /// The time of the next status inquiry. `None` once the result is final.
     #[must_use]
     pub fn next_inquiry(&self) -> Option<Time> {
         if self.fate != Fate::Open {
@@ -133,15 +130,14 @@ impl BankPayment {
         Some(self.asked_at.plus_ms(after))
     }
 
-    /// Since when somebody has to ask the bank in person, if it is open for so long: from the beginning of the third day after it was asked
-    /// for. That ends nothing: the bank is still inquired at, and heard.
+    /// The time since which an open payment has needed a manual inquiry: the start of the third day
+    /// after the request. Automatic inquiries continue, and their answers still apply.
     #[must_use]
     pub fn manual_since(&self, now: Time) -> Option<Time> {
         let since = BusinessDate::at(self.asked_at).plus_days(DAYS_TO_MANUAL).start();
         (self.fate == Fate::Open && since <= now).then_some(since)
     }
 
-    /// Where it stands.
     #[must_use]
     pub const fn fate(&self) -> Fate {
         self.fate
@@ -161,15 +157,15 @@ mod tests {
     }
 
     #[test]
-    fn silence_is_never_a_no() {
+    fn a_missing_answer_is_not_a_decline() {
         let early = [(Word::Processing, NOW), (Word::NotFound, NOW), (Word::NotInFile, CUT_OFF)];
-        assert_eq!(fate(&early), Fate::Open, "it might still be made when nobody knew of it");
+        assert_eq!(fate(&early), Fate::Open, "a not-found before the cut-off is not final");
         assert_eq!(fate(&[(Word::NotFound, CUT_OFF)]), Fate::Open);
         assert_eq!(fate(&[(Word::NotInFile, CUT_OFF), (Word::NotFound, CUT_OFF)]), Fate::Failed);
     }
 
     #[test]
-    fn what_is_settled_stays_so() {
+    fn a_final_result_is_kept() {
         let later = [Word::Declined, Word::Processing, Word::NotFound, Word::NotInFile, Word::Paid];
         for word in later {
             assert_eq!(fate(&[(Word::Paid, NOW), (word, CUT_OFF)]), Fate::Paid, "{word:?}");
@@ -180,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_inquired_after_ever_less_often() {
+    fn inquiries_back_off() {
         let asked = BankPayment::new(NOW, CUT_OFF);
         let inquiries = std::iter::successors(Some(asked), |payment| Some(payment.inquired()));
         let seconds = inquiries.map(|payment| (payment.next_inquiry().unwrap().0 - NOW.0) / SECOND);

@@ -84,7 +84,7 @@ impl EventRules for Business {
     }
 
     fn not_received(&self, order: OrderId, Payout { receiver, amount }: Payout) -> Option<Report> {
-        // It is offered again each day, and he hears of it once.
+        // Unclaimed funds are retried daily, and the receiver is notified only the first time.
         let is_again = order.kind() == Some(AccountKind::Unclaimed);
         if is_again { None } else { EventKind::UnclaimedKept { amount }.to(receiver) }
     }
@@ -108,7 +108,7 @@ impl EventRules for Business {
         EventKind::Posted { transfer, kind, is_credit, counter, amount, balance }.encode()
     }
 
-    // Only what was paid keeps anybody, so how the unpaid end does not matter.
+    // Only a paid order keeps its payer's account open, so events of unpaid orders are left out.
     fn is_last(&self, what: &[u8]) -> bool {
         matches!(
             EventKind::read(what),

@@ -1,8 +1,8 @@
-//! Business dates and months, from log time.
+//! Business dates and months, derived from log time.
 //!
-//! The business day is that of UTC+8, where it has been all year round since 1992: a date is a function of log time and of
-//! nothing else. What falls on a day of the month that a month does not have falls on its last day, and is back on its own day
-//! in the next: dates are always computed from the day that was agreed.
+//! The business day is the calendar day in UTC+8, which China has used all year since 1992, so a
+//! date depends only on log time. A day of the month that a short month lacks falls on that month's
+//! last day. Dates are always computed from the agreed day, so the next month returns to it.
 
 use std::fmt;
 use std::str::FromStr;
@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize, Serializer};
 const OFFSET_MS: u64 = 8 * 60 * 60 * 1_000;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const FIRST: Date = date(1970, 1, 1);
-/// The last day of the year 9999: log time may be anything, a date may not.
+/// 9999-12-31. Log time is unbounded, but dates are clamped to this day.
 const DAY_MAX: u32 = 2_932_896;
 
 /// A business date, as days since 1970-01-01; in tables it is written `2026-12-31`.
@@ -35,7 +35,7 @@ impl BusinessDate {
         Self(u32::try_from(days).unwrap_or(DAY_MAX).min(DAY_MAX))
     }
 
-    /// The date so many days later; the last one there is when that is beyond it.
+    /// Adds days, saturating at the end of the calendar.
     #[must_use]
     pub fn plus_days(self, days: u32) -> Self {
         Self(self.0.saturating_add(days).min(DAY_MAX))
@@ -58,31 +58,29 @@ impl BusinessDate {
         self.0
     }
 
-    /// How many days it is after another; 0 when it is not.
+    /// The days since `earlier`, or 0 if that date is later.
     #[must_use]
     pub const fn days_since(self, earlier: Self) -> u32 {
         self.0.saturating_sub(earlier.0)
     }
 
-    /// The log time at which it begins.
+    /// The log time at which the day starts.
     #[must_use]
     pub fn start(self) -> Time {
         Time(u64::from(self.0).saturating_mul(DAY_MS).saturating_sub(OFFSET_MS))
     }
 
-    /// Its month.
     #[must_use]
     pub fn month(self) -> Month {
         Month(self.civil().first_of_month())
     }
 
-    /// Its day of the month, from 1.
+    /// The day of the month, from 1.
     #[must_use]
     pub fn day_of_month(self) -> u8 {
         self.civil().day().unsigned_abs()
     }
 
-    /// Its year.
     #[must_use]
     pub fn year(self) -> i16 {
         self.civil().year()
@@ -91,7 +89,7 @@ impl BusinessDate {
     pub(crate) fn civil(self) -> Date {
         // A decoded date can be any number.
         let days = Span::new().days(i64::from(self.0.min(DAY_MAX)));
-        FIRST.checked_add(days).expect("a business date is one of the calendar's")
+        FIRST.checked_add(days).expect("a business date is within the calendar")
     }
 
     fn of(civil: Date) -> Self {
@@ -116,7 +114,7 @@ impl Serialize for BusinessDate {
 impl FromStr for BusinessDate {
     type Err = NoDate;
 
-    /// Reads `2026-12-31`.
+    /// Parses `2026-12-31`.
     fn from_str(text: &str) -> Result<Self, NoDate> {
         let civil = text.parse::<Date>().ok().filter(|civil| *civil >= FIRST);
         civil.map(Self::of).ok_or(NoDate)
@@ -131,7 +129,7 @@ impl TryFrom<String> for BusinessDate {
     }
 }
 
-/// A text that is no business date.
+/// The error for text that is not a valid business date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoDate;
 
@@ -149,15 +147,14 @@ impl fmt::Debug for BusinessDate {
     }
 }
 
-/// A month of business dates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Month(Date);
 
 impl Month {
-    /// The date of a nominal day of the month: the last one, where the month is shorter.
+    /// The date of a nominal day in this month, or its last day if the month is shorter.
     ///
     /// # Panics
-    /// When the day is not between 1 and 31.
+    /// If the day is not between 1 and 31.
     #[must_use]
     pub fn day(self, nominal: u8) -> BusinessDate {
         assert!((1..=31).contains(&nominal), "no month has a day {nominal}");
@@ -166,7 +163,7 @@ impl Month {
         BusinessDate::of(self.0.with().day(day).build().expect("the month has this day"))
     }
 
-    /// The month after it; the last one there is has none but itself.
+    /// The next month, saturating at the end of the calendar.
     #[must_use]
     pub fn next(self) -> Self {
         self.0.checked_add(1.month()).map_or(self, Self)
@@ -177,7 +174,7 @@ impl Month {
 mod tests {
     use super::*;
 
-    /// The dates of a nominal day in so many months, from January on.
+    /// The dates of a nominal day in `months` consecutive months, starting in January.
     fn dates(year: i16, nominal: u8, months: usize) -> Vec<String> {
         let first = Month(date(year, 1, 1));
         let months = std::iter::successors(Some(first), |month| Some(month.next())).take(months);

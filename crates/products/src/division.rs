@@ -1,13 +1,14 @@
-//! Equal division: what cannot be divided stands in the last part.
+//! Division into equal parts, with the remainder in the last part.
 
-/// One of `count` parts of a total, by its number from 0. All are equal but the last, which has the rest too.
+/// Part `number` (from 0) of a total divided into `count` parts. The last part also gets the
+/// remainder.
 ///
 /// # Panics
-/// When there is no such part.
+/// If `number` is not below `count`.
 #[must_use]
 pub fn part(total: u64, count: u64, number: u64) -> u64 {
     assert!(number < count, "part {number} of {count}");
-    let equal = total.checked_div(count).expect("there is a part");
+    let equal = total.checked_div(count).expect("count is not zero");
     if number.saturating_add(1) < count {
         return equal;
     }
@@ -19,7 +20,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rest_stands_in_the_last_part() {
+    fn the_last_part_gets_the_remainder() {
         let parts = |total, count| (0..count).map(|n| part(total, count, n)).collect::<Vec<_>>();
         assert_eq!(parts(1_000, 3), [333, 333, 334]);
         assert_eq!(parts(100_000, 3), [33_333, 33_333, 33_334]);

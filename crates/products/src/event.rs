@@ -1,5 +1,8 @@
-//! What accounts hear: each change of a charge its merchant, and of a repayment its payer; what his cards owe; what has come of an envelope
-//! its sender, and of an offer both sides; what has changed about a customer, his account or its holds; and each of its postings.
+//! The events that accounts receive.
+//!
+//! A merchant gets each change of a charge, a payer each change of a repayment, a sender those of
+//! an envelope, and both sides those of an offer. An account also gets its card bills, its
+//! postings, and changes to its customer record, its status and its holds.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -19,238 +22,189 @@ use crate::service::ServiceEvent;
 use crate::service_order::ServiceOrderEvent;
 use crate::versioned::Versioned;
 
-/// The kind of an event of an order, with its data. Encoded: variants are only ever added at the end.
+/// The kind of an event, with its data. It is encoded, so variants are only ever added at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum EventKind {
-    /// Somebody has paid a charge.
+    /// A charge was paid.
     ChargePaid {
-        /// Who.
         payer: AccountId,
-        /// How much.
         amount: Amount,
     },
-    /// Nobody has paid a charge, and nobody can any more.
+    /// A charge was closed or expired without payment.
     ChargeClosed,
-    /// A part of a charge went back to whoever paid.
+    /// All or part of a charge was refunded to its payer.
     ChargeRefunded {
-        /// Which part.
         amount: Amount,
-        /// What has gone back altogether, in minor units.
+        /// The total refunded so far, in minor units.
         refunded: u64,
     },
-    /// Parts of a charge went to others.
+    /// Parts of a charge were paid to partners.
     ChargeShared {
-        /// What has gone to others altogether, in minor units.
+        /// The total shared so far, in minor units.
         shared: u64,
     },
-    /// The merchant has his money.
+    /// A charge was settled to its merchant.
     ChargeSettled {
-        /// How much, in minor units.
+        /// The amount paid to the merchant, in minor units.
         net: u64,
-        /// What the service has kept, in minor units.
+        /// The operator's fee, in minor units.
         fee: u64,
     },
-    /// A repayment, a withdrawal or a top-up has gone on.
+    /// A repayment, withdrawal or top-up changed its state.
     Repayment {
-        /// What it is.
         kind: Kind,
-        /// Where it is now.
         state: State,
-        /// How much it is about.
         amount: Amount,
     },
-    /// A card's bank wants to be repaid.
+    /// A card's bill is coming due.
     CardOwes {
-        /// The card.
         card: CardId,
-        /// All that it asks for, in minor units.
+        /// The full amount due, in minor units.
         full: u64,
-        /// The least, in minor units.
+        /// The minimum payment, in minor units.
         minimum: u64,
-        /// Until when.
         due: BusinessDate,
     },
-    /// A card was to be repaid by itself in this month, and was not.
+    /// A card's autopay failed for this month.
     AutopayMissed {
-        /// The card.
         card: CardId,
     },
-    /// Every share of an envelope was opened.
+    /// Every share of an envelope was claimed.
     EnvelopeEmptied {
-        /// What was in it.
         total: Amount,
     },
-    /// An envelope's time is over, and what nobody has opened went back.
+    /// An envelope expired, and the unclaimed rest was refunded.
     EnvelopeExpired {
-        /// How much that was.
         rest: Amount,
     },
-    /// Somebody has paid an offer: it waits for its receiver's word.
+    /// An offer was paid, and waits for its receiver to accept it.
     OfferPaid {
-        /// Who.
         payer: AccountId,
-        /// How much.
         amount: Amount,
     },
-    /// Its receiver has taken an offer.
+    /// The receiver accepted an offer.
     OfferAccepted {
-        /// How much it was.
         amount: Amount,
     },
-    /// An offer was returned, and its sender has his money back.
+    /// An offer was returned to its sender.
     OfferReturned {
-        /// How much it was.
         amount: Amount,
     },
-    /// Nobody has said a word to an offer, and its sender has his money back.
+    /// An offer expired unanswered, and was refunded to its sender.
     OfferExpired {
-        /// How much it was.
         amount: Amount,
     },
-    /// Somebody has given back a share of a charge, or a part of it.
+    /// A partner returned all or part of a share of a charge.
     ShareReturned {
-        /// Who.
         partner: AccountId,
-        /// How much.
         amount: Amount,
-        /// What others still have, in minor units.
+        /// The total that partners still hold, in minor units.
         shared: u64,
     },
-    /// The risk engine has let a payment pass.
+    /// The risk engine allowed a payment.
     RiskAllowed {
-        /// Which.
         about: Judged,
-        /// Whether it said nothing in time, and the configured default counted.
+        /// Whether the engine timed out, so that the configured default applied.
         is_default: bool,
     },
-    /// An envelope was paid, and can be opened.
+    /// An envelope was paid, and can be claimed.
     EnvelopePaid {
-        /// What is in it.
         total: Amount,
     },
-    /// Whoever opened an envelope has his share.
+    /// A receiver was credited with a share of an envelope.
     EnvelopeOpened {
-        /// How much it is.
         share: Amount,
     },
-    /// A card was bound.
     CardBound {
-        /// The card.
         card: CardId,
     },
     /// A card's label, autopay or reminder was set.
     CardChanged {
-        /// The card.
         card: CardId,
     },
-    /// A card was forgotten.
     CardUnbound {
-        /// The card.
         card: CardId,
     },
     /// A customer's level, limit or identity was set.
     CustomerChanged,
     /// A payment password was set or removed.
     PasswordChanged,
-    /// A payment password was wrong too often.
+    /// A payment password was locked after too many wrong attempts.
     PasswordLocked,
-    /// An account was frozen.
     AccountFrozen {
-        /// On whose word.
         authority: Authority,
     },
-    /// A freeze was lifted.
     AccountUnfrozen {
-        /// On whose word.
         authority: Authority,
     },
-    /// An account was closed.
     AccountClosed,
     /// An envelope was not paid in time.
     EnvelopeClosed {
-        /// How much.
         amount: Amount,
     },
     /// An offer was not paid in time.
     OfferClosed {
-        /// How much.
         amount: Amount,
     },
-    /// An account could not take what an order paid it: that waits as unclaimed money.
+    /// An account could not be credited by an order, so the money is kept as unclaimed funds.
     UnclaimedKept {
-        /// How much.
         amount: Amount,
     },
     /// An account was paid unclaimed money.
     UnclaimedPaid {
-        /// How much.
         amount: Amount,
     },
     /// A bank's payment in suspense was released to an account.
     SuspenseReleased {
-        /// How much.
         amount: Amount,
     },
     /// A bank's payment in suspense was collected from an account.
     SuspenseCollected {
-        /// How much.
         amount: Amount,
     },
-    /// The risk engine lets a payment wait.
+    /// The risk engine deferred a payment.
     RiskDeferred {
-        /// Which.
         about: Judged,
-        /// For what.
         deferral: Deferral,
-        /// How much it is, where the request says so.
+        /// The payment's amount, if the request states one.
         amount: Option<Amount>,
     },
     /// An account was opened without a balance. One with a balance begins with its posting.
     AccountOpened,
-    /// Something has happened to a hold on an account.
+    /// A hold on an account changed.
     Hold {
-        /// Which.
         hold: HoldId,
-        /// What.
         change: HoldChange,
-        /// To how much of it.
         amount: Amount,
     },
     /// A line of an account's statement.
     Posted {
         /// The transfer that wrote it.
         transfer: TransferId,
-        /// Why.
         kind: JournalKind,
-        /// Whether it is a credit.
         is_credit: bool,
         /// The account on the other side.
         counter: AccountId,
-        /// How much, in minor units.
+        /// The amount, in minor units.
         amount: u64,
         /// The balance after it, in minor units.
         balance: i128,
     },
-    /// A charge was made, and waits to be paid.
+    /// A charge was created, and awaits payment.
     ChargeCreated {
-        /// How much it asks for.
         amount: Amount,
     },
-    /// An envelope was made, and waits to be paid.
+    /// An envelope was created, and awaits payment.
     EnvelopeCreated {
-        /// What is to be in it.
         total: Amount,
     },
-    /// An offer was made, and waits to be paid.
+    /// An offer was created, and awaits payment.
     OfferCreated {
-        /// How much it offers.
         amount: Amount,
     },
-    /// A repayment was made, and waits to be paid. One that is paid as it is made begins with that.
+    /// A repayment was created, and awaits payment. One that is paid on creation skips this event.
     RepaymentCreated {
-        /// What it is.
         kind: Kind,
-        /// How much it is about.
         amount: Amount,
     },
     /// A wallet's protection or one of its authorizations changed.
@@ -262,29 +216,25 @@ pub enum EventKind {
     },
     /// An entry of a card's repayment plan was missed or declined.
     PlanMissed {
-        /// The card.
         card: CardId,
         /// When the entry was due.
         at: ledger::Time,
-        /// Its amount.
         amount: Amount,
     },
     /// A copy of [`Self::CardOwes`], for an account with which the reminder is shared.
     SharedCardOwes {
         /// The account to which the card is bound.
         owner: AccountId,
-        /// The card.
         card: CardId,
         /// The full amount due, in minor units.
         full: u64,
         /// The minimum payment, in minor units.
         minimum: u64,
-        /// The due date.
         due: BusinessDate,
     },
     /// A merchant's service changed, or its monitor flagged an order.
     Service(ServiceEvent),
-    /// The closing of a wallet has moved on.
+    /// A wallet's closure changed.
     Closure(crate::closure::ClosureEvent),
     /// A service order or an authorization of a service changed.
     ServiceOrder(ServiceOrderEvent),
@@ -299,44 +249,40 @@ pub enum EventKind {
     },
     /// A transaction was held, or a held one has ended.
     Transaction {
-        /// Which.
         id: TransferId,
-        /// Its new state.
         state: ledger::TransactionState,
     },
     /// An offer still waits for its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     OfferWaiting {
-        /// How much it offers.
         amount: Amount,
     },
 }
 
 impl EventKind {
-    /// As an event carries it.
     pub(crate) fn encode(self) -> Vec<u8> {
         let mut what = Vec::with_capacity(32);
         codec::put_hot(&self, &mut what);
         what
     }
 
-    /// Reported to an account.
+    /// Addresses the event to an account.
     pub(crate) fn to(self, account: AccountId) -> Option<Report> {
         Some(Report { to: account, copy_to: None, what: self.encode() })
     }
 
-    /// Reported to an account, and to another one.
+    /// Addresses the event to an account, with a copy to another.
     pub(crate) fn to_both(self, account: AccountId, other: AccountId) -> Option<Report> {
         self.to(account).map(|report| Report { copy_to: Some(other), ..report })
     }
 
-    /// Reads what a report says; `None` when a newer release has written it.
+    /// Decodes a report. `None` if a newer release wrote it.
     #[must_use]
     pub fn read(what: &[u8]) -> Option<Self> {
         Self::read_whole(what).map(|(event_kind, ..)| event_kind)
     }
 
-    /// The same with a charge's order number, which may be empty, and its details.
+    /// Also decodes a charge's order number, which may be empty, and its details.
     #[must_use]
     pub fn read_whole(what: &[u8]) -> Option<(Self, String, Versioned<EventDetails>)> {
         let (event_kind, Appended((number, details))) = codec::get_hot(what).ok()?;

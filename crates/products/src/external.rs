@@ -1,8 +1,8 @@
-//! What a call outside the cluster brings back for an order: a bank's answer, or the result of a webhook delivery.
+//! The result of a call outside the cluster: a bank's answer, or the result of a webhook delivery.
 
 use ledger::Key;
 
-/// The result of an external call, as an action to apply to the order that asked for it.
+/// The result of an external call, as an action to apply to the order that requested it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExternalResult {
     /// The action, in its product's encoding.

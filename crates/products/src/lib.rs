@@ -1,10 +1,12 @@
-//! What the business does with money: rules, and the values that they are about. No IO, no clock, no randomness (A1).
+//! The rules of the wallet products, and the values that they work on. No IO, no clock and no
+//! randomness (A1).
 //!
-//! A product's value says first what would happen, and changes only when nothing can fail any more: as in the ledger,
-//! a "no" changes nothing. Time comes from outside, in log time; chance comes from a secret that came with a command.
+//! A product first computes what would happen, and changes its state only when nothing can fail any
+//! more. As in the ledger, a rejection changes nothing. Time is the log time that the caller passes
+//! in. Random values are derived from a seed that came with a command.
 //!
-//! Amounts are whole minor units and rates whole parts per million, so that every replica rounds alike. Decimals are
-//! read at the edge and must be exact there.
+//! Amounts are whole minor units and rates are whole parts per million, so that every replica
+//! rounds alike. Decimals are parsed at the API boundary, and must convert exactly.
 
 #![warn(
     clippy::wildcard_enum_match_arm,

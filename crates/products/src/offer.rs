@@ -1,13 +1,15 @@
-//! Transfers that their receiver confirms 待确认收款, as orders of the ledger's.
+//! Offers 待确认收款: transfers that the receiver must accept, as orders of the ledger.
 //!
-//! The sender pays at once. The receiver takes the money or returns it; after a day without a word it goes back by itself.
+//! The sender pays at once. The receiver accepts or returns the money. After a day without an
+//! answer it is refunded automatically.
 //!
 //! ```text
-//! made ──paid──▶ open ──accepted──▶ over, the receiver has it
-//!   └─15 min─▶ over └─returned, or 24 h─▶ over, the sender has it back
+//! created ──paid──▶ open ──accepted──▶ ended, paid to the receiver
+//!    │               └─returned, or 24 h─▶ ended, refunded to the sender
+//!    └─15 min─▶ ended
 //! ```
 //!
-//! Its receiver hears when it was paid, and both hear how it ended.
+//! The receiver gets an event when the offer is paid, and both sides get one when it ends.
 
 #[cfg(next_level)]
 mod reminder;
@@ -27,58 +29,52 @@ pub const PAY_MS: u64 = 15 * 60 * 1_000;
 /// How long its receiver may accept it: 24 hours in log time.
 pub const OPEN_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// What an offer is made with.
+/// The terms that create an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// Who pays.
     pub sender: AccountId,
-    /// Who may accept it.
+    /// The only account that may accept it.
     pub receiver: AccountId,
-    /// How much it is.
     pub amount: Amount,
 }
 
-/// What is asked of an offer.
+/// An action on an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// Its receiver takes it.
+    /// The receiver accepts the money.
     Accept {
-        /// Who says so.
+        /// Must match the offer's receiver.
         receiver: AccountId,
     },
-    /// It goes back to its sender.
+    /// Returns the money to the sender.
     Return,
     /// Reminds its receiver. Test build only; keep it last.
     #[cfg(next_level)]
     Remind,
 }
 
-/// Where an offer is in its life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum State {
-    /// Made, and not paid yet.
+    /// Created, and not paid yet.
     Unpaid,
-    /// Paid: its receiver may accept it.
+    /// Paid, and waiting for the receiver.
     Open,
-    /// Its receiver has it.
+    /// Paid out to the receiver.
     Accepted,
-    /// Its sender has it back, or never paid it.
+    /// Refunded to the sender, or never paid.
     Returned,
 }
 
-/// What the ledger keeps of an offer.
+/// The stored state of an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// What it was made with.
     pub terms: Terms,
-    /// Where it is.
     pub state: State,
-    /// When it is over by itself, in log time: at this very millisecond it is.
+    /// The first millisecond of log time at which the offer is expired.
     pub expires_at: Time,
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -86,7 +82,6 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -94,13 +89,13 @@ impl Action {
 }
 
 impl Body {
-    /// Reads the offer in an order.
+    /// Decodes the offer in an order.
     ///
     /// # Panics
-    /// When the order is no offer.
+    /// If the order is not an offer.
     #[must_use]
     pub fn of(order: &Order) -> Self {
-        codec::get_hot(&order.body).expect("an offer's body was written here")
+        codec::get_hot(&order.body).expect("a stored offer body decodes")
     }
 
     fn step(&self) -> Step {
@@ -114,7 +109,7 @@ fn encode(content: &impl Encode) -> Vec<u8> {
     bytes
 }
 
-/// Who is to be paid at once.
+/// The account that an action pays within its own step.
 fn receiver(action: &[u8]) -> Option<AccountId> {
     match codec::get_hot(action).ok()? {
         Action::Accept { receiver } => Some(receiver),
@@ -184,7 +179,7 @@ impl Product for Offers {
 
 fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejection> {
     let terms = codec::get_hot::<Terms>(terms).map_err(|_| Rejection::InvalidCommand)?;
-    // Such an id names no account, wherever it says it is.
+    // Reserved ids and order ids are not accounts on any shard.
     if AccountKind::reserves(terms.receiver) || OrderId::of_payee(terms.receiver).is_some() {
         return Err(Rejection::AccountNotFound);
     }
@@ -197,7 +192,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     Ok(body.step().report(event))
 }
 
-/// Its sender pays exactly what it offers, once.
+/// Accepts the sender's one payment of the exact amount.
 fn pay(body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
     let Terms { sender, receiver, amount: offered } = body.terms;
     let is_waiting = body.state == State::Unpaid && now < body.expires_at;
@@ -208,7 +203,7 @@ fn pay(body: Body, (payer, amount): (AccountId, Amount), now: Time) -> Result<St
     Ok(step.report(EventKind::OfferPaid { payer, amount }.to(receiver)))
 }
 
-/// Whoever asks for what has been done already hears yes, and nothing more happens.
+/// Repeating an action that has already taken effect succeeds, and changes nothing.
 fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
     let body = Body::of(order);
     let Terms { sender, receiver, amount } = body.terms;
@@ -235,14 +230,14 @@ fn ask(order: &Order, action: Action, now: Time) -> Result<Step, Rejection> {
             let accepted = EventKind::OfferAccepted { amount }.to_both(receiver, sender);
             Ok(body.step().post(payout).report(accepted).end())
         }
-        // It is due now, so the ledger asks at once what to do with the money.
+        // The offer becomes due at once, and its timer refunds the money.
         (State::Open, Action::Return) => {
             Ok(Body { state: State::Returned, expires_at: now, ..body }.step())
         }
     }
 }
 
-/// What nobody has accepted goes back.
+/// Ends an offer that was not accepted, and refunds any balance.
 fn end(body: Body, balance: u64) -> Step {
     let Terms { sender, receiver, amount } = body.terms;
     let rest = Amount::from_minor(balance).ok();
@@ -250,7 +245,7 @@ fn end(body: Body, balance: u64) -> Step {
     let event = match body.state {
         State::Open => EventKind::OfferExpired { amount }.to_both(receiver, sender),
         State::Returned => EventKind::OfferReturned { amount }.to_both(receiver, sender),
-        // Its receiver has not heard of it.
+        // The receiver was never notified of an unpaid offer.
         State::Unpaid => EventKind::OfferClosed { amount }.to(sender),
         State::Accepted => None,
     };

@@ -1,8 +1,9 @@
-//! What follows a person over all wallets and products: arrears and sanctions.
+//! Arrears and sanctions, which follow a person across all wallets and products.
 //!
-//! Wallets with one owner share a shard, so a decision can read the records of them all. Most records
-//! are dormant, and waking them for each purchase would be slow. Instead, a record that stands against
-//! its person stays awake, in its wallet's [group](ledger::Links::group), until it no longer does:
+//! Wallets with one owner share a shard, so a decision can read the records of them all. Most
+//! records are dormant, and waking them for each purchase would be slow. Instead, a record that
+//! counts against its person stays awake, in its wallet's [group](ledger::Links::group), until it
+//! no longer does:
 //!
 //! | Record | Stays awake while |
 //! | --- | --- |
@@ -52,7 +53,7 @@ pub(crate) fn is_same(
     wallet.slot() == other.slot() && wallets_of_owner(tenant, wallet, present).contains(&other)
 }
 
-/// What stands against a person.
+/// The records that count against a person.
 #[derive(Debug, Default)]
 pub(crate) struct Standing {
     /// The credit lines in arrears.
@@ -64,7 +65,8 @@ pub(crate) struct Standing {
 }
 
 impl Standing {
-    /// As an order of the wallet sees it. That order judges its own state, so it is left out.
+    /// The standing as seen by one of the wallet's orders. That order checks its own state, so it
+    /// is left out.
     pub(crate) fn of(asker: &Order, wallet: AccountId, present: Present<'_>) -> Self {
         let mut standing = Self::default();
         for record in all_records(asker.tenant, wallet, present).filter(|it| it.id != asker.id) {

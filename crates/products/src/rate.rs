@@ -1,7 +1,8 @@
 //! Rates and one-off fees, in whole parts per million.
 //!
-//! People write rates as decimals, `0.1 %` or `0.0005`. A rate that is not a whole number of parts per million is
-//! refused where it is read, and from there on everything is integers: replicas must not differ by a rounding.
+//! Users write rates as decimals, such as `0.1 %` or `0.0005`. A rate that is not a whole number of
+//! parts per million is refused when it is parsed. All later arithmetic uses integers, so that
+//! replicas cannot round differently.
 
 use bincode::Encode;
 use bincode::de::Decoder;
@@ -12,49 +13,47 @@ use rust_decimal::prelude::ToPrimitive;
 /// Parts in one whole.
 pub const PPM: u64 = 1_000_000;
 
-/// Why a decimal is no rate.
+/// The error for a decimal that is not a valid rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a rate lies between 0 and 1 and has at most six decimals")]
 pub struct RateError;
 
-/// A part of an amount, 0 to 1,000,000 parts per million.
+/// A fraction from 0 to 1, in parts per million.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode)]
 pub struct Rate(u32);
 
 impl Rate {
-    /// Nothing of it.
     pub const ZERO: Self = Self(0);
     /// 0.1 %.
     pub const THOUSANDTH: Self = Self(1_000);
 
-    /// Reads a rate that a person wrote as a part of one: `0.001` is 0.1 %.
+    /// Converts a decimal fraction: `0.001` is 0.1 %.
     ///
     /// # Errors
-    /// [`RateError`] when it is not exact in parts per million, or not between 0 and 1.
+    /// [`RateError`] if it is not exact in parts per million, or not between 0 and 1.
     pub fn from_decimal(written: Decimal) -> Result<Self, RateError> {
         let parts = written.checked_mul(Decimal::from(PPM)).filter(Decimal::is_integer);
         parts.and_then(|parts| parts.to_u32()).and_then(Self::from_ppm).ok_or(RateError)
     }
 
-    /// Takes whole parts per million; `None` beyond one whole.
+    /// `None` above 1,000,000.
     #[must_use]
     pub const fn from_ppm(parts: u32) -> Option<Self> {
         if parts as u64 <= PPM { Some(Self(parts)) } else { None }
     }
 
-    /// The parts per million.
     #[must_use]
     pub const fn ppm(self) -> u32 {
         self.0
     }
 
-    /// This part of an amount in minor units, to the nearest one, halves up.
+    /// Applies the rate to an amount in minor units, rounding half up.
     #[must_use]
     pub fn of(self, minor: u64) -> u64 {
         half_up(minor, self.0.into(), PPM)
     }
 
-    /// This part of an amount in minor units, never more than it.
+    /// Applies the rate to an amount in minor units, rounding down.
     #[must_use]
     pub fn floor_of(self, minor: u64) -> u64 {
         let parts = u128::from(minor).saturating_mul(self.0.into()).div_euclid(PPM.into());
@@ -70,34 +69,33 @@ impl<C> bincode::Decode<C> for Rate {
 
 bincode::impl_borrow_decode!(Rate);
 
-/// What a service costs once: a part of what it is asked for, and never less than a minimum.
+/// A one-off fee: a rate with a minimum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Fee {
-    /// The part.
     pub rate: Rate,
-    /// The least, in minor units, where anything is charged at all.
+    /// The minimum, in minor units. It applies only if a fee is charged at all.
     pub min: u64,
 }
 
 impl Fee {
-    /// The fee on an amount, both in minor units. Nothing costs nothing, and neither does a service without a rate.
+    /// The fee on an amount, both in minor units. It is zero if the amount or the rate is zero.
     #[must_use]
     pub fn on(self, minor: u64) -> u64 {
         if minor == 0 || self.rate == Rate::ZERO { 0 } else { self.rate.of(minor).max(self.min) }
     }
 }
 
-/// `minor × part / whole` to the nearest minor unit, halves up; `part` is at most `whole`.
+/// `minor × part / whole`, rounded half up.
 ///
 /// # Panics
-/// When the whole is nothing, or the part above it.
+/// If `whole` is zero or less than `part`.
 pub(crate) fn half_up(minor: u64, part: u64, whole: u64) -> u64 {
-    assert!(part <= whole && whole > 0, "{part} of {whole} is no part");
-    // Below 2^130 only if all three were at their greatest; an amount is below 2^50.
+    assert!(part <= whole && whole > 0, "{part}/{whole} is not a fraction from 0 to 1");
+    // An amount is below 2^50, so this product fits in 128 bits.
     let twice = u128::from(minor).saturating_mul(part.into()).saturating_mul(2);
     let whole = u128::from(whole);
     let rounded = twice.saturating_add(whole).checked_div(whole.saturating_mul(2));
-    u64::try_from(rounded.expect("the whole is something")).expect("a part is not above the whole")
+    u64::try_from(rounded.expect("the divisor is not zero")).expect("a part is not above the whole")
 }
 
 #[cfg(test)]
@@ -110,7 +108,7 @@ mod tests {
         assert_eq!(read("0.001"), Ok(1_000));
         assert_eq!(read("0.0005"), Ok(500));
         assert_eq!(read("1.000"), Ok(1_000_000));
-        // 14.6 % a year is 0.04 % a day, and 14.5 % a year is no whole number of parts.
+        // 14.6 % a year is exactly 0.04 % a day. 14.5 % a year is not a whole number of ppm a day.
         let a_day = |a_year: &str| a_year.parse::<Decimal>().unwrap() / Decimal::from(365);
         assert_eq!(Rate::from_decimal(a_day("0.146")).map(Rate::ppm), Ok(400));
         assert_eq!(Rate::from_decimal(a_day("0.145")), Err(RateError));

@@ -1,4 +1,5 @@
-//! Why a product says no: deterministic, like the ledger's rejections.
+//! The reasons why a product refuses a request. They are deterministic, like the ledger's
+//! rejections.
 
 use ledger::{Limit, Rejection};
 
@@ -18,47 +19,43 @@ impl From<Refused> for Rejection {
     }
 }
 
-/// A product's rule forbids it. Nothing has changed.
+/// A request that a product's rule forbids. Nothing has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    /// Ask for less, or wait for the next day, month or year.
+    /// The amount exceeds what is left of a limit.
     #[error("over the limit: {left} left, {requested} requested")]
     LimitExceeded {
-        /// Which limit.
         limit: Limit,
-        /// What it still allows, in minor units.
+        /// What the limit still allows, in minor units.
         left: u64,
-        /// What was asked for, in minor units.
         requested: u64,
     },
-    /// Refund what is left of the payment at the most.
+    /// The refund exceeds what is left of the payment.
     #[error("{left} left to refund, {requested} requested")]
     RefundExceeded {
         /// What may still be refunded, in minor units.
         left: u64,
-        /// What was asked for, in minor units.
         requested: u64,
     },
-    /// Refund in fewer parts.
-    #[error("a payment is refunded in {max} parts at the most", max = crate::merchant::REFUNDS_MAX)]
+    /// The payment has the maximum number of refunds.
+    #[error("a payment can have at most {max} refunds", max = crate::merchant::REFUNDS_MAX)]
     TooManyRefunds,
-    /// Pay the customer back in another way.
-    #[error("a payment is refunded within {days} days", days = crate::merchant::REFUND_DAYS)]
+    /// The refund period has ended.
+    #[error("a payment can be refunded for {days} days", days = crate::merchant::REFUND_DAYS)]
     RefundTooLate,
-    /// Share less: a part of the payment stays with whom it was paid to.
+    /// The shares exceed the cap, or what is left of the payment.
     #[error("{left} left to share, {requested} requested")]
     ShareCapExceeded {
         /// What may still be shared, in minor units.
         left: u64,
-        /// What was asked for, in minor units.
         requested: u64,
     },
-    /// Share in fewer steps, or among fewer receivers.
-    #[error("a payment is shared in {steps} steps of {receivers} receivers at the most, and with {partners} altogether",
+    /// There are too many sharing requests, receivers or partners.
+    #[error("a payment can be shared at most {steps} times, with {receivers} receivers each and {partners} in total",
         steps = crate::merchant::SHARINGS_MAX, receivers = crate::merchant::RECEIVERS_MAX,
         partners = crate::merchant::PARTNERS_MAX)]
     TooManyShares,
-    /// The rest of the payment was released to whom it was paid to.
-    #[error("the payment is shared out")]
+    /// The payment was already settled to its merchant.
+    #[error("the payment is already settled")]
     SharingFinished,
 }

@@ -1,4 +1,5 @@
-//! The verdict that let a payment pass, or lets it wait, is an event of its payer's, about the order that it makes or pays.
+//! The events of the risk engine's verdicts. The payer gets one for each payment that is allowed or
+//! deferred.
 
 use std::collections::BTreeSet;
 
@@ -12,22 +13,20 @@ use crate::customer::{self, Action, CardAction, CardId, NewPlan, Payment};
 use crate::event::EventKind;
 use crate::{merchant, service_order};
 
-/// What a verdict is about. Encoded: it only grows at the end (A10).
+/// The subject of a verdict. It is encoded, so variants are only added at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Judged {
-    /// The order that was made, paid or shared.
+    /// The order that was created, paid or shared.
     Order(OrderId),
-    /// A transfer between accounts.
     Transfer(TransferId),
-    /// A hold.
     Hold(HoldId),
     /// A card's autopay or repayment plan.
     Autopay(CardId),
-    /// A payment that waits, and has no name yet but its key.
+    /// A deferred payment, which has no id yet except its idempotency key.
     Request(Key),
 }
 
-/// What each payer hears of a command that carries a verdict.
+/// The events for each payer of a command that carries a verdict.
 pub(crate) fn reports(command: &Command, posted: Posted, order: Option<&Order>) -> Vec<Report> {
     if let Command::Defer(deferred) = command {
         return waits(deferred, order).into_iter().collect();
@@ -53,7 +52,7 @@ pub(crate) fn reports(command: &Command, posted: Posted, order: Option<&Order>) 
     payers.into_iter().filter_map(report).collect()
 }
 
-/// Of a charge's money its merchant hears.
+/// The event of a deferred payment. If a charge is paying, its merchant gets the event.
 fn waits(deferred: &Deferred, paying: Option<&Order>) -> Option<Report> {
     let Deferred { payer, deferral, key, order, amount } = *deferred;
     let hears = match paying {

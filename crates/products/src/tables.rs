@@ -1,8 +1,12 @@
-//! Tables: fees and limits as the operator publishes them, each in force from a time of its own (`paycore tables`).
+//! The tables of fees and limits that the operator publishes (`paycore tables`). Each version takes
+//! effect at its own time.
 //!
-//! What is made while a table is in force follows it, and keeps what applied then. Without a table there is what WeChat Pay's customers are
-//! used to. A table is JSON with whole numbers; what `cards`, `payments` and `bank_days` do not name is as it would be without them;
-//! `charges` has both its numbers.
+//! An order follows the table in force at its creation, and keeps those values. Without a table,
+//! the defaults match WeChat Pay's. A table is a JSON object with integer values. Fields omitted
+//! from `cards`, `payments` and `bank_days` keep their defaults, while `charges` needs both of its
+//! fields.
+//!
+//! `cards`:
 //!
 //! ```json
 //! { "order_max_minor": 5000000, "others_order_max_minor": 1000000, "others_month_max_minor": 1000000,
@@ -11,14 +15,15 @@
 //!   "withdrawal": { "fee_ppm": 1000, "fee_min_minor": 10 } }
 //! ```
 //!
-//! `payments`, as the People's Bank of China has it (银发〔2017〕296号 for codes, 〔2015〕43号 for accounts):
+//! `payments`, with the limits of the People's Bank of China (银发〔2017〕296号 for codes, 〔2015〕43号 for
+//! accounts):
 //!
 //! ```json
 //! { "static_code_day_max_minor": 50000, "code_day_max_minor": 100000, "confirmed_code_day_max_minor": 500000,
 //!   "class_1_ever_max_minor": 100000, "class_2_year_max_minor": 10000000, "class_3_year_max_minor": 20000000 }
 //! ```
 //!
-//! `bank_days`, for banks that count what they are paid after 22:00 on the next day, and nothing on holidays:
+//! `bank_days`, for banks with a cut-off at 22:00 that are closed on holidays:
 //!
 //! ```json
 //! { "cut_off_minute": 1320, "closed": ["2027-02-06", "2027-02-07"] }
@@ -59,94 +64,95 @@ pub const CHARGES: &str = "charges";
 /// The name of the table of [`BankDays`].
 pub const BANK_DAYS: &str = "bank_days";
 
-/// What money between accounts and cards costs, and how much of it may move.
+/// Fees and limits for money that moves between accounts and cards.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Cards {
-    /// What one order may move to or from the payer's own card, in minor units.
+    /// The limit per order to or from the payer's own card, in minor units.
     pub order_max_minor: u64,
-    /// What one order may repay on somebody else's card, in minor units.
+    /// The limit per repayment to another person's card, in minor units.
     pub others_order_max_minor: u64,
-    /// What may be repaid on other people's cards in a month, in minor units.
+    /// The monthly limit on repayments to other people's cards, in minor units.
     pub others_month_max_minor: u64,
-    /// What customers of each level, from 1 to 5, may repay and withdraw in a day, in minor units.
+    /// The daily limit on repayments and withdrawals for customer levels 1 to 5, in minor units.
     pub day_max_minor: [u64; 5],
-    /// What it costs to repay a card from another one; as WeChat Pay's notices have it, when absent.
+    /// The fee for repaying a card from another card. Defaults to WeChat Pay's published tariffs.
     repayment: Option<Cost>,
-    /// What a withdrawal costs.
+    /// The withdrawal fee.
     withdrawal: Cost,
 }
 
-/// A fee, and what is free of it.
+/// A fee with a free quota.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Cost {
-    /// Parts of a million.
+    /// The rate, in parts per million.
     fee_ppm: u32,
-    /// The least, in minor units.
+    /// The minimum fee, in minor units.
     #[serde(default)]
     fee_min_minor: u64,
-    /// What costs nothing in a month, in minor units.
+    /// The free monthly quota, in minor units.
     #[serde(default)]
     month_free_minor: u64,
 }
 
-/// What customers may pay, in minor units.
+/// Limits on customers' payments, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Payments {
-    /// By printed codes in a day.
+    /// Per day, by static codes.
     pub static_code_day_max_minor: u64,
-    /// By other codes in a day, where the payer has confirmed nothing.
+    /// Per day, by other codes, if the payer was not verified.
     code_day_max_minor: u64,
-    /// The same, where he has.
+    /// Per day, by other codes, if the payer was verified.
     confirmed_code_day_max_minor: u64,
-    /// Out of an account of class I, ever.
+    /// Lifetime payments from the balance of a class I account.
     class_1_ever_max_minor: u64,
-    /// Out of an account of class II, in a year.
+    /// Per year, from the balance of a class II account.
     class_2_year_max_minor: u64,
-    /// Out of an account of class III, in a year.
+    /// Per year, from the balance of a class III account.
     class_3_year_max_minor: u64,
 }
 
-/// What merchants agree to. A charge keeps what applied when it was made.
+/// The rates for merchants. A charge keeps the rates in force at its creation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Charges {
-    /// Parts of a million that the service takes of a payment.
+    /// The operator's fee on a payment, in parts per million.
     fee_ppm: u32,
-    /// Parts of a million that a merchant may share with others.
+    /// The cap on profit sharing, in parts per million.
     share_cap_ppm: u32,
 }
 
-/// So many days after a payment are looked at: no bank is closed for a month.
+/// How many days to search for an open day. No bank is closed for a month.
 const CLOSED_DAYS_MAX: usize = 31;
 
-/// On which day banks count what their cards are repaid.
+/// The banks' calendar, which gives a card repayment its value date.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct BankDays {
-    /// The minute of a business day from which on it counts on the next one, 0 to 1,440.
+    /// The minute of the day from which a payment counts on the next day, 0 to 1,440.
     cut_off_minute: u16,
-    /// The days on which nothing counts.
+    /// The days on which banks are closed.
     closed: BTreeSet<BusinessDate>,
 }
 
 impl Default for BankDays {
-    /// Every day, until midnight.
+    /// Open every day, until midnight.
     fn default() -> Self {
         Self { cut_off_minute: MINUTES_A_DAY, closed: BTreeSet::new() }
     }
 }
 
 impl BankDays {
-    /// What is in force at a log time.
+    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         in_force(directory, BANK_DAYS, now).filter(Self::is_sound).unwrap_or_default()
     }
 
-    /// The day on which a bank counts what it is paid at a log time. Whether it is closed on a day says the table of that day.
+    /// The value date of a payment made at a log time. Each day is checked against the table in
+    /// force on that day.
     #[must_use]
     pub fn value_date(directory: &Directory, paid_at: Time) -> BusinessDate {
         let today = BusinessDate::at(paid_at);
@@ -195,19 +201,19 @@ impl Default for Payments {
 }
 
 impl Payments {
-    /// What is in force at a log time.
+    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         in_force(directory, PAYMENTS, now).filter(Self::is_sound).unwrap_or_default()
     }
 
-    /// What may be paid in a day by codes that are not printed.
+    /// The daily limit for codes other than static ones.
     #[must_use]
     pub const fn code_day_max(&self, is_confirmed: bool) -> u64 {
         if is_confirmed { self.confirmed_code_day_max_minor } else { self.code_day_max_minor }
     }
 
-    /// What may be paid out of an account of a class: ever, and in a year.
+    /// The lifetime and yearly limits on payments from the balance, for an account class.
     #[must_use]
     pub const fn balance_max(&self, class: u8) -> (u64, u64) {
         match class {
@@ -241,19 +247,19 @@ impl Cost {
 }
 
 impl Cards {
-    /// What is in force at a log time.
+    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         in_force(directory, CARDS, now).filter(Self::is_sound).unwrap_or_default()
     }
 
-    /// What one order may move: to or from the payer's own card, or somebody else's.
+    /// The limit per order for the payer's own card, or for another person's.
     #[must_use]
     pub const fn order_max(&self, is_others: bool) -> u64 {
         if is_others { self.others_order_max_minor } else { self.order_max_minor }
     }
 
-    /// What it costs to repay a card from another one.
+    /// The tariffs for repaying a card from another card.
     #[must_use]
     pub fn repayment(&self) -> Tariffs {
         let Some(cost) = self.repayment else { return wechat() };
@@ -261,7 +267,6 @@ impl Cards {
         Tariffs::new(vec![Tariff { from: BusinessDate::default(), fee, quota }])
     }
 
-    /// What a withdrawal costs.
     #[must_use]
     pub fn withdrawal(&self) -> Fee {
         self.withdrawal.fee().unwrap_or_default()
@@ -278,7 +283,7 @@ impl Cards {
 }
 
 impl Charges {
-    /// The fee and the part that may be shared that are in force at a log time, if a table says so.
+    /// The fee rate and the sharing cap in force at a log time, if a table is published.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Option<(Rate, Rate)> {
         in_force::<Self>(directory, CHARGES, now)?.rates()
@@ -295,28 +300,30 @@ pub fn own_fee(directory: &Directory, tenant: TenantId, merchant: AccountId) -> 
     Rate::from_ppm(directory.number(&Name::MerchantFee(tenant, merchant))?.try_into().ok()?)
 }
 
-/// Whoever published a table that nobody can read has been told so ([`check`]); it changes nothing.
+/// The version of a table in force. An unreadable one is ignored: [`check`] reports it when it is
+/// published.
 fn in_force<T: DeserializeOwned>(directory: &Directory, name: &str, now: Time) -> Option<T> {
     let (_, _, content) = directory.table_at(name, now)?;
     read(content).ok()
 }
 
-/// Reads an object, and nothing but an object: what serde derives reads a list as well, field by field without their names.
+/// Parses a JSON object. The derived deserializer alone would also accept an array, and read the
+/// fields by position.
 fn read<T: DeserializeOwned>(content: &str) -> serde_json::Result<T> {
     let object: Map<String, Value> = serde_json::from_str(content)?;
     serde_json::from_value(Value::Object(object))
 }
 
-/// Whether a table can be what its name says. Tables of other names are nobody's here.
+/// Validates a table's content for its name. Tables with unknown names are accepted.
 ///
 /// # Errors
-/// Says what is wrong with it.
+/// A description of what is wrong.
 pub fn check(name: &str, content: &str) -> Result<(), String> {
     let wrong = |is_sound: bool| {
         if is_sound {
             Ok(())
         } else {
-            Err("a rate above one whole, an amount above 10^15, or a minute that no day has"
+            Err("a rate is above 1,000,000 ppm, an amount above 10^15, or a minute above 1,440"
                 .to_owned())
         }
     };
@@ -358,9 +365,9 @@ mod tests {
 
     const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-    /// The four regimes of WeChat Pay's notices, published one after the other.
+    /// WeChat Pay's successive tariffs, published as tables.
     #[test]
-    fn the_same_repayment_costs_what_its_day_says() {
+    fn the_fee_follows_the_table_of_the_date() {
         let mut directory = Directory::default();
         let days = [(17_501, 2_000_000), (17_532, 500_000), (17_744, 0_u64)];
         for (version, (day, free)) in (1..).zip(days) {
@@ -378,7 +385,8 @@ mod tests {
             let cost = cards.repayment().cost(date, Funding::Card, 1_000_000, (Used::NONE, most));
             cost.unwrap().fee
         };
-        // 2017-11-30, when nothing was published: what is built in, which says the same; 2017-12-15, 2018-03-01, 2018-08-01.
+        // 2017-11-30 (before any table, so the built-in tariff applies), 2017-12-15, 2018-03-01 and
+        // 2018-08-01.
         assert_eq!([17_500, 17_515, 17_591, 17_744].map(fee), [0, 0, 500, 1_000]);
     }
 
@@ -421,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_is_what_its_name_says_or_refused() {
+    fn a_table_is_validated_by_its_name() {
         for good in ["{}", r#"{ "order_max_minor": 1 }"#, r#"{ "withdrawal": { "fee_ppm": 0 } }"#] {
             assert_eq!(check(CARDS, good), Ok(()), "{good}");
         }

@@ -1,14 +1,15 @@
-//! How much of a limit or a quota is used up.
+//! The usage of a limit or a quota.
 //!
-//! An order reserves its amount when it is made, and later either commits it or releases it, in the period in which it was
-//! made, however long it took. What is used is what open and done orders have asked for together (I8).
+//! An order reserves its amount when it is created, and later commits or releases it. Both apply to
+//! the period of its creation, however long the order takes. The usage is the sum of open and
+//! completed orders (I8).
 
 use bincode::{Decode, Encode};
 use ledger::Limit;
 
 use crate::refused::Refused;
 
-/// What the orders of one period have taken, in minor units.
+/// The usage in one period, in minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Used {
     reserved: u64,
@@ -16,22 +17,21 @@ pub struct Used {
 }
 
 impl Used {
-    /// Nobody has taken anything.
     pub const NONE: Self = Self { reserved: 0, committed: 0 };
 
-    /// What orders have taken that have not ended, in minor units.
+    /// The amount reserved by open orders, in minor units.
     #[must_use]
     pub const fn reserved(&self) -> u64 {
         self.reserved
     }
 
-    /// Open and done orders together.
+    /// The amount of open and completed orders together.
     #[must_use]
     pub const fn sum(&self) -> u64 {
         self.reserved.saturating_add(self.committed)
     }
 
-    /// Together with what other orders have taken.
+    /// Adds another usage.
     pub(crate) const fn plus(self, other: Self) -> Self {
         Self {
             reserved: self.reserved.saturating_add(other.reserved),
@@ -39,10 +39,10 @@ impl Used {
         }
     }
 
-    /// With an order more, if the limit allows it.
+    /// Reserves an order's amount.
     ///
     /// # Errors
-    /// [`Refused::LimitExceeded`].
+    /// [`Refused::LimitExceeded`] if the limit has no room for it.
     pub const fn reserve(self, minor: u64, limit: (Limit, u64)) -> Result<Self, Refused> {
         let (limit, most) = limit;
         let left = most.saturating_sub(self.sum());
@@ -52,25 +52,25 @@ impl Used {
         Ok(Self { reserved: self.reserved.saturating_add(minor), ..self })
     }
 
-    /// With one of the open orders done.
+    /// Commits an open order's reservation.
     ///
     /// # Panics
-    /// When no open order has reserved so much.
+    /// If less than `minor` is reserved.
     #[must_use]
     pub fn commit(self, minor: u64) -> Self {
         let Self { reserved, committed } = self.release(minor);
         Self { reserved, committed: committed.saturating_add(minor) }
     }
 
-    /// Without money of a done order that came back.
+    /// Subtracts money that was returned from a completed order.
     pub(crate) const fn give_back(self, minor: u64) -> Self {
         Self { committed: self.committed.saturating_sub(minor), ..self }
     }
 
-    /// Without one of the open orders.
+    /// Releases an open order's reservation.
     ///
     /// # Panics
-    /// When no open order has reserved so much.
+    /// If less than `minor` is reserved.
     #[must_use]
     pub fn release(self, minor: u64) -> Self {
         let reserved = self.reserved.checked_sub(minor);

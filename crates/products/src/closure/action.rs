@@ -15,7 +15,7 @@ use crate::event::EventKind;
 /// The idle periods that a tenant may set: a month to ten years.
 pub const IDLE_DAYS: RangeInclusive<u16> = 30..=3_650;
 
-/// The usual idle period.
+/// The default idle period.
 pub const IDLE_DAYS_DEFAULT: u16 = 365;
 
 /// Maximum bytes of an objection's statement: a paragraph.
@@ -24,14 +24,12 @@ pub const STATEMENT_BYTES_MAX: usize = 1_024;
 /// A wallet and its tenant, from which the ids of its orders are derived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Wallet {
-    /// The tenant.
     pub tenant: TenantId,
-    /// The account.
     pub account: AccountId,
 }
 
 impl Wallet {
-    /// The id of its closure.
+    /// The id of the wallet's closure order.
     #[must_use]
     pub fn closure(self) -> OrderId {
         let bits = record_id(self.tenant, self.account).to_u128();
@@ -42,16 +40,13 @@ impl Wallet {
 /// Creates a closure, which does nothing until it gets an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// The wallet.
     pub account: AccountId,
 }
 
 /// Money for one of the owner's cards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct CardPayout {
-    /// The card.
     pub card: CardId,
-    /// The amount.
     pub amount: Amount,
     /// Must be the wallet's currency.
     pub currency: Currency,
@@ -69,14 +64,13 @@ pub enum Action {
     },
     /// Pays unclaimed money to a card.
     Claim {
-        /// The card and amount.
         payout: CardPayout,
         /// Whether the operator sends it.
         is_approved: bool,
     },
-    /// Gives notice after so many idle days, or never.
+    /// Sets the idle days after which notice is given. `None` turns the timer off.
     SetDormancy(Option<u16>),
-    /// The operator gives notice for risk.
+    /// The operator gives notice of a forced close for risk reasons.
     ForceClose,
     /// The owner objects to the notice, with a statement.
     Object(String),
@@ -87,7 +81,6 @@ pub enum Action {
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -95,7 +88,6 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -127,9 +119,9 @@ pub enum ClosureEvent {
     Dismissed,
     /// The notice was withdrawn, and its freeze lifted.
     Cancelled,
-    /// The notice has run out, and these keep the wallet open.
+    /// The notice has expired, but these blockers keep the wallet open.
     Blocked(Blockers),
-    /// So much waits for the owner's claim.
+    /// This amount is waiting for the owner to claim it.
     Unclaimed(Amount),
 }
 

@@ -12,7 +12,8 @@ pub const NOTICE_DAYS: u16 = 30;
 /// Days that the operator has for an objection. After them it is upheld.
 pub const REVIEW_DAYS: u16 = 30;
 
-/// Days between two looks at a wallet's activity. Payments thus never wake the closure.
+/// Days between checks of a wallet's activity. Polling means that payments never have to wake the
+/// closure.
 const CHECK_DAYS: u16 = 30;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -22,16 +23,16 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 pub enum Cause {
     /// It was not used for its idle period.
     Dormancy,
-    /// The operator decided so.
+    /// The operator's decision.
     Risk,
 }
 
-/// How far the closing of a wallet has come.
+/// The stage of a wallet's closure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
     /// There is no notice.
     Open,
-    /// The notice period runs.
+    /// The notice period is running.
     Notified,
     /// An objection waits for the operator.
     Objected,
@@ -46,7 +47,7 @@ pub enum State {
 pub struct Dormancy {
     /// The idle period.
     pub idle_days: u16,
-    /// The wallet has not changed between this time and the last look.
+    /// The wallet has not changed between this time and the last check.
     pub idle_since: Time,
     pub(super) account_version: u64,
 }
@@ -54,7 +55,6 @@ pub struct Dormancy {
 /// The announcement of a forced close.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Notice {
-    /// Why.
     pub cause: Cause,
     /// The earliest time of the close.
     pub close_at: Time,
@@ -67,7 +67,6 @@ pub struct Notice {
 /// The owner's objection to a notice.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Objection {
-    /// What the owner said.
     pub statement: String,
     /// When it is upheld without a decision. `None` once it is dismissed.
     pub review_by: Option<Time>,
@@ -77,7 +76,6 @@ pub struct Objection {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
     version: Version2,
-    /// The wallet.
     pub account: AccountId,
     /// The dormancy timer, if it is set.
     pub dormancy: Option<Dormancy>,
@@ -104,7 +102,7 @@ impl Notice {
 }
 
 impl Body {
-    /// The closure of a wallet to which nothing has happened.
+    /// A closure in its initial state.
     #[must_use]
     pub const fn new(account: AccountId) -> Self {
         Self {
@@ -123,7 +121,8 @@ impl Body {
         codec::get_hot(&order.body).ok()
     }
 
-    /// Its state. An empty wallet can also be closed without its closure.
+    /// The closure's state. It depends on the wallet, because an empty wallet can be closed
+    /// directly.
     #[must_use]
     pub fn state(&self, wallet: &Account) -> State {
         match &self.notice {

@@ -97,7 +97,8 @@ impl Closure<'_> {
         }
     }
 
-    /// A deadline wakes no other order. This message does, so no dormant credit line is overlooked.
+    /// Sends the closure a message, because a message loads dormant credit lines and a deadline
+    /// does not.
     fn start_review(&self) -> Step {
         let close = Action::Close { account: self.wallet.id, to_card: None };
         self.body.waiting(self.present.now).with(Effect::Send(self.order.id, close.encode()))

@@ -61,7 +61,7 @@ impl Product for Closures {
         Some(account)
     }
 
-    /// A declined payout must find it awake.
+    /// It must stay in memory while a bank may still decline a payout.
     fn may_sleep(&self, order: &Order) -> bool {
         Body::read(order).is_some_and(|body| body.payouts_pending == 0)
     }

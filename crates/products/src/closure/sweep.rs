@@ -34,7 +34,8 @@ impl Closure<'_> {
         Ok(self.sweep(to_card)?.with(consent))
     }
 
-    /// A protected wallet consents to being closed. Below level 3, a payout's authorization is enough.
+    /// Closing a protected wallet needs its owner's consent. Below level 3, a payout's
+    /// authorization is enough.
     fn confirm(&self, to_card: Option<CardPayout>) -> Result<Option<Effect>, Rejection> {
         if !self.wallet.protected || (to_card.is_some() && self.present.level() < LEVEL_3) {
             return Ok(None);
@@ -99,7 +100,7 @@ impl Closure<'_> {
         Ok(step.with(Effect::Rewrite(record.id, encode(&customer))).report(event))
     }
 
-    /// A bank has paid or declined. The owner hears what is left to claim.
+    /// Handles a payout that the bank has paid or declined, and reports what is left to claim.
     pub(super) fn end_payout(mut self) -> Step {
         self.body.payouts_pending = self.body.payouts_pending.saturating_sub(1);
         let left = Amount::from_minor(self.order.balance).ok();

@@ -1,17 +1,18 @@
 //! The annual rate of charge 年化利率: what a schedule really costs, fees included.
 //!
-//! It comes from the monthly internal rate of return, at which the payments are worth the principal.
-//! Their worth falls as the rate rises, so bisection finds it in a fixed number of steps.
+//! It is derived from the monthly internal rate of return, at which the present value of the
+//! payments equals the principal. That value falls as the rate rises, so bisection finds the rate
+//! in a fixed number of steps.
 //!
 //! The calculator counts each period as one month. A line's plan has real dates, and its first
-//! period can last nine days or forty. There a month is a twelfth of 365 days.
+//! period can last nine days or forty. For those, a month is a twelfth of 365 days.
 
 use rust_decimal::{Decimal, RoundingStrategy};
 
 use super::schedule::Period;
 use crate::BusinessDate;
 
-/// Above every monthly rate that bounded terms can have.
+/// An upper bound on the monthly rate of any valid terms.
 const MONTHLY_MAX: u8 = 4;
 
 /// Halvings of the interval. They leave an error below 10^-13.
@@ -94,7 +95,8 @@ fn present_value(periods: &[Period], monthly: Decimal) -> Decimal {
     })
 }
 
-/// The worth of the payments on `start`, with [`PLACES`] binary places, at a discount factor for one tick.
+/// The present value of the payments on `start`, with [`PLACES`] binary places, given the discount
+/// factor for one tick.
 fn dated_value(start: BusinessDate, periods: &[Period], tick: u128) -> u128 {
     let (day, mut date, mut factor, mut value) = (power(tick, TICKS_A_DAY), start, ONE, 0_u128);
     for period in periods {

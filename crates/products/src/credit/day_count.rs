@@ -17,10 +17,10 @@ pub enum DayCount {
     #[default]
     #[serde(rename = "30/360")]
     Thirty360,
-    /// Its days, over 365.
+    /// The period's days, divided by 365.
     #[serde(rename = "actual/365")]
     Actual365,
-    /// Each of its days, over the length of that day's year.
+    /// Each day, divided by the length of its year.
     #[serde(rename = "actual/actual")]
     ActualActual,
 }

@@ -20,13 +20,11 @@ use crate::merchant::REFUND_DAYS;
 pub struct Terms {
     /// The transfer that paid it.
     pub purchase: TransferId,
-    /// When it was paid.
     pub paid_at: Time,
     /// The line that paid.
     pub line: OrderId,
     /// The account that was paid.
     pub merchant: AccountId,
-    /// The price.
     pub amount: Amount,
 }
 
@@ -37,17 +35,15 @@ pub enum Action {
     Refund(Option<(Amount, Currency)>),
 }
 
-/// What the ledger keeps of a refunded purchase.
+/// The stored state of a refunded purchase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// The purchase.
     pub terms: Terms,
     /// The sum of its refunds, in minor units.
     pub refunded: u64,
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -59,7 +55,6 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -77,13 +72,12 @@ pub fn order_id(purchase: TransferId, merchant: AccountId) -> OrderId {
     OrderId::of_kind(SubKind::PurchaseRefund.into(), bits, merchant.slot())
 }
 
-/// Whether an id is that of such an order.
 #[must_use]
 pub fn is_refund_order(id: OrderId) -> bool {
     id.product() == Some(SubKind::PurchaseRefund.into())
 }
 
-/// The rules of these orders.
+/// The rules of purchase refund orders.
 pub(crate) struct PurchaseRefunds;
 
 impl Product for PurchaseRefunds {
@@ -114,7 +108,7 @@ impl Product for PurchaseRefunds {
         true
     }
 
-    /// Every refund begins by making the order.
+    /// Every refund begins by creating the order, so it may exist already.
     fn made_again(
         &self,
         order: &Order,

@@ -6,11 +6,10 @@ use std::num::NonZeroU64;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-/// Where an exact half goes.
+/// How an exact half is rounded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Rounding {
-    /// Up.
     #[default]
     HalfUp,
     /// To the even neighbour.
@@ -46,14 +45,12 @@ pub enum Parts {
     Nearest,
 }
 
-/// Which period takes what the equal parts leave.
+/// Which period takes the remainder.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Remainder {
-    /// The last.
     #[default]
     Last,
-    /// The first.
     First,
 }
 
@@ -62,9 +59,7 @@ pub enum Remainder {
 pub struct Division {
     /// For the total fee, each period's interest, the level payment and [`Parts::Nearest`].
     pub rounding: Rounding,
-    /// The size of equal parts.
     pub parts: Parts,
-    /// Which period takes the rest.
     pub remainder: Remainder,
     /// An annuity's payment, or else the principal part, is a multiple of this many minor units.
     pub unit: NonZeroU64,

@@ -42,24 +42,19 @@ pub struct Terms {
     pub principal: Amount,
     /// The number of monthly periods, 1 to [`PERIODS_MAX`].
     pub periods: u16,
-    /// Its cost.
     pub model: Model,
     /// The day of the loan.
     pub start: BusinessDate,
     /// The first due date, whose day of the month the others keep. Without it, they keep the start's.
     pub first_due: Option<BusinessDate>,
-    /// The rounding rules.
     pub division: Division,
 }
 
 /// One payment of a schedule, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Period {
-    /// When it is due.
     pub due: BusinessDate,
-    /// What it repays.
     pub principal: u64,
-    /// Its interest.
     pub interest: u64,
     /// Its part of a flat fee.
     pub fee: u64,
@@ -68,7 +63,6 @@ pub struct Period {
 /// Why terms have no schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TermsError {
-    /// Too few or too many periods.
     #[error("periods: {0} is out of range; use 1 to {PERIODS_MAX}")]
     Periods(u16),
     /// The first period is empty or too long.

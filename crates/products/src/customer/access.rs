@@ -1,7 +1,8 @@
-//! Who may act for an account with a restricted credential, and how the account is shown to payers.
+//! An account's restricted credentials, and the profile that payers see.
 //!
-//! A gateway authenticates a credential's secret by itself, and then looks here to see that it is still valid. So a credential
-//! ends on every gateway with the entry that removes it. No secret is stored.
+//! A gateway authenticates a credential's secret by itself, and then checks here that the
+//! credential is still valid. So the entry that removes a credential revokes it on every gateway.
+//! No secret is stored.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,10 +13,11 @@ use ledger::{Present, Rejection, Step, Time};
 use super::Body;
 use crate::event::EventKind;
 
-/// Credentials of one kind that an account can have. Every payment of the account reads them with its record.
+/// Maximum credentials of one kind per account. Every payment of the account reads them with its
+/// record.
 pub const CREDENTIALS_MAX: usize = 16;
 
-/// The longest life of a session.
+/// The maximum lifetime of a session.
 pub const SESSION_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
 
 /// The longest label or display name, in bytes.
@@ -38,7 +40,6 @@ pub enum CredentialKind {
 pub struct CredentialId(pub u64);
 
 impl CredentialId {
-    /// The id of a new credential.
     #[must_use]
     pub const fn new(kind: CredentialKind, nonce: u64) -> Self {
         match kind {
@@ -47,7 +48,6 @@ impl CredentialId {
         }
     }
 
-    /// Its kind.
     #[must_use]
     pub const fn kind(self) -> CredentialKind {
         if self.0 & 1 == 0 { CredentialKind::Session } else { CredentialKind::MerchantKey }
@@ -73,13 +73,10 @@ impl FromStr for CredentialId {
 /// A customer session or a merchant key.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Credential {
-    /// Its id.
     pub id: CredentialId,
-    /// What the tenant calls it.
     pub label: String,
-    /// When it was issued.
     pub created: Time,
-    /// When it ends, if it does so by itself.
+    /// The expiry time, if any.
     pub expires: Option<Time>,
 }
 
@@ -94,14 +91,14 @@ impl Credential {
 pub struct Profile {
     /// The name to show before a payment.
     pub display_name: String,
-    /// Where a checkout returns to.
+    /// The URL that a checkout returns to.
     pub return_url: String,
 }
 
 /// This module's part of a customer's record.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Access {
-    /// The oldest first.
+    /// Oldest first.
     credentials: Vec<Credential>,
     profile: Profile,
 }
@@ -109,22 +106,19 @@ pub(super) struct Access {
 /// A change to an account's credentials or profile.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum AccessAction {
-    /// Adds a credential. One session too many ends the oldest, so that a customer can always sign in.
+    /// Adds a credential. At the limit, a new session evicts the oldest, so that a customer can
+    /// always sign in.
     Issue {
-        /// Its id, which has its kind.
         id: CredentialId,
-        /// What the tenant calls it.
         label: String,
-        /// Its life. A session must have one.
+        /// The lifetime. Required for a session.
         ttl_ms: Option<u64>,
     },
-    /// Ends a credential.
+    /// Revokes a credential.
     Revoke(CredentialId),
     /// Sets the fields of the [`Profile`] that are given.
     SetProfile {
-        /// The new name.
         display_name: Option<String>,
-        /// The new return address.
         return_url: Option<String>,
     },
 }

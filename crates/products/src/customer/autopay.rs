@@ -1,4 +1,4 @@
-//! Autopay 自动还款: a card that is repaid by itself on its day of each month.
+//! Autopay 自动还款: the automatic monthly repayment of a card.
 
 use bincode::{Decode, Encode};
 use ledger::{Amount, Time};
@@ -6,94 +6,89 @@ use ledger::{Amount, Time};
 use super::CardId;
 use crate::calendar::BusinessDate;
 
-/// Minutes of a business day.
 pub const MINUTES_A_DAY: u16 = 24 * 60;
 
-/// How long after a try that failed the next one is made: 15 minutes in log time.
+/// The delay before a failed attempt is retried: 15 minutes of log time.
 pub const TRY_AGAIN_MS: u64 = 15 * 60 * 1_000;
 
-/// How often it is tried in a month at the most: for four hours.
+/// Maximum attempts in a month, which cover four hours.
 pub const TRIES_MAX: u8 = 16;
 
-/// How much is repaid.
+/// How much autopay repays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Part {
-    /// Everything that the card's bill asks for.
+    /// The full amount of the card's bill.
     Full,
-    /// The least that it asks for.
+    /// The bill's minimum payment.
     Minimum,
-    /// So much, whatever it says.
+    /// A fixed amount, regardless of the bill.
     Fixed(Amount),
-    /// Nothing: its customer is told what is owed, and until when.
+    /// No repayment. The customer is only notified of the amount and the due date.
     Nothing,
 }
 
-/// When, and how much.
+/// When autopay runs, and how much it repays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Schedule {
-    /// The day of the month, 1 to 31: its last one, where a month is shorter.
+    /// The day of the month, 1 to 31. A shorter month uses its last day.
     pub day: u8,
     /// The minute of that day, 0 to 1,439.
     pub minute: u16,
-    /// How much.
     pub part: Part,
-    /// The card that pays where the account cannot, if any does.
+    /// A fallback card that pays if the account cannot.
     pub or_card: Option<CardId>,
 }
 
-/// What a card's bank asks for.
+/// A card's bill, as reported by its bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Bill {
-    /// Everything, in minor units.
+    /// The full amount due, in minor units.
     pub full: u64,
-    /// The least of it, in minor units.
+    /// The minimum payment, in minor units.
     pub minimum: u64,
-    /// Until when.
     pub due: BusinessDate,
 }
 
 /// How a month's autopay ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum End {
-    /// The repayment is under way or done.
+    /// The repayment is in progress or done.
     Repaid,
-    /// The bill asked for nothing.
+    /// The amount due was zero.
     NothingOwed,
-    /// It was tried as often as it may, and nobody could pay, or its bank said nothing or declined.
+    /// All attempts failed: funds were insufficient, or the bank declined or did not answer.
     Missed,
-    /// Its customer was told what is owed.
+    /// The customer was notified of the amount due.
     Told,
 }
 
-/// A card that is repaid by itself.
+/// The autopay state of one card.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Autopay {
-    /// Which card.
     pub card: CardId,
-    /// When, and how much.
     pub schedule: Schedule,
-    /// When it is next done or tried, in log time.
+    /// The log time of the next attempt.
     pub next: Time,
-    /// How often this month's was tried in vain.
+    /// Failed attempts in this month's cycle.
     pub tries: u8,
-    /// Whether the bank is asked for the bill.
+    /// Whether a bill inquiry at the bank is outstanding.
     pub is_asking: bool,
-    /// Whether the account could not pay, and the other card is asked.
+    /// Whether the account could not pay, so that the fallback card is tried.
     pub is_by_card: bool,
-    /// What the bank has said.
+    /// The bill, once the bank has reported it.
     pub bill: Option<Bill>,
-    /// How the last month's ended, and when.
+    /// When and how the last cycle ended.
     pub last: Option<(Time, End)>,
 }
 
 impl Schedule {
-    /// Whether there is such a day and minute.
+    /// Whether the day and the minute are in range.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         (1..=31).contains(&self.day) && self.minute < MINUTES_A_DAY
     }
 
-    /// The first time after another.
+    /// The first scheduled time after `now`.
     #[must_use]
     pub fn after(&self, now: Time) -> Time {
         let month = BusinessDate::at(now).month();
@@ -108,7 +103,7 @@ impl Schedule {
 }
 
 impl Autopay {
-    /// One that waits for its day.
+    /// An autopay that waits for its next scheduled time.
     #[must_use]
     pub fn new(card: CardId, schedule: Schedule, now: Time) -> Self {
         let next = schedule.after(now);
@@ -116,7 +111,7 @@ impl Autopay {
         Self { card, schedule, next, tries: 0, is_asking, is_by_card, bill: None, last: None }
     }
 
-    /// The same by another schedule. What is being tried goes on to be.
+    /// Switches to another schedule. A cycle that is being retried continues.
     #[must_use]
     pub fn rescheduled(self, schedule: Schedule, now: Time) -> Self {
         if self.tries > 0 {
@@ -125,7 +120,7 @@ impl Autopay {
         Self { last: self.last, ..Self::new(self.card, schedule, now) }
     }
 
-    /// How much is to be repaid, in minor units; `None` while the bill is not known.
+    /// The amount to repay, in minor units. `None` while the bill is unknown.
     #[must_use]
     pub fn amount(&self) -> Option<u64> {
         match self.schedule.part {
@@ -135,25 +130,26 @@ impl Autopay {
         }
     }
 
-    /// The same after this month's has ended.
+    /// Ends this month's cycle, and schedules the next.
     #[must_use]
     pub fn ended(self, end: End, now: Time) -> Self {
         Self { last: Some((now, end)), ..Self::new(self.card, self.schedule, now) }
     }
 
-    /// The same after it was tried in vain: once more, or not before the next month.
+    /// Counts a failed attempt. Schedules a retry, or ends the cycle as missed.
     #[must_use]
     pub fn tried(self, now: Time) -> Self {
         let tries = self.tries.saturating_add(1);
         if tries >= TRIES_MAX {
             return self.ended(End::Missed, now);
         }
-        // By then the bill may ask for something else.
+        // The bill may change before the retry, so it is fetched again.
         let (next, is_asking, is_by_card) = (now.plus_ms(TRY_AGAIN_MS), false, false);
         Self { tries, next, is_asking, is_by_card, bill: None, ..self }
     }
 
-    /// The same after the account could not pay: the other card is asked at once, if there is one and it was not asked yet.
+    /// Handles a rejected repayment. The fallback card is tried at once, if there is one that has
+    /// not been tried.
     #[must_use]
     pub fn refused(self, now: Time) -> Self {
         if self.is_by_card || self.schedule.or_card.is_none() {
@@ -162,7 +158,8 @@ impl Autopay {
         Self { is_by_card: true, next: now, ..self }
     }
 
-    /// The same after its bank has said what it asks for: it is due now. To have asked was no try in vain.
+    /// Records the bank's bill, and makes the repayment due now. The inquiry does not count as a
+    /// failed attempt.
     #[must_use]
     pub const fn owes(self, bill: Bill, now: Time) -> Self {
         let tries = self.tries.saturating_sub(1);
@@ -179,9 +176,9 @@ mod tests {
         Time(u64::try_from(at.as_millisecond()).unwrap())
     }
 
-    /// The golden dates of a nominal day, at nine in the morning in China.
+    /// Day 31 at 09:00 China time, across short months.
     #[test]
-    fn it_comes_once_a_month_and_on_the_last_day_of_a_short_one() {
+    fn autopay_runs_monthly_and_on_the_last_day_of_a_short_month() {
         let schedule = Schedule { day: 31, minute: 9 * 60, part: Part::Full, or_card: None };
         let begin = time("2024-01-30T16:00:00Z");
         let times = std::iter::successors(Some(begin), |at| Some(schedule.after(*at)));
@@ -192,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_tried_for_four_hours_and_then_missed() {
+    fn autopay_is_retried_for_four_hours_and_then_missed() {
         let now = time("2026-01-08T01:00:00Z");
         let schedule = Schedule { day: 8, minute: 9 * 60, part: Part::Full, or_card: None };
         let mut autopay = Autopay { next: now, ..Autopay::new(CardId(1), schedule, now) };

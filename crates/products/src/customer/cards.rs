@@ -29,7 +29,6 @@ pub enum CardAction {
     Checked(CheckId, BankVerdict),
     /// Replaces a card's repayment plan.
     SetPlan(NewPlan),
-    /// Removes a card's repayment plan.
     CancelPlan(CardId),
     /// Replaces the accounts that get a copy of a card's reminders.
     ShareReminder(CardId, Vec<AccountId>),
@@ -44,7 +43,7 @@ pub struct NewPlan {
     pub from: Option<CardId>,
     /// Must be the account's currency.
     pub currency: Currency,
-    /// When to repay how much, in strictly rising order of time.
+    /// The time and amount of each repayment, in strictly ascending order of time.
     pub entries: Vec<(Time, Amount)>,
 }
 

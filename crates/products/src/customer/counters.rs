@@ -1,5 +1,7 @@
-//! What counts against a customer's limits: each order from the moment at which it is made, in the day, month or year in which it is made,
-//! and no longer when it turns out that it has moved nothing (I8).
+//! Usage counters for a customer's limits.
+//!
+//! An order counts from its creation, in the day, month or year in which it was created. It is
+//! released if it ends without moving money (I8).
 
 use bincode::{Decode, Encode};
 use ledger::{Limit, codec};
@@ -14,24 +16,24 @@ use crate::refused::Refused;
 use crate::service_order::Ticket;
 use crate::used::Used;
 
-/// What is counted.
+/// A kind of counter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Count {
-    /// What has left his account for others and for cards in a day.
+    /// All payments, repayments and withdrawals in a day.
     Out,
-    /// What he has repaid and withdrawn in a day.
+    /// Repayments and withdrawals in a day.
     Moved,
-    /// What he has repaid from another card in a month: a part of it is free of charge.
+    /// Repayments funded by another card in a month. A quota of these is free of charge.
     ByCard,
-    /// What he has repaid on somebody else's cards in a month.
+    /// Repayments to other people's cards in a month.
     Others,
-    /// What he has paid in a day by codes that are printed.
+    /// Payments by static QR code in a day.
     StaticCodes,
-    /// What he has paid in a day by other codes.
+    /// Payments by other codes in a day.
     Codes,
-    /// What he has paid out of his account in a year.
+    /// Payments from the account's balance in a year.
     Year,
-    /// What he has ever paid out of his account.
+    /// Lifetime payments from the account's balance.
     Ever,
     /// Top-ups of a protected wallet in a year.
     TopUpsYear,
@@ -56,7 +58,7 @@ pub(super) struct Committed {
 }
 
 impl Count {
-    /// Whether two dates lie in one of its periods.
+    /// Whether two dates fall in the same period of this counter.
     fn is_same(self, one: BusinessDate, other: BusinessDate) -> bool {
         match self {
             Self::Out
@@ -73,20 +75,21 @@ impl Count {
     }
 }
 
-/// What the orders of its latest period have taken.
+/// The usage in a counter's latest period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 struct Counter {
     count: Count,
-    /// A date of that period.
+    /// Any date in that period.
     on: BusinessDate,
     used: Used,
 }
 
-/// A customer's counters: one of each kind at the most.
+/// A customer's counters, at most one of each kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Counters(Vec<Counter>);
 
-/// What an order counts as, for the record that is told how it ends.
+/// The counters that an order reserved. The order stores this as a note, and returns it to the
+/// customer record when it ends.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Counted {
     on: BusinessDate,
@@ -95,16 +98,16 @@ pub(super) struct Counted {
     pub(super) origin: Appended<Origin>,
 }
 
-/// How an order came about.
+/// What initiated an order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Origin {
-    /// The autopay that made it, if one did.
+    /// The autopay attempt that created it, if any.
     pub(super) attempt: Option<Attempt>,
-    /// How the customer chose its amount, and what else asked for it.
+    /// How the customer chose the amount, and any other requester.
     portion: Appended<(Option<Portion>, Appended<Option<Requester>>)>,
 }
 
-/// What asks for an order, from feature level 2 on.
+/// The requester of an order, from feature level 2 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 enum Requester {
     Plan(EntryId),
@@ -148,7 +151,7 @@ impl Origin {
 }
 
 impl Counters {
-    /// What the orders of a date's day, month or year have taken.
+    /// The usage in the period that contains `date`.
     #[must_use]
     pub fn used(&self, count: Count, date: BusinessDate) -> Used {
         let mut same = self.0.iter().filter(|one| one.count == count);
@@ -156,10 +159,10 @@ impl Counters {
         same.map_or(Used::NONE, |one| one.used)
     }
 
-    /// Counts an order that is made today, if each limit allows it.
+    /// Reserves an amount against every limit, or against none.
     ///
     /// # Errors
-    /// [`Refused::LimitExceeded`] by the limit that leaves the least.
+    /// [`Refused::LimitExceeded`] names the limit with the least room.
     pub(super) fn count(
         &mut self,
         (today, minor): (BusinessDate, u64),
@@ -200,7 +203,8 @@ impl Counters {
         self.0.retain(|one| one.count != count);
     }
 
-    /// An order has ended. If it has moved its money it goes on to count, in the periods in which it was made.
+    /// Commits an ended order's reservation if its money moved, and releases it otherwise. Only the
+    /// periods in which the order was created change.
     pub(super) fn end(&mut self, Counted { on, minor, counts, .. }: &Counted, has_moved: bool) {
         for one in &mut self.0 {
             // The note comes back in a repayment's terms, which may claim more than was reserved.
@@ -214,20 +218,19 @@ impl Counters {
 }
 
 impl Counted {
-    /// Takes out the part that counts against the class.
+    /// Splits off the counters of the account class's limits.
     pub(super) fn split_off_class(&mut self) -> Self {
         let class = self.counts.extract_if(.., |count| matches!(count, Count::Ever | Count::Year));
         Self { counts: class.collect(), origin: Appended::default(), ..*self }
     }
 
-    /// As the order remembers it.
+    /// Encodes the note that the order stores.
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(48);
         codec::put_hot(self, &mut bytes);
         bytes
     }
 
-    /// Reads what an order remembers.
     pub(super) fn read(note: &[u8]) -> Option<Self> {
         codec::get_hot(note).ok()
     }
@@ -249,9 +252,9 @@ mod tests {
         let counted = counters.count((last, 600), &limits).unwrap();
         let refused = Refused::LimitExceeded { limit: Limit::Year, left: 400, requested: 401 };
         assert_eq!(counters.count((last, 401), &limits), Err(refused));
-        assert_eq!(counters.used(Count::Moved, last).sum(), 600, "a no counts nothing");
+        assert_eq!(counters.used(Count::Moved, last).sum(), 600, "a refusal is not counted");
         let later = counters.count((first, 1_000), &limits).unwrap();
-        // Its day and its year are over: what it gives back is nobody's.
+        // Its day and year have passed, so releasing it frees nothing.
         counters.end(&counted, false);
         assert_eq!(counters.used(Count::Year, first).sum(), 1_000);
         counters.end(&later, false);

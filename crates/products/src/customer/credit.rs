@@ -39,7 +39,7 @@ pub(crate) enum CreditUse {
     Autopay(Option<CardId>),
 }
 
-/// An approved use. It counts against the limits until [`Borrower::end`] says otherwise.
+/// An approved use. It counts against the limits until [`Borrower::end`] releases it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Approved {
     pub(crate) card: Option<BankCard>,

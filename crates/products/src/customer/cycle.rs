@@ -1,7 +1,8 @@
-//! A cycle is one month's autopay of one card, with all its tries.
+//! Autopay cycles. A cycle is one month's autopay of one card, with all its attempts.
 //!
-//! The customer's record keeps each card's latest cycle apart from its autopay. So a card is repaid by itself once a month at the most,
-//! even if the autopay is stopped, changed or set again, or the card is unbound and bound again.
+//! The customer record keeps each card's latest cycle apart from its autopay. So a card is repaid
+//! automatically at most once a month, even if the autopay is stopped, changed or set again, or the
+//! card is unbound and bound again.
 
 use bincode::{Decode, Encode};
 use ledger::{Report, Time};
@@ -11,24 +12,25 @@ use super::{Body, CARDS_MAX, CardId};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
 
-/// How many repayments of a cycle a bank may decline. Few, because it may contradict itself and pay each of them after all.
+/// Maximum declined repayments in a cycle. It is low because a bank may still pay each of them
+/// after declining it.
 pub const DECLINES_MAX: u8 = 3;
 
-/// Cycles that are kept, those of unbound cards included: an order's body is bounded.
+/// Maximum stored cycles, including those of unbound cards. It bounds the order's body.
 const CYCLES_MAX: usize = 4 * CARDS_MAX;
 
 /// A card's latest cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Cycle {
     card: CardId,
-    /// When it fell due. That says which month it belongs to, however long its tries take.
+    /// When the cycle fell due. This fixes its month, however long the retries take.
     began: Time,
     /// Whether a repayment is under way or done.
     is_repaid: bool,
     declines: u8,
 }
 
-/// What a repayment remembers of the autopay that made it.
+/// Identifies the autopay attempt that created a repayment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Attempt {
     card: CardId,
@@ -38,7 +40,7 @@ pub(super) struct Attempt {
 }
 
 impl Body {
-    /// An autopay is due: its first try begins a cycle.
+    /// Starts an attempt of a due autopay. The first attempt begins a cycle.
     pub(super) fn attempt(&mut self, autopay: &Autopay) -> Attempt {
         let Autopay { card, next, tries, is_by_card, bill, .. } = *autopay;
         let goes_on = tries > 0 || is_by_card || bill.is_some();
@@ -49,7 +51,7 @@ impl Body {
         Attempt { card, began: began.unwrap_or(next), tries, is_by_card }
     }
 
-    /// A card's autopay has made its repayment.
+    /// Records that a card's autopay has created its repayment.
     pub(super) fn repaid(&mut self, card: CardId) {
         if let Some(cycle) = self.cycle(card) {
             cycle.is_repaid = true;
@@ -57,7 +59,7 @@ impl Body {
         self.skip_repaid_month(card);
     }
 
-    /// Moves a card's autopay out of the month for which it was repaid.
+    /// Moves a card's next autopay past the month that has already been repaid.
     pub(super) fn skip_repaid_month(&mut self, card: CardId) {
         let Some(cycle) = self.cycle(card).filter(|cycle| cycle.is_repaid) else { return };
         let end = BusinessDate::at(cycle.began).month().next().day(1).start().minus_ms(1);
@@ -66,11 +68,11 @@ impl Body {
         }
     }
 
-    /// Takes out a card's autopay. Its cycle stays.
+    /// Removes a card's autopay, but keeps its cycle.
     pub(super) fn remove_autopay(&mut self, card: CardId) -> Option<Autopay> {
         let place = self.autopays.iter().position(|autopay| autopay.card == card)?;
         let autopay = self.autopays.remove(place);
-        // A record from before cycles were kept knows only this.
+        // An older record has no cycles, so derive one from the last result.
         if let (None, Some((began, End::Repaid)), 0) =
             (self.cycle(card), autopay.last, autopay.tries)
         {
@@ -79,7 +81,7 @@ impl Body {
         Some(autopay)
     }
 
-    /// An autopay's repayment has failed at a bank. It is tried again, or its customer hears that it was missed.
+    /// Handles an autopay repayment that a bank declined. It is retried, or reported as missed.
     pub(super) fn declined(&mut self, attempt: Attempt, now: Time) -> Option<Report> {
         let Attempt { card, began, tries, is_by_card } = attempt;
         let missed = EventKind::AutopayMissed { card }.to(self.account);
@@ -89,7 +91,8 @@ impl Body {
         let declines = cycle.declines.saturating_add(1);
         *cycle = Cycle { is_repaid: false, declines, ..*cycle };
         let Some(autopay) = self.autopay(card) else { return missed };
-        // After the hours of tries the customer may have repaid by hand. And the other card is debited once at the most.
+        // After the retry window the customer may have repaid manually. The fallback card is
+        // debited at most once.
         let until = began.plus_ms(TRY_AGAIN_MS.saturating_mul(TRIES_MAX.into()));
         let is_in_time = now < until && until < autopay.next;
         let again = Autopay { tries, last: None, ..*autopay }.tried(now);
@@ -109,7 +112,8 @@ impl Body {
         self.added.0.cycles.iter_mut().find(|cycle| cycle.card == card)
     }
 
-    /// Keeps a card's new cycle. Where there is no room, the oldest of an unbound card goes.
+    /// Stores a card's new cycle. If the list is full, the oldest cycle of an unbound card is
+    /// dropped.
     fn keep(&mut self, cycle: Cycle) {
         let cycles = &mut self.added.0.cycles;
         cycles.retain(|old| old.card != cycle.card);

@@ -1,26 +1,26 @@
-//! Who a customer is known to be 实名: that decides what he may pay out of his account.
+//! A customer's verified identity 实名, which sets the limits on payments from the balance.
 
 use bincode::{Decode, Encode};
 
-/// The class of a payment account, I to III (PBoC, 〔2015〕43号).
+/// The highest class of a payment account, which run from I to III (PBoC, 〔2015〕43号).
 pub const CLASS_MAX: u8 = 3;
 
-/// What is known of who a customer is.
+/// The identity checks that a customer has passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Identity {
-    /// His account's class, 1 to [`CLASS_MAX`].
+    /// The account's class, 1 to [`CLASS_MAX`].
     pub class: u8,
-    /// Whether his name was compared with a register of identities.
+    /// Whether the name was checked against an identity register.
     pub is_name_checked: bool,
-    /// Whether his face was.
+    /// Whether the face was checked.
     pub is_face_checked: bool,
 }
 
 impl Identity {
-    /// Nobody has checked anything.
+    /// An unverified customer.
     pub const UNKNOWN: Self = Self { class: 1, is_name_checked: false, is_face_checked: false };
 
-    /// Whether so much was checked that the account may be of its class: the name from the second on, the face for the third.
+    /// Whether the checks justify the class: class 2 needs the name, and class 3 also the face.
     #[must_use]
     pub const fn is_sound(self) -> bool {
         match self.class {

@@ -1,8 +1,8 @@
-//! Customers 客户: the cards that somebody has bound to his account, what he may pay and repay, what is repaid by itself, who he is known to
-//! be, and his payment password.
+//! Customers 客户: an account's bound cards, limits, autopay, verified identity and payment password.
 //!
-//! What is known of a customer is an order of the ledger's that never has money and never ends. It makes his payments and repayments: an
-//! entry either takes the money, counts it against his limits and sends it on its way, or does nothing of it.
+//! A customer *record* is a ledger order that never holds money and never ends. Payments and
+//! repayments go through it. One log entry debits the money, counts it against the limits and sends
+//! it on, or does none of these.
 
 pub mod access;
 mod autopay;
@@ -51,17 +51,16 @@ use crate::service_order::Source;
 use crate::used::Used;
 use crate::versioned::Version2;
 
-/// Cards of one customer at the most.
+/// Maximum cards per customer.
 pub const CARDS_MAX: usize = 16;
 
-/// Bytes of a card's label at the most.
 pub const LABEL_BYTES_MAX: usize = 64;
 
-/// What customers of each level, from 1 to 5, may repay and withdraw in a day, in minor units, unless a table says otherwise: 10,000 to
-/// 200,000 yuan.
+/// The default daily limit on repayments and withdrawals for customer levels 1 to 5, in minor
+/// units: 10,000 to 200,000 yuan. A table can override it.
 pub const DAY_MAX: [u64; 5] = [1_000_000, 2_000_000, 5_000_000, 10_000_000, 20_000_000];
 
-/// A card's name: what it is called says nothing about its number.
+/// A card's id. It reveals nothing about the card number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct CardId(pub u64);
 
@@ -77,7 +76,7 @@ impl fmt::Debug for CardId {
     }
 }
 
-/// A text that is no card's name.
+/// The error for text that is not a card id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a card is named `card_` and 16 hexadecimal digits")]
 pub struct NoCard;
@@ -92,59 +91,57 @@ impl FromStr for CardId {
     }
 }
 
-/// A card that somebody has bound.
+/// A bound bank card.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Card {
-    /// Its name.
     pub id: CardId,
-    /// Its bank, by the number that the cluster's configuration gives it.
+    /// The bank's number in the cluster's configuration.
     pub bank: u16,
-    /// What the bank calls it.
+    /// The bank's token for the card.
     pub token: String,
-    /// How long after it was first asked the bank may still pay, in milliseconds.
+    /// How long after the first request the bank may still pay, in milliseconds.
     pub window_ms: u32,
-    /// Whose network it belongs to, such as `unionpay`.
+    /// The card network, such as `unionpay`.
     pub brand: String,
-    /// The last four digits of its number.
+    /// The last four digits of the card number.
     pub last_four: u16,
-    /// A MAC of its number, where the gateways have a secret: the same on every account of a tenant.
+    /// A MAC of the card number, if the gateways have a secret. It is the same on every account of
+    /// a tenant.
     pub fingerprint: Option<u128>,
-    /// Whether it is somebody else's: then less may be repaid at once.
+    /// Whether the card belongs to another person, which lowers the limit per repayment.
     pub is_others: bool,
-    /// What its customer calls it.
+    /// The customer's name for the card.
     pub label: String,
 }
 
-/// What the ledger keeps of a customer.
+/// The stored state of a customer.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// Who he is among all accounts, if that was said. It stands first, where it is read without the rest.
+    /// The person who owns the account, if known. It is the first field so that it can be decoded
+    /// alone.
     pub owner: Option<Owner>,
-    /// His account.
     pub account: AccountId,
-    /// How far he is trusted, from 1 to 5.
+    /// The customer's trust level, 1 to 5.
     pub level: u8,
-    /// What he lets himself pay, repay and withdraw in a day at the most, in minor units.
+    /// The customer's own daily limit on payments, repayments and withdrawals, in minor units.
     pub day_max: Option<u64>,
-    /// His cards, the first bound first.
+    /// The bound cards, oldest first.
     pub cards: Vec<Card>,
-    /// What is repaid by itself, once a month for each card at the most.
+    /// At most one for each card.
     pub autopays: Vec<Autopay>,
-    /// What counts against his limits.
     pub counters: Counters,
-    /// His payment password, if he has chosen one.
+    /// The payment password, if one is set.
     pub password: Option<Password>,
-    /// Who he is known to be.
     pub identity: Identity,
     added: Appended<Added>,
 }
 
-/// What older records do not have.
+/// Fields that older records lack.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 struct Added {
-    /// Each card's latest month of autopay.
+    /// Each card's latest autopay cycle.
     cycles: Vec<cycle::Cycle>,
-    /// One for each card at the most.
+    /// At most one for each card.
     reminders: Vec<reminder::Reminder>,
     /// Until when a password check can be used, or 0. The fields of feature level 2 follow it.
     shown_until: Appended<(ledger::Time, Appended<Level2>)>,
@@ -168,7 +165,7 @@ struct Level3 {
 }
 
 impl Body {
-    /// The record of an account of which nothing is known yet.
+    /// A record with default settings.
     #[must_use]
     pub fn new(account: AccountId) -> Self {
         Self {
@@ -215,26 +212,25 @@ impl Body {
         &mut fields.access.0
     }
 
-    /// Reads the customer in an order.
+    /// Decodes the customer record in an order.
     ///
     /// # Panics
-    /// When the order is no customer.
+    /// If the order is not a customer record.
     #[must_use]
     pub fn of(order: &Order) -> Self {
-        codec::get_hot(&order.body).expect("a customer's body was written here")
+        codec::get_hot(&order.body).expect("a stored customer body decodes")
     }
 
-    /// One of his cards.
     #[must_use]
     pub fn card(&self, id: CardId) -> Option<&Card> {
         self.cards.iter().find(|card| card.id == id)
     }
 
-    /// What he may repay in a day, in minor units, where customers of the levels may repay so much: the least of what his level and he
-    /// himself allow, and which of the two that is.
+    /// The lower of the level's and the customer's own daily limit, in minor units, and which of
+    /// the two it is. `day_max` has the limit of each level.
     ///
     /// # Panics
-    /// Never: no other level was written.
+    /// Never, because a stored level is always 1 to 5.
     #[must_use]
     pub fn allowed(&self, day_max: &[u64; 5]) -> (Limit, u64) {
         let level = usize::from(self.level).checked_sub(1).and_then(|level| day_max.get(level));
@@ -245,14 +241,14 @@ impl Body {
         }
     }
 
-    /// What the repayments and withdrawals of a day have taken so far, in minor units.
+    /// The repayments and withdrawals of a day so far, in minor units.
     #[must_use]
     pub fn used_on(&self, date: BusinessDate) -> Used {
         self.counters.used(Count::Moved, date)
     }
 }
 
-/// The bills that a customer's banks are to be asked for, each with the time at which that was decided.
+/// The cards with an outstanding bill inquiry, each with the time of its next retry.
 #[must_use]
 pub fn bills(order: &Order) -> Vec<(Card, ledger::Time)> {
     if order.kind() != AccountKind::Customer {

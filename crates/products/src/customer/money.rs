@@ -1,4 +1,4 @@
-//! Money between a customer's account and his cards: what he may move, and what it costs.
+//! Limits and fees for money that moves between a customer's account and cards.
 
 use ledger::{AccountKind, Draw, Limit, Making, Order, Present, Rejection, Time};
 
@@ -16,11 +16,10 @@ use crate::used::Used;
 /// What a repayment from a card or a withdrawal would cost, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeeQuote {
-    /// The fee.
     pub fee: u64,
-    /// What is free in a month.
+    /// The monthly free quota.
     pub quota: u64,
-    /// What is left of that.
+    /// The unused part of the quota.
     pub quota_left: u64,
 }
 
@@ -69,7 +68,7 @@ impl Body {
     }
 }
 
-/// The card that is to pay: nobody takes money from another's.
+/// Looks up the card to debit. Another person's card cannot be debited.
 pub(super) fn payers_card(body: &Body, card: CardId) -> Result<BankCard, Rejection> {
     match body.bank_card(card)? {
         (_, true) => Err(Rejection::LimitExceeded { left: 0, limit: Limit::Single }),
@@ -90,8 +89,9 @@ pub(super) fn moves(
     moves_within(body, (wanted, None), origin, (customer, present))
 }
 
-/// What moves the money. What goes to a card is counted against his limits, and against the month's quota if another card pays it: the
-/// ledger does all of that, or nothing.
+/// Builds the order that moves the money. Money sent to a card counts against the customer's
+/// limits, and against the monthly quota if another card funds it. The ledger applies the counters
+/// and the order atomically.
 pub(super) fn moves_within(
     body: &mut Body,
     (wanted, consent_limit): (Wanted, Option<Cap>),
@@ -122,7 +122,7 @@ pub(super) fn moves_within(
             let cost = table.repayment().cost(today, funding, requested, (before, most))?;
             (from, Some(named), cost.fee)
         }
-        // Whoever pays says whom, and that is another question.
+        // These kinds need a payee, and are created elsewhere.
         Kind::Payment
         | Kind::Unasked
         | Kind::Refund

@@ -1,4 +1,4 @@
-//! What customers ask for, and what is done for them by itself.
+//! The actions and timers of a customer record.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -22,59 +22,57 @@ use crate::event::EventKind;
 use crate::level;
 use crate::repayment::{self, CARD_BYTES_MAX, Ended, Kind, WINDOW_MS_MAX};
 
-/// What a customer is made with.
+/// The terms that create a customer record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// His account.
     pub account: AccountId,
 }
 
-/// What is asked of a customer's record.
+/// An action on a customer record.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// To know one more card. One that is known keeps its autopay.
+    /// Binds a card. A card that is already bound keeps its autopay.
     Bind(Card),
-    /// To call a card something else.
+    /// Renames a card.
     Label {
-        /// Which.
         card: CardId,
-        /// What it is called from now on.
         label: String,
     },
-    /// To forget a card. What is under way to it goes on.
+    /// Unbinds a card. Payments in progress continue.
     Unbind(CardId),
-    /// To trust him so far, from 1 to 5.
+    /// Sets the trust level, 1 to 5.
     Trust(u8),
-    /// To let him repay so much in a day at the most, in minor units; what his level allows, when absent.
+    /// Sets the customer's own daily limit, in minor units. `None` leaves only the level's limit.
     Limit(Option<u64>),
-    /// To repay a card by itself from now on, or no longer.
+    /// Sets or removes a card's autopay.
     Autopay(CardId, Option<Schedule>),
-    /// To move money between his account and a card now, or from one card to another.
+    /// Moves money between the account and a card, or between two cards.
     Move(Wanted),
-    /// To take in what a card's bank asks for: by the shard's leader alone.
+    /// Records a card's bill from its bank. Only the shard's leader sends it.
     Owes(CardId, Bill),
-    /// To know another payment password from now on, or none.
+    /// Sets or removes the payment password.
     Password {
-        /// The one so far; nothing is asked for when absent.
+        /// The current password. `None` skips the check.
         old: Option<Proof>,
-        /// The new one.
+        /// The new password. `None` removes it.
         new: Option<Proof>,
     },
-    /// To say whether a payment password is right; if it is, he may pay once.
+    /// Checks the payment password. A correct one allows one payment.
     Prove(Proof),
-    /// To pay somebody now.
+    /// Makes a payment.
     Pay(Payment),
-    /// To know him as this from now on.
+    /// Sets the verified identity.
     Identify(Identity),
-    /// To remind him so many days before a card's bill is due; no longer, when 0.
+    /// Sets how many days before a card's due date to remind the customer. 0 turns the reminder
+    /// off.
     Remind(CardId, u8),
-    /// As [`Self::Identify`], and to count his limits together with those of this owner's other accounts.
+    /// As [`Self::Identify`], and shares the limits with this owner's other accounts.
     IdentifyAs(Identity, Owner),
-    /// As [`Self::Move`], and to keep with a repayment how he came to its amount.
+    /// As [`Self::Move`], and records how the customer chose the repayment's amount.
     Repay(Wanted, Portion),
     /// Changes the wallet's protection or its authorizations.
     Wallet(WalletAction),
-    /// To verify a card, plan its repayments or share its reminders.
+    /// Verifies a card, plans its repayments or shares its reminders.
     Card(CardAction),
     /// Authorizes a service, or sets the funding order.
     Service(ServiceAction),
@@ -84,44 +82,42 @@ pub enum Action {
     Access(AccessAction),
 }
 
-/// How a customer came to the amount of a repayment 全额或部分还款. It is his word: a bill may have changed since he saw it.
+/// How a customer chose the amount of a repayment 全额或部分还款. It is not checked, because the bill may
+/// have changed since the customer saw it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Portion {
-    /// All that the card's bill asked for.
+    /// The full amount of the card's bill.
     Full,
-    /// The least that it asked for.
+    /// The minimum payment.
     Minimum,
-    /// A part of what it asked for.
+    /// A part of the bill.
     Partial,
-    /// An amount of his own, whatever it asked for.
+    /// An amount unrelated to the bill.
     Free,
 }
 
 impl Portion {
-    /// What a repayment's terms say of it.
+    /// The portion recorded in a repayment's terms.
     #[must_use]
     pub fn of(terms: &repayment::Terms) -> Option<Self> {
         Counted::read(&terms.counted.as_ref()?.1)?.origin.0.portion()
     }
 }
 
-/// Money that he wants to move.
+/// A request to move money to or from a card.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Wanted {
-    /// What it is.
     pub kind: Kind,
-    /// The card that is repaid, that he withdraws to or tops up from.
+    /// The card to repay, to withdraw to, or to top up from.
     pub card: CardId,
-    /// The card that pays a repayment; the account, when absent.
+    /// The card that funds a repayment. `None` pays from the account.
     pub from: Option<CardId>,
-    /// How much.
     pub amount: Amount,
-    /// In what: the account's currency, or it is refused.
+    /// Must be the account's currency.
     pub currency: Currency,
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -129,7 +125,6 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -155,20 +150,20 @@ impl Body {
         Step::new(encode(self), due)
     }
 
-    /// The autopay whose time has come could not repay its card: the other card is asked, or it is tried later. Its customer hears when that
-    /// was the last time.
+    /// Handles a rejected repayment of the due autopay: tries the fallback card, or retries later.
+    /// Reports a miss after the last attempt.
     fn not_paid(&mut self, now: Time) -> Option<Report> {
         let account = self.account;
         let Some(autopay) = self.due(now) else { return self.retry_plan(now) };
         let before = *autopay;
         *autopay = before.refused(now);
         let after = *autopay;
-        // The step that began the cycle was dropped with its repayment.
+        // The step that began the cycle was discarded with its repayment, so begin it again.
         self.attempt(&before);
         missed(account, before, after)
     }
 
-    /// The autopay whose time has come: the same one, as long as nothing has changed.
+    /// The first autopay that is due. Repeated calls return the same one until it changes.
     fn due(&mut self, now: Time) -> Option<&mut Autopay> {
         self.autopays.iter_mut().find(|autopay| autopay.next <= now)
     }
@@ -178,7 +173,7 @@ impl Body {
     }
 }
 
-/// Whom an action pays at once.
+/// The account that an action pays within its own step.
 fn payee(action: &[u8]) -> Option<AccountId> {
     match codec::get_hot(action).ok()? {
         Action::Pay(Payment { payee, from: None, .. }) => Some(payee),
@@ -218,7 +213,7 @@ impl Product for Customers {
         let now = present.now;
         match trigger {
             Trigger::Made { terms, seed: _ } => make(order, terms, present),
-            // He has no money here.
+            // A customer record holds no money.
             Trigger::Paid { .. } => Err(Rejection::OrderNotPayable),
             Trigger::Asked(action) => {
                 let action = codec::get_hot(action).map_err(|_| Rejection::InvalidCommand)?;
@@ -345,7 +340,7 @@ fn ask(
         Action::Owes(card, bill) => {
             let asking = body.autopays.iter_mut().find(|one| one.card == card && one.is_asking);
             if let Some(autopay) = asking {
-                // It is due now, so the ledger asks at once what to do.
+                // The autopay is now due, so its timer fires at once.
                 *autopay = autopay.owes(bill, now);
             }
             let event = body.remind(card, bill, now);
@@ -376,7 +371,7 @@ fn moved(
     Ok(body.step().with(Effect::Make(makes)).report(consent.event))
 }
 
-/// What a customer hears of an action that only sets something.
+/// The event for an action that only changes a setting.
 const fn changed(action: &Action) -> Option<EventKind> {
     match *action {
         Action::Bind(Card { id: card, .. }) => Some(EventKind::CardBound { card }),
@@ -401,7 +396,7 @@ const fn changed(action: &Action) -> Option<EventKind> {
     }
 }
 
-/// A card has another autopay from now on, or none.
+/// Sets or removes a card's autopay.
 fn reschedule(
     body: &mut Body,
     card: CardId,
@@ -418,7 +413,7 @@ fn reschedule(
     if let Some(other) = schedule.and_then(|schedule| schedule.or_card)
         && body.card_mut(other)?.is_others
     {
-        // Nobody takes money from another's card.
+        // Another person's card cannot be debited.
         return Err(Rejection::LimitExceeded { left: 0, limit: Limit::Single });
     }
     let is_sound = |schedule: Schedule| schedule.is_sound() && schedule.or_card != Some(card);
@@ -450,7 +445,7 @@ pub(super) fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
         return Err(Rejection::InvalidCommand);
     }
     if let Ok(known) = body.card_mut(card.id) {
-        // What was another's stays so: less may be moved then.
+        // A card stays marked as another person's, so that rebinding cannot raise its limit.
         let is_others = known.is_others || card.is_others;
         *known = Card { is_others, ..card };
         return Ok(());
@@ -462,7 +457,7 @@ pub(super) fn bind(body: &mut Body, card: Card) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// One of his payments or repayments has ended.
+/// Handles the end of one of the customer's payments or repayments.
 fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     let Some(counted) = Counted::read(note) else { return body.step() };
     body.counters.end(&counted, has_moved);
@@ -473,7 +468,7 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
     body.step().report(event).report(planned).with(not_paid)
 }
 
-/// The time of an autopay, a planned repayment or a reminder has come: to ask for the bill, or to repay.
+/// Runs a due autopay, planned repayment or reminder: requests the bill, or repays.
 fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
     let (now, account) = (present.now, body.account);
     let Some(autopay) = body.due(now) else {
@@ -485,11 +480,11 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
     };
     let (card, before) = (autopay.card, *autopay);
     let attempt = body.attempt(&before);
-    let autopay = body.autopay(card).expect("it was there");
+    let autopay = body.autopay(card).expect("the due autopay still exists");
     let step = match before.amount() {
         None => {
             let tried = before.tried(now);
-            // After the last try of a month nobody is asked.
+            // No inquiry is sent after the month's last attempt.
             let is_asking = tried.tries > 0;
             *autopay = Autopay { is_asking, ..tried };
             let event = missed(account, before, tried);
@@ -516,7 +511,7 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
             let makes = amount.and_then(|amount| {
                 let (kind, currency) = (Kind::Repayment, order.currency);
                 let wanted = Wanted { kind, card, from, amount, currency };
-                // What is refused has taken nothing of any limit.
+                // A rejected repayment must not count against any limit.
                 let mut after = body.clone();
                 let origin = Origin::autopay(attempt);
                 let makes = money::moves(&mut after, wanted, origin, (order, present))?;
@@ -526,7 +521,7 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
             });
             let mut event = None;
             if makes.is_err() {
-                let same = body.autopay(card).expect("it was there");
+                let same = body.autopay(card).expect("the due autopay still exists");
                 *same = before.refused(now);
                 event = missed(account, before, *same);
             }
@@ -536,13 +531,13 @@ fn go_on(mut body: Body, (order, present): (&Order, Present<'_>)) -> Step {
     later(step, now)
 }
 
-/// What the customer hears when a month's autopay was tried for the last time.
+/// The event to report if that was the month's last autopay attempt.
 fn missed(account: AccountId, before: Autopay, after: Autopay) -> Option<Report> {
     let is_over = before.tries > 0 && after.tries == 0;
     is_over.then(|| EventKind::AutopayMissed { card: before.card }.to(account)).flatten()
 }
 
-/// Several may have come due at once: they are seen to one after the other.
+/// Keeps the next deadline in the future, so that timers that are due together run one at a time.
 fn later(step: Step, now: Time) -> Step {
     let Next::Wait(Some(due)) = step.next else { return step };
     Step { next: Next::Wait(Some(due.max(now.plus_ms(1)))), ..step }

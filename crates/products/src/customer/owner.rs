@@ -1,6 +1,7 @@
-//! One person with several accounts: his limits and his free quota are used up by all of them together.
+//! A person with several accounts, which share their limits and free quota.
 //!
-//! An owner's accounts live on one shard. Each record counts what it has made itself, and reads the others in the entry in which it decides.
+//! An owner's accounts are on one shard. Each record counts only its own orders, and reads the
+//! other records in the entry that checks a limit.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, Limit, Order, Present, Rejection, TenantId, codec};
@@ -12,17 +13,19 @@ use crate::calendar::BusinessDate;
 use crate::refused::Refused;
 use crate::used::Used;
 
-/// Accounts of one owner in one currency at the most, closed ones included: each payment reads them all.
+/// Maximum accounts of one owner in one currency, including closed ones. Each payment reads them
+/// all.
 pub const OWNER_ACCOUNTS_MAX: usize = 16;
 
-/// Bytes at the beginning of a body that has an owner.
+/// The length of the encoded owner at the start of a body.
 const OWNER_BYTES: usize = 17;
 
-/// A person, by the hash of what his tenant calls him.
+/// A person, identified by the hash of the tenant's id for that person.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Owner(pub u128);
 
-/// Whose record an order is. The ledger asks at every change, so the rest of the body is not read.
+/// The owner of a customer record. The ledger calls this on every change, so the rest of the body
+/// is not decoded.
 pub(super) fn owner_of(order: &Order) -> Option<Owner> {
     codec::get_hot(order.body.get(..OWNER_BYTES)?).ok()?
 }
@@ -62,14 +65,14 @@ impl Others {
         self.0.iter().map(|other| other.account)
     }
 
-    /// What they have taken in a date's period.
+    /// Their total usage in the period that contains `date`.
     pub(super) fn used(&self, count: Count, date: BusinessDate) -> Used {
         self.0.iter().map(|other| other.counters.used(count, date)).fold(Used::NONE, Used::plus)
     }
 }
 
 impl Body {
-    /// An account gets its owner once: what it has used could be shed otherwise.
+    /// Sets the owner. It cannot be changed later, because that would reset the used limits.
     pub(super) fn own(&mut self, owner: Owner, at: (&Order, Present<'_>)) -> Result<(), Rejection> {
         let is_anothers = self.owner.is_some_and(|known| known != owner);
         if is_anothers || Others::of(Some(owner), at).0.len() >= OWNER_ACCOUNTS_MAX {
@@ -79,7 +82,7 @@ impl Body {
         Ok(())
     }
 
-    /// Counts an order against what his other accounts have left of each limit.
+    /// Counts an order against each limit, less what the owner's other accounts have used.
     pub(super) fn count(
         &mut self,
         (today, minor): (BusinessDate, u64),

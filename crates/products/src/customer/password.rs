@@ -1,9 +1,11 @@
-//! Payment passwords 支付密码: what the ledger knows of one, and how often it may be guessed.
+//! Payment passwords 支付密码: the stored proof, and the limit on wrong attempts.
 //!
-//! It never sees a password, only the proof into which somebody has made it who knows the cluster's secret.
+//! The ledger never sees a password, only a *proof* that a gateway derives from it with the
+//! cluster's secret.
 //!
-//! Who has one shows it before each payment, and before he moves money to or from a card. That is a request of its own: a payment that carried
-//! the password would say, when repeated under its key, whether a guess is the same as the first, and count none.
+//! A customer who has a password enters it before each payment, and before moving money to or from
+//! a card. The check is a separate request. If a payment carried the password, replaying its
+//! idempotency key would reveal whether a guess matches the first one, without counting an attempt.
 
 use std::fmt;
 
@@ -13,16 +15,16 @@ use ledger::{Effect, Rejection, Step, Time};
 use super::Body;
 use crate::event::EventKind;
 
-/// Wrong passwords in a row; after the last of them none is looked at for a while.
+/// Consecutive wrong attempts that lock the password.
 pub const TRIES_MAX: u8 = 5;
 
-/// For how long, in log time: three hours.
+/// How long the lock lasts: three hours of log time.
 pub const LOCKED_MS: u64 = 3 * 60 * 60 * 1_000;
 
-/// For how long a password that was right lets its owner pay once, in log time: five minutes.
+/// How long a successful check stays valid for one payment: five minutes of log time.
 pub const SHOWN_MS: u64 = 5 * 60 * 1_000;
 
-/// What a password was made into.
+/// The value that a gateway derives from a password.
 #[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Proof(pub [u8; 32]);
 
@@ -63,7 +65,7 @@ impl Password {
         TRIES_MAX.saturating_sub(self.wrong)
     }
 
-    /// The password after somebody has shown this, and why it was not right.
+    /// Checks an attempt. Returns the new state and the result.
     fn shown(self, proof: Proof, now: Time) -> (Self, Result<(), Rejection>) {
         let locked = |until| Err(Rejection::PasswordLocked { until });
         if now < self.locked_until {
@@ -83,13 +85,14 @@ impl Password {
 }
 
 impl Body {
-    /// Nobody pays in his name while his password is locked.
+    /// Rejects payments while the password is locked.
     pub(super) fn check_unlocked(&self, now: Time) -> Result<(), Rejection> {
         let until = self.password.and_then(|password| password.lock_end(now));
         until.map_or(Ok(()), |until| Err(Rejection::PasswordLocked { until }))
     }
 
-    /// Uses up the password that he has shown, and says whether he has one. A payment that is refused in its entry uses up nothing.
+    /// Uses up the password check, and returns whether the customer has a password. If the payment
+    /// is rejected in the same entry, the check stays valid.
     pub(super) fn use_password(&mut self, now: Time) -> Result<bool, Rejection> {
         self.check_unlocked(now)?;
         let shown_until = std::mem::take(self.shown_until());
@@ -121,7 +124,7 @@ pub(super) fn verify(
     }
 }
 
-/// A customer has another password from now on, or none. He shows the one before it, unless it is an operator who says so.
+/// Sets or removes the password. The old one is required, except for an operator's reset.
 pub(super) fn change(
     mut body: Body,
     (old, new): (Option<Proof>, Option<Proof>),
@@ -133,7 +136,7 @@ pub(super) fn change(
             return tried(body, password, Some(why));
         }
     }
-    // The session in which a customer chooses the first password goes on.
+    // Setting the first password does not end the customer's session.
     if body.password.is_some() {
         body.access_mut().end_sessions();
     }
@@ -144,7 +147,7 @@ pub(super) fn change(
     body.step().report(EventKind::PasswordChanged.to(body.account))
 }
 
-/// A try is counted, and the one that locks the password is reported.
+/// Stores the result of an attempt, and reports an event if it locked the password.
 fn tried(mut body: Body, after: Password, refuses: Option<Rejection>) -> Step {
     let before = body.password.replace(after);
     let locks = before.is_some_and(|before| before.locked_until != after.locked_until);

@@ -1,4 +1,4 @@
-//! What a customer pays, from his account or from a card: to merchants, in envelopes, to others.
+//! A customer's payments from the account or a card: to merchants, envelopes and other customers.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -15,16 +15,16 @@ use crate::repayment::{self, Kind};
 use crate::service_order::Ticket;
 use crate::tables::Payments;
 
-/// How somebody comes to pay: what he may pay in a day depends on it (PBoC, 银发〔2017〕296号).
+/// The payment method, which decides the daily limit (PBoC, 银发〔2017〕296号).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Way {
-    /// He was asked to, by an app or a page 线上支付.
+    /// In an app or on a web page 线上支付.
     Online,
-    /// He has read a merchant's printed code 静态码.
+    /// The customer scanned a merchant's printed code 静态码.
     StaticCode,
-    /// He has read a code that was made for this payment 动态码.
+    /// The customer scanned a code generated for this payment 动态码.
     DynamicCode,
-    /// The merchant has read his code 付款码.
+    /// The merchant scanned the customer's code 付款码.
     PaymentCode,
 }
 
@@ -43,22 +43,21 @@ impl Way {
     }
 }
 
-/// A payment that a customer wants to make.
+/// A customer's payment request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Payment {
-    /// Who is paid: an account, or an order such as a charge.
+    /// An account, or an order such as a charge.
     pub payee: AccountId,
-    /// How much.
     pub amount: Amount,
-    /// In what: the account's currency, or it is refused.
+    /// Must be the account's currency.
     pub currency: Currency,
-    /// How he comes to pay.
     pub way: Way,
-    /// Whether he has confirmed it in another way than by a payment password. More may be paid by codes then, as with that.
+    /// Whether the payer was verified by a method other than the payment password. Like the
+    /// password, this raises the limit for codes.
     pub is_confirmed: bool,
-    /// The card that pays; the account, when absent.
+    /// The card that pays. `None` pays from the account.
     pub from: Option<CardId>,
-    /// Until when, in log time, if not for ever: at this very millisecond it is too late.
+    /// The log time from which the payment is rejected as expired.
     pub until: Option<Time>,
 }
 
@@ -70,8 +69,9 @@ pub(super) enum Limits {
     CountOnly,
 }
 
-/// What he pays from his account leaves it in the entry that counts it. What a card pays is asked of its bank first.
-/// A service order, which has a ticket, got its consent when it was confirmed.
+/// Makes a payment. Money from the account leaves in the entry that counts it. Money from a card is
+/// first requested from its bank. A service order, which has a ticket, got its consent when it was
+/// confirmed.
 pub(super) fn pay(
     body: &mut Body,
     (payment, ticket): (Payment, Option<Ticket>),

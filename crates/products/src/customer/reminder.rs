@@ -1,6 +1,7 @@
-//! Reminders 还款提醒: a customer hears what a card owes some days before its bill is due, with or without an autopay.
+//! Reminders 还款提醒: a customer is notified of a card's bill some days before it is due, with or
+//! without autopay.
 //!
-//! Only the bank knows the due date, so it is asked for the bill once a day.
+//! Only the bank knows the due date, so the bill is fetched once a day.
 
 use bincode::{Decode, Encode};
 use ledger::{Rejection, Report, Time};
@@ -9,29 +10,29 @@ use super::{Bill, Body, CardId};
 use crate::calendar::BusinessDate;
 use crate::event::EventKind;
 
-/// How many days before its due date a customer can be reminded at the most: banks issue a bill about so long before.
+/// The earliest reminder, in days before the due date. Banks issue a bill about this far ahead.
 pub const REMIND_DAYS_MAX: u8 = 25;
 
-/// How long after an answer a bank is asked again: a day.
+/// The delay from a bank's answer to the next inquiry: a day.
 const ASK_EVERY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// How long after silence: several times within the shortest notice.
+/// The delay before an unanswered inquiry is retried. Several retries fit into the shortest notice.
 const ASK_AGAIN_MS: u64 = 4 * 60 * 60 * 1_000;
 
-/// A card whose customer wants to be reminded.
+/// A card's reminder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Reminder {
     pub(super) card: CardId,
     days: u8,
-    /// When the bank is next asked.
+    /// The time of the next inquiry.
     pub(super) next: Time,
     pub(super) is_asking: bool,
-    /// The due date of the last bill of which he was reminded.
+    /// The due date of the last bill that was reported.
     told: Option<BusinessDate>,
 }
 
 impl Body {
-    /// How many days before a card's bill is due he is reminded; 0 when he is not.
+    /// How many days before the due date the reminder is sent. 0 if there is none.
     #[must_use]
     pub fn remind_days(&self, card: CardId) -> u8 {
         self.added.0.reminders.iter().find(|one| one.card == card).map_or(0, |one| one.days)
@@ -56,7 +57,7 @@ impl Body {
         Ok(())
     }
 
-    /// Has the banks of all reminders that are due asked for their bills, and says whether there are any.
+    /// Starts a bill inquiry for each reminder that is due. Returns whether there were any.
     pub(super) fn ask_for_reminders(&mut self, now: Time) -> bool {
         let mut is_any = false;
         for reminder in self.added.0.reminders.iter_mut().filter(|one| one.next <= now) {
@@ -66,7 +67,8 @@ impl Body {
         is_any
     }
 
-    /// A bank has sent a bill. The customer hears of it once, if it asks for something and its due date is near or past.
+    /// Handles a bill from the bank. Reports it once, if an amount is due and the due date is near
+    /// or past.
     pub(super) fn remind(&mut self, card: CardId, bill: Bill, now: Time) -> Option<Report> {
         let reminder =
             self.added.0.reminders.iter_mut().find(|one| one.card == card && one.is_asking)?;

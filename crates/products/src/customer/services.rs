@@ -17,7 +17,7 @@ use crate::merchant::is_trade_no;
 use crate::service_order::authorization::{Bounds, Parties};
 use crate::service_order::{Reply, Source, Ticket, ToAuthorization, ToCustomer, authorization_id};
 
-/// Sources that a customer can put first. The others follow by themselves.
+/// Maximum preferred sources. The other sources follow in the default order.
 pub const PREFERRED_SOURCES_MAX: usize = 8;
 
 /// What a customer sets for service orders.
@@ -27,7 +27,6 @@ pub enum ServiceAction {
     Authorize {
         /// The service's record.
         service: OrderId,
-        /// Its merchant.
         merchant: AccountId,
         /// The merchant's number for the authorization, or empty.
         code: String,
@@ -38,11 +37,10 @@ pub enum ServiceAction {
     AuthorizeWithin {
         /// The service's record.
         service: OrderId,
-        /// Its merchant.
         merchant: AccountId,
         /// The merchant's number for the authorization, or empty.
         code: String,
-        /// The daily total and the life.
+        /// The daily total and the lifetime.
         bounds: Bounds,
     },
 }
@@ -156,7 +154,7 @@ pub(super) fn not_granted(record: &Order, message: &[u8], why: Rejection) -> Ste
     step.with(Effect::Answer(request, Err(why)))
 }
 
-/// Tells a service order that its payment has failed, if the payment was for one.
+/// Notifies a service order that its payment has failed, if the payment was for one.
 pub(super) fn not_paid(counted: &Counted) -> Option<Effect> {
     let Ticket { order, number } = counted.origin.0.ticket()?;
     Some(Reply::NotPaid(number).to(order))

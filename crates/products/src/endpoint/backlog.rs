@@ -35,7 +35,6 @@ pub(super) struct Backlog {
 /// The events that were given up, and not replayed since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct GivenUp {
-    /// Their number.
     pub count: u64,
     /// The oldest. A replay that includes it includes them all.
     pub oldest: EventId,

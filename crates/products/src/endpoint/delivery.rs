@@ -12,7 +12,7 @@ use super::{AGAIN_S, AT_ONCE, Action, Body, Delivery, LATE_MAX, LOG_MAX, Late, S
 /// Jitter lengthens each wait by up to this much, so that events that failed together spread out.
 pub const JITTER_PERCENT_MAX: u64 = 20;
 
-/// The longest pause that a receiver may ask for, in seconds.
+/// The longest pause that a receiver may request, in seconds.
 const PAUSE_S_MAX: u32 = 24 * 60 * 60;
 
 const OK: std::ops::RangeInclusive<u16> = 200..=299;
@@ -21,7 +21,6 @@ const GONE: u16 = 410;
 /// The result of one delivery at feature level 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Attempt {
-    /// The event.
     pub event: EventId,
     /// The HTTP status; 0 without a response.
     pub status: u16,
@@ -55,7 +54,6 @@ pub enum DeliveryFailure {
 /// The result of one delivery from feature level 2 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct DeliveryResult {
-    /// The event.
     pub event: EventId,
     /// The HTTP status, or why there is none.
     pub status: Result<u16, DeliveryFailure>,
@@ -120,13 +118,13 @@ impl Body {
 
     fn record_round(&mut self, round: &Round, now: Time, recorded: &mut Recorded) {
         let asked = (round.pause_s > 0).then(|| now.plus_ms(pause_ms(round.pause_s)));
-        // One lane must not end a pause that the other was asked for.
+        // One lane must not end a pause that the receiver requested from the other.
         let running = self.paused_until(now).filter(|_| recorded.overflow.is_some());
         self.extension_mut().paused_until = asked.max(running);
         for result in &round.results {
             self.record_result(*result, now, recorded, |ms| with_jitter(ms, result.event, now));
         }
-        // A receiver that asks for a pause is busy. Its events wait, and none is given up.
+        // A receiver that requests a pause is busy. Its events wait, and none is given up.
         if round.pause_s == 0 {
             self.make_room(now, Some(DeliveryFailure::RetryQueueFull), recorded);
         }

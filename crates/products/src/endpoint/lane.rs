@@ -29,7 +29,7 @@ pub enum Task {
 /// The events of a round.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wanted {
-    /// The account that has them.
+    /// The account whose events are sent.
     pub account: AccountId,
     /// The retries, the longest due first.
     pub late: Vec<EventId>,

@@ -29,7 +29,6 @@ pub use order::{Action, Terms, begins_after};
 pub(crate) use order::{Endpoints, FullTerms};
 pub use types::{TYPES_MAX, Types};
 
-/// Bytes of an address at the most.
 pub const URL_BYTES_MAX: usize = 512;
 
 /// The longest name of a custom header.
@@ -44,13 +43,14 @@ pub const HEADER_ENCRYPTED_BYTES_MAX: usize = HEADER_VALUE_BYTES_MAX + 28;
 /// Retries that wait in an endpoint's body, and that are sent in one round.
 pub const LATE_MAX: usize = 128;
 
-/// Deliveries that are remembered.
+/// Maximum entries in the delivery log.
 pub const LOG_MAX: usize = 32;
 
-/// New events that are sent at once.
+/// Maximum new events in one round.
 pub const AT_ONCE: usize = 32;
 
-/// Seconds from one try to the next, as WeChat Pay's callbacks have them: 24 hours altogether. After the last one an event is given up.
+/// Seconds between attempts, as for WeChat Pay's callbacks: 24 hours in all. After the last attempt
+/// an event is given up.
 pub const AGAIN_S: [u64; 15] = [
     15, 15, 30, 180, 600, 1_200, 1_800, 1_800, 1_800, 3_600, 10_800, 10_800, 10_800, 21_600, 21_600,
 ];
@@ -58,60 +58,56 @@ pub const AGAIN_S: [u64; 15] = [
 /// Whether events are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum State {
-    /// They are.
+    /// Events are delivered.
     On,
-    /// Somebody has said that they are not to be.
+    /// Stopped on request.
     Off,
-    /// The receiver has said that there is nobody any more (HTTP 410).
+    /// Stopped because the receiver answered HTTP 410 Gone.
     Gone,
 }
 
-/// An event that is to be sent again.
+/// An event that awaits a retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Late {
-    /// Which.
     pub event: EventId,
-    /// How often it was sent.
+    /// Attempts so far.
     pub tries: u8,
-    /// When it is sent next, in log time.
+    /// The log time of the next attempt.
     pub next: Time,
 }
 
-/// An event that was sent.
+/// An entry of the delivery log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Delivery {
-    /// Which.
     pub event: EventId,
-    /// When the ledger heard how it went, in log time.
+    /// The log time at which the result was recorded.
     pub at: Time,
-    /// The how many-th try it was.
+    /// The number of this attempt.
     pub tries: u8,
-    /// What the receiver has answered, as an HTTP status; 0 for nothing.
+    /// The HTTP status, or 0 without a response.
     pub status: u16,
-    /// Whether it is not sent again although the receiver has not taken it.
+    /// Whether the attempt failed and will not be retried.
     pub is_given_up: bool,
 }
 
-/// What the ledger keeps of an endpoint.
+/// The stored state of an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// Whose events it gets.
+    /// The account whose events it receives.
     pub account: AccountId,
-    /// Where they are sent.
     pub url: String,
-    /// Whether they are.
     pub state: State,
-    /// Which of its secrets is in force: each is the function of its number.
+    /// The number of the current signing secret. Each secret is derived from its number.
     pub secret: u32,
-    /// Until when the secret before it signs too, in log time.
+    /// The log time until which the previous secret also signs.
     pub old_until: Time,
-    /// Up to here everything was sent once.
+    /// Every event up to here has had its first attempt.
     pub after: EventPlace,
-    /// How often the ledger has heard how it went. Who speaks of another round than the present one is not listened to.
+    /// The number of the current round of deliveries. Results for any other round are ignored.
     pub round: u64,
     /// The retries that are in memory. [`Self::retry_count`] counts all.
     pub late: Vec<Late>,
-    /// What was sent last, the newest at the end.
+    /// The latest deliveries, oldest first.
     pub log: Vec<Delivery>,
     /// Whether the account's postings are left out, followed by the fields that were added later.
     without_postings: Appended<(bool, Appended<Extension>)>,
@@ -132,20 +128,19 @@ struct Extension {
 /// A custom header that is sent with every delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Header {
-    /// Its name.
     pub name: String,
     /// Its value, which the gateway has encrypted so that no log or backup holds a credential.
     pub encrypted_value: Vec<u8>,
 }
 
 impl Body {
-    /// Reads the endpoint in an order.
+    /// Decodes the endpoint in an order.
     ///
     /// # Panics
-    /// When the order is no endpoint.
+    /// If the order is not an endpoint.
     #[must_use]
     pub fn of(order: &Order) -> Self {
-        codec::get_hot(&order.body).expect("an endpoint's body was written here")
+        codec::get_hot(&order.body).expect("a stored endpoint body decodes")
     }
 
     /// Which of the account's events it gets.
@@ -154,13 +149,12 @@ impl Body {
         EventFilter::new(self.without_postings.0.0)
     }
 
-    /// The custom header.
     #[must_use]
     pub const fn header(&self) -> Option<&Header> {
         self.extension().header.as_ref()
     }
 
-    /// The end of the pause that the receiver has asked for, if it still lasts at `now`.
+    /// The end of the pause that the receiver requested, if it still lasts at `now`.
     #[must_use]
     pub fn paused_until(&self, now: Time) -> Option<Time> {
         self.extension().paused_until.filter(|until| now < *until)

@@ -15,29 +15,31 @@ use super::{
 use crate::appended::Appended;
 use crate::level;
 
-/// How long a secret goes on to sign after the next one is in force: a day in log time.
+/// How long the previous secret keeps signing after a rotation: a day of log time.
 const OLD_SECRET_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// How long until it is looked whether anything was forgotten: a leader that dies takes with it that something is new.
+/// The interval between checks for unsent events. The signal that there are new events is lost when
+/// a leader fails.
 const LOOK_MS: u64 = 5 * 60 * 1_000;
 
-/// How long until what was to be sent is sent again, where nobody has said how it went.
+/// How long to wait for a round's results before starting it again.
 const LOST_MS: u64 = 60 * 1_000;
 
 /// Terms as they are encoded: followed by whether postings are left out, and by the custom header.
 pub(crate) type FullTerms = (Terms, Appended<(bool, Appended<Option<Header>>)>);
 
-/// What an endpoint is made with.
+/// The terms that create an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// Whose events it gets.
+    /// The account whose events it receives.
     pub account: AccountId,
-    /// Where they are sent: 1 to [`URL_BYTES_MAX`] bytes.
+    /// The receiver's URL: 1 to [`URL_BYTES_MAX`] bytes.
     pub url: String,
 }
 
-/// What an endpoint begins with: the events after a log index. It is said where others have their chance, for a retry may come later, and
-/// the first one's counts.
+/// Encodes the log index after which a new endpoint's events start. It is passed as the command's
+/// seed and not in the terms, because a retry may carry a later index, and the first request's must
+/// count.
 #[must_use]
 pub fn begins_after(index: u64) -> [u8; 32] {
     let mut begins = [0; 32];
@@ -47,33 +49,30 @@ pub fn begins_after(index: u64) -> [u8; 32] {
     begins
 }
 
-/// What is asked of an endpoint.
+/// An action on an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// To send events there from now on. It goes on where it stopped.
+    /// Sets the URL and starts deliveries, which resume where they stopped.
     Set(String),
-    /// To send nothing any more.
+    /// Stops deliveries.
     Stop,
-    /// To sign with another secret.
+    /// Rotates the signing secret.
     Rotate,
-    /// To send everything after an event once more.
+    /// Sends all events after this place again.
     Replay(EventPlace),
-    /// To take in how a round went: by the shard's leader alone.
+    /// Records the results of a round. Only the shard's leader sends it.
     Sent {
-        /// Which round.
         round: u64,
-        /// What was sent in it, the new events in their order and without a gap.
+        /// The round's attempts. New events are in order and without a gap.
         attempts: Vec<Attempt>,
     },
-    /// As [`Self::Set`], and to leave the account's postings out.
+    /// As [`Self::Set`], but leaves out the account's postings.
     SetWithoutPostings(String),
     /// As [`Self::Set`], with a custom header.
     SetWithHeader {
-        /// The receiver's URL.
         url: String,
         /// Whether the account's postings are left out.
         without_postings: bool,
-        /// The header.
         header: Header,
     },
     /// Records a round. Shard leaders use it instead of [`Self::Sent`] from feature level 2 on.
@@ -87,19 +86,18 @@ pub enum Action {
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         self.encode_for(EventFilter::All)
     }
 
-    /// The same of an endpoint that gets these events from the beginning.
+    /// Encodes the terms with an initial event filter.
     #[must_use]
     pub fn encode_for(&self, filter: EventFilter) -> Vec<u8> {
         self.encode_with(filter, None)
     }
 
-    /// The same with a custom header, so that not even the first delivery lacks it.
+    /// Also encodes a custom header, so that the first delivery already has it.
     #[must_use]
     pub fn encode_with(&self, filter: EventFilter, header: Option<&Header>) -> Vec<u8> {
         encode(&(self, Appended((filter == EventFilter::WithoutPostings, Appended(header)))))
@@ -107,7 +105,6 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -132,7 +129,7 @@ impl Body {
         let (now, look) = (present.now, present.now.plus_ms(LOOK_MS));
         self.paused_until(now).unwrap_or_else(|| match self.next_retry() {
             Some(next) if next > now => next.min(look),
-            // The retry lane is at work, and its result sets the timer again.
+            // The retry lane is running, and its result sets the timer again.
             Some(_) if present.level() >= LEVEL_3 => now.plus_ms(LOST_MS),
             Some(_) => now.plus_ms(1),
             None => look,
@@ -151,7 +148,7 @@ impl Body {
         let extension = Extension { header, paused_until: None, ..earlier };
         self.without_postings = Appended((without_postings, Appended(extension)));
         (self.url, self.state) = (url, State::On);
-        // Results that are still on their way belong to the old receiver.
+        // Results that are still in flight belong to the old receiver.
         self.round = self.round.wrapping_add(1);
         Ok(())
     }
@@ -276,7 +273,7 @@ fn ask(
         Action::Replay(after) => {
             body.after = body.after.min(after);
             body.late.retain(|late| late.event.place <= body.after);
-            // Whatever is under way now is not what comes next.
+            // The round in flight no longer covers the next events, so make it outdated.
             body.round = body.round.wrapping_add(1);
         }
         Action::Load(load) if load.round == body.backlog().round => body.load(load),

@@ -39,9 +39,7 @@ pub struct Part {
 /// What the tenant sets.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Settings {
-    /// The receiver's URL.
     pub url: String,
-    /// The custom header.
     pub header: Option<Header>,
     /// The events to deliver.
     pub types: Types,
@@ -82,7 +80,7 @@ impl Body {
         self.extension().part.0.0.as_ref()
     }
 
-    /// What the other parts must be told of the primary.
+    /// The primary's state that is copied to the other parts.
     #[must_use]
     pub fn shared(&self) -> Option<Shared> {
         let Part { revision, types, .. } = self.part()?.clone();

@@ -28,7 +28,6 @@ impl Types {
         Ok(Self(patterns.iter().map(|pattern| short(pattern).to_owned()).collect()))
     }
 
-    /// The patterns.
     #[must_use]
     pub fn patterns(&self) -> &[String] {
         &self.0

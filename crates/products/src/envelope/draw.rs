@@ -1,8 +1,9 @@
-//! The lucky split: how much is in the next share.
+//! The lucky split: the amount of the next share.
 //!
-//! Each share is drawn evenly between one minor unit and just below twice what the shares left would have if they were equal, so
-//! that nobody does better by coming early or late. Both ends are drawn in where the rest could not be divided otherwise: the
-//! later shares need at least one minor unit each, and can take no more than the cap.
+//! Each share is drawn uniformly between one minor unit and just below twice the mean of the
+//! remaining shares, so claiming early or late gives no advantage. The range is narrowed where
+//! necessary to keep the rest divisible: each later share needs at least one minor unit, and at
+//! most the cap.
 
 use std::fmt;
 use std::hash::Hasher;
@@ -10,25 +11,25 @@ use std::hash::Hasher;
 use bincode::{Decode, Encode};
 use siphasher::sip::SipHasher24;
 
-/// What the shares of one envelope are drawn from: 16 bytes of an operating system's chance, known to the ledger alone.
+/// The key from which an envelope's shares are drawn: 16 random bytes from the operating system,
+/// never revealed outside the cluster.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Secret([u8; 16]);
 
 impl Secret {
-    /// Takes the bytes as they are.
     #[must_use]
     pub const fn new(bytes: [u8; 16]) -> Self {
         Self(bytes)
     }
 
-    /// Takes what it needs of an order's chance.
+    /// Takes the first 16 bytes of an order's seed.
     pub(super) fn of(seed: &[u8; 32]) -> Self {
-        Self(*seed.first_chunk().expect("32 bytes have 16"))
+        Self(*seed.first_chunk().expect("a seed has at least 16 bytes"))
     }
 
-    /// The 64 bits for a share, by its number from 0: SipHash-2-4 of the number. It is a pseudorandom function of 64 bits: whoever
-    /// does not know the key learns nothing about the next one. Every replica computes it for every share, and HMAC-SHA256 took a
-    /// fifth of what a claim costs.
+    /// The 64 random bits for share `number` (from 0): SipHash-2-4 of the number. SipHash is a
+    /// pseudorandom function, so the next share is unpredictable without the key. Every replica
+    /// computes this for every share, and HMAC-SHA256 would take a fifth of a claim's time.
     #[must_use]
     pub fn draw(&self, number: u64) -> u64 {
         let mut hasher = SipHasher24::new_with_key(&self.0);
@@ -43,11 +44,11 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// The next share of what is left, in minor units, from 64 even bits. `left` is the money and the shares that it is for; no share
-/// is above the cap.
+/// Draws the next share, in minor units, from 64 uniform bits. `minor` and `shares` are what is
+/// left. No share exceeds `cap`.
 ///
 /// # Panics
-/// When what is left cannot be divided into so many shares of 1 … `cap`.
+/// If `minor` cannot be divided into `shares` shares of 1 to `cap`.
 #[must_use]
 pub fn lucky_share((minor, shares): (u64, u64), cap: u64, even_bits: u64) -> u64 {
     let others = shares.checked_sub(1).expect("there is a share left");
@@ -61,7 +62,7 @@ pub fn lucky_share((minor, shares): (u64, u64), cap: u64, even_bits: u64) -> u64
     let most = twice_the_mean.saturating_sub(1).min(cap);
     let choices = most.saturating_sub(least).saturating_add(1);
     let chosen = u128::from(even_bits).saturating_mul(choices.into()) >> 64;
-    least.saturating_add(u64::try_from(chosen).expect("fewer than there are choices"))
+    least.saturating_add(u64::try_from(chosen).expect("the draw is below the number of choices"))
 }
 
 #[cfg(test)]
@@ -69,7 +70,7 @@ pub fn lucky_share((minor, shares): (u64, u64), cap: u64, even_bits: u64) -> u64
 mod tests {
     use super::*;
 
-    /// The n-th output of SplitMix64, as its author publishes it (prng.di.unimi.it/splitmix64.c).
+    /// The SplitMix64 generator, as published at prng.di.unimi.it/splitmix64.c.
     struct SplitMix64(u64);
 
     impl Iterator for SplitMix64 {
@@ -103,7 +104,7 @@ mod tests {
         assert_eq!(split(100, 100, 20_000, SplitMix64(42)), [1; 100]);
     }
 
-    /// Whatever is drawn, the rest can be divided: every total, number of shares and cap up to 8, lowest and highest draw.
+    /// Checks the extreme draws for every total, with up to 8 shares and a cap of up to 8.
     #[test]
     fn what_is_left_can_always_be_divided() {
         let mut cases = 0;
@@ -123,9 +124,9 @@ mod tests {
         assert_eq!(cases, 4 * 1_036);
     }
 
-    /// Replicas of every release must draw the same: this is what the secret of 16 sevens has always said.
+    /// Replicas of every release must draw the same values, so these are pinned.
     #[test]
-    fn a_secret_says_what_it_said() {
+    fn the_draws_of_a_secret_are_pinned() {
         let secret = Secret::new([7; 16]);
         let drawn = [0, 1, 99].map(|number| format!("{:016x}", secret.draw(number)));
         assert_eq!(drawn, ["a63fb081cc764102", "2e2b7b0004348291", "d0fa6a975a050915"]);

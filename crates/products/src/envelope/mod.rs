@@ -1,12 +1,16 @@
-//! Red envelopes 红包: one sender, up to a hundred shares, and a rush of people who each open one at the most.
+//! Red envelopes 红包: one sender, up to a hundred shares, and many receivers who each claim at most
+//! one.
 //!
-//! The money left the sender when the envelope was made. Opening it is a decision at one place in the log: whoever's request
-//! stands there first gets the next share, and its amount is fixed then and there. In a lucky envelope the amount is drawn
-//! from a secret that came with the envelope, so nobody can tell it beforehand, and every replica draws the same.
+//! The sender pays the whole amount in advance. Claims are ordered by the log: the first request
+//! gets the next share, and its amount is fixed in that entry. A lucky envelope draws the amount
+//! from a secret stored with the envelope, so it is unpredictable, yet the same on every replica.
 //!
-//! Invariants (I5): the total is what was opened and what is left; each receiver has one share, and asking again shows him
-//! the same; a share has at least one minor unit and at most [`SHARE_MAX`]; at the very millisecond of its deadline an envelope
-//! has expired, and what is left goes back to the sender.
+//! Invariants (I5):
+//! - The total equals what was claimed plus what is left.
+//! - Each receiver has one share, and a repeated claim returns the same share.
+//! - A share is at least one minor unit and at most [`SHARE_MAX`].
+//! - An envelope is expired from the millisecond of its deadline, and what is left returns to the
+//!   sender.
 
 mod draw;
 mod opened;
@@ -22,45 +26,43 @@ pub(crate) use order::{Envelopes, FullTerms};
 use crate::division;
 use opened::Opened;
 
-/// The most that one share may have, in minor units: 200 yuan.
+/// The largest share, in minor units: 200 yuan.
 pub const SHARE_MAX: u64 = 20_000;
 
-/// Shares of one envelope at the most.
+/// Maximum shares of one envelope.
 pub const SHARES_MAX: usize = 100;
 
-/// How long an envelope may be opened, unless its sender says less: 24 hours in log time.
+/// The default and maximum lifetime of a paid envelope: 24 hours of log time.
 pub const OPEN_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// How an envelope is divided.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Division {
-    /// Into equal shares 普通红包; the last one has what cannot be divided.
+    /// Equal shares 普通红包. The last one also gets the remainder.
     Even,
-    /// By chance 拼手气红包.
+    /// Random shares 拼手气红包.
     Lucky(Secret),
-    /// Among people who are named, each with his amount 专属红包.
+    /// A fixed amount for each named receiver 专属红包.
     Directed(Vec<Share>),
 }
 
-/// What somebody has of an envelope.
+/// One receiver's share of an envelope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Share {
-    /// Who.
     pub receiver: AccountId,
-    /// How much.
     pub amount: Amount,
 }
 
-/// What opening an envelope comes to.
+/// The result of a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Opening {
-    /// A share for somebody who had none: [`Envelope::keep`] takes it out.
+    /// The receiver's first claim. [`Envelope::keep`] commits it.
     New(Share),
-    /// The share that he has opened before.
+    /// The share that the receiver has already claimed.
     Again(Share),
 }
 
-/// An envelope that was paid for.
+/// An envelope's total, division and claimed shares.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Envelope {
     total: Amount,
@@ -72,11 +74,12 @@ pub struct Envelope {
 }
 
 impl Envelope {
-    /// An envelope of a number of shares, 1 … [`SHARES_MAX`]. A directed one has as many as it names receivers.
+    /// Creates an envelope of 1 to [`SHARES_MAX`] shares. A directed one has one share for each
+    /// named receiver.
     ///
     /// # Errors
-    /// [`Rejection::EnvelopeIndivisible`] when a share could not have at least one minor unit and at most [`SHARE_MAX`], or the
-    /// receivers who are named do not have the total between them, once each.
+    /// [`Rejection::EnvelopeIndivisible`] if a share would be below one minor unit or above
+    /// [`SHARE_MAX`], or if named shares repeat a receiver or do not add up to the total.
     pub fn new(
         total: Amount,
         shares: usize,
@@ -100,14 +103,14 @@ impl Envelope {
         Ok(Self { total, shares, division, expires_at, left, opened: Opened::default() })
     }
 
-    /// What somebody gets who opens it now. Nothing has changed yet.
+    /// Computes the result of a claim, without changing the envelope.
     ///
     /// # Errors
-    /// [`Rejection::EnvelopeEmpty`], also when it has expired as well; [`Rejection::EnvelopeExpired`];
-    /// [`Rejection::EnvelopeForOthers`].
+    /// [`Rejection::EnvelopeEmpty`], [`Rejection::EnvelopeExpired`] or
+    /// [`Rejection::EnvelopeForOthers`], checked in that order.
     ///
     /// # Panics
-    /// When what is left cannot be divided (I5).
+    /// If what is left cannot be divided (I5).
     pub fn open(&self, receiver: AccountId, now: Time) -> Result<Opening, Rejection> {
         let own = self.opened.of(receiver);
         if let Some(share) = own.filter(|_| !Plant::SecondShare.is_on()) {
@@ -136,10 +139,10 @@ impl Envelope {
         Ok(Opening::New(Share { receiver, amount }))
     }
 
-    /// Takes out the share that [`Self::open`] has just named.
+    /// Commits the share that [`Self::open`] has just returned.
     ///
     /// # Panics
-    /// When there is not so much left, or no share (I5).
+    /// If too little money or no share is left (I5).
     pub fn keep(&mut self, share: Share) {
         assert!(self.opened.len() < self.shares, "I5: an envelope has no more shares than it had");
         let left = self.left.checked_sub(share.amount.minor());
@@ -147,48 +150,45 @@ impl Envelope {
         self.opened.push(share);
     }
 
-    /// What its sender gets back at a log time: what is left when it has expired, and before that nothing.
+    /// The refund due to the sender: what is left once the envelope has expired.
     #[must_use]
     pub fn refund(&self, now: Time) -> Option<Amount> {
         (self.expires_at <= now).then(|| Amount::from_minor(self.left).ok()).flatten()
     }
 
-    /// What it was made with.
     #[must_use]
     pub const fn total(&self) -> Amount {
         self.total
     }
 
-    /// How many shares it was made with.
     #[must_use]
     pub const fn shares(&self) -> usize {
         self.shares
     }
 
-    /// How it is divided.
     #[must_use]
     pub const fn division(&self) -> &Division {
         &self.division
     }
 
-    /// What nobody has opened yet, in minor units.
+    /// The unclaimed amount, in minor units.
     #[must_use]
     pub const fn left(&self) -> u64 {
         self.left
     }
 
-    /// When it expires: at this very millisecond it has.
+    /// The first millisecond at which the envelope is expired.
     #[must_use]
     pub const fn expires_at(&self) -> Time {
         self.expires_at
     }
 
-    /// The shares that were opened, in that order.
+    /// The claimed shares, oldest first.
     pub fn opened(&self) -> impl Iterator<Item = Share> {
         self.opened.iter()
     }
 
-    /// The greatest share so far 手气最佳; of equal ones the one that was opened first.
+    /// The largest share so far 手气最佳. The earlier claim wins a tie.
     #[must_use]
     pub fn luckiest(&self) -> Option<Share> {
         let mut shares = self.opened.iter();
@@ -199,7 +199,7 @@ impl Envelope {
     }
 }
 
-/// Whether these have the total between them, each of them once, and none of them too much.
+/// Whether the named shares add up to the total, have distinct receivers, and are within the cap.
 fn is_whole(total: Amount, named: &[Share]) -> bool {
     let sum = named.iter().map(|share| u128::from(share.amount.minor())).sum::<u128>();
     let mut receivers: Vec<AccountId> = named.iter().map(|share| share.receiver).collect();

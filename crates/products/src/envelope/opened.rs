@@ -1,4 +1,5 @@
-//! The shares that were opened, as they are stored: whoever takes the next one copies the others, and reads none of them.
+//! The claimed shares in their stored form. A new claim copies the earlier ones without decoding
+//! them.
 
 use bincode::de::Decoder;
 use bincode::de::read::Reader;
@@ -11,11 +12,12 @@ use super::Share;
 const RECEIVER_BYTES: usize = 16;
 const SHARE_BYTES: usize = 24;
 
-/// Shares one after the other: 16 bytes for the receiver and 8 for the amount, both little-endian.
+/// Consecutive shares: 16 bytes for the receiver and 8 for the amount, both little-endian.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode)]
 pub(super) struct Opened(Vec<u8>);
 
-/// Leaves room for every share. So the next one moves nothing, and the allocator hands out the same block again and again.
+/// Reserves capacity for every share, so a claim never reallocates and the allocator can reuse one
+/// block size.
 impl<C> Decode<C> for Opened {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
         const BYTES_MAX: usize = super::SHARES_MAX * SHARE_BYTES;
@@ -32,23 +34,21 @@ impl<C> Decode<C> for Opened {
 bincode::impl_borrow_decode!(Opened);
 
 impl Opened {
-    /// How many.
     pub(super) const fn len(&self) -> usize {
         self.0.len() / SHARE_BYTES
     }
 
-    /// All, in the order in which they were opened.
+    /// The shares, oldest first.
     pub(super) fn iter(&self) -> impl Iterator<Item = Share> {
         self.shares().map(read)
     }
 
-    /// Somebody's.
+    /// The share of this receiver.
     pub(super) fn of(&self, receiver: AccountId) -> Option<Share> {
         let receiver = receiver.to_u128().to_le_bytes();
         self.shares().find(|share| share.starts_with(&receiver)).map(read)
     }
 
-    /// One more.
     pub(super) fn push(&mut self, Share { receiver, amount }: Share) {
         self.0.extend_from_slice(&receiver.to_u128().to_le_bytes());
         self.0.extend_from_slice(&amount.minor().to_le_bytes());

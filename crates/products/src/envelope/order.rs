@@ -1,11 +1,13 @@
-//! An envelope as an order of the ledger's: made, paid by its sender, opened, and over when it is empty or has expired.
+//! A red envelope as an order of the ledger.
 //!
 //! ```text
-//! made ──paid──▶ open ──last share──▶ over
-//!   └─15 min─▶ over └────24 h────▶ over, what is left goes back to the sender
+//! created ──paid──▶ open ──last share──▶ ended
+//!    │               └────24 h────▶ ended, what is left returns to the sender
+//!    └─15 min─▶ ended
 //! ```
 //!
-//! Its sender may give it less than 24 hours. He hears that it is paid and how it ended, wherever he lives; whoever opens it hears of his share when he has it.
+//! The sender may choose a lifetime below 24 hours. The sender, on any shard, gets an event when
+//! the envelope is paid and when it ends. A receiver gets one when the share is credited.
 
 use bincode::{Decode, Encode};
 use ledger::directory::LEVEL_2;
@@ -23,54 +25,48 @@ use crate::{level, lists};
 /// How long an envelope waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
 
-/// Room for an envelope of which every share was opened, so that none is moved while it is written.
+/// Capacity for a fully claimed envelope, so that encoding never reallocates.
 const BYTES: usize = 2_560;
 
 /// Terms as they are encoded: followed by the time to live.
 pub(crate) type FullTerms = (Terms, Appended<u64>);
 
-/// What an envelope is made with.
+/// The terms that create an envelope.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// Who pays, and has back what nobody opens.
+    /// Pays the envelope, and gets back what is not claimed.
     pub sender: AccountId,
-    /// How much is in it.
     pub total: Amount,
-    /// How many shares, 1 … [`super::SHARES_MAX`].
+    /// The number of shares, 1 to [`super::SHARES_MAX`].
     pub shares: u16,
-    /// How it is divided.
     pub split: Split,
 }
 
 /// How an envelope is to be divided. See [`Division`].
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Split {
-    /// Into equal shares.
     Even,
-    /// By chance.
     Lucky,
-    /// Among people who are named.
     Directed(Vec<Share>),
 }
 
-/// What is asked of an envelope.
+/// An action on an envelope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// A share for somebody; the one he has, if he has one.
+    /// Claims a share, or returns the one that the receiver already has.
     Open {
-        /// For whom.
         receiver: AccountId,
     },
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// The same, of an envelope that expires so many milliseconds after it is paid: [`OPEN_MS`] at the most, and that long for 0.
+    /// Encodes the terms with a lifetime, counted from the payment. It is at most [`OPEN_MS`], and
+    /// 0 means that maximum.
     #[must_use]
     pub fn encode_lasting(&self, ttl_ms: u64) -> Vec<u8> {
         encode(&(self, Appended(ttl_ms)))
@@ -78,34 +74,32 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
 }
 
-/// What the ledger keeps of an envelope.
+/// The stored state of an envelope.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// Who pays, and has back what nobody opens.
+    /// Pays the envelope, and gets back what is not claimed.
     pub sender: AccountId,
-    /// Whether it was paid.
     pub is_paid: bool,
-    /// The envelope. Until it is paid, it expires when its time to be paid is over.
+    /// Until the envelope is paid, its expiry is the payment deadline.
     pub envelope: Envelope,
-    /// How long it will be open, where its sender has said so; 0 otherwise. Level 1 clears it on payment.
+    /// The lifetime that the sender chose, or 0 for the default. Level 1 clears it on payment.
     ttl_ms: Appended<u64>,
 }
 
 impl Body {
-    /// Reads the envelope in an order.
+    /// Decodes the envelope in an order.
     ///
     /// # Panics
-    /// When the order is no envelope.
+    /// If the order is not an envelope.
     #[must_use]
     pub fn of(order: &Order) -> Self {
-        codec::get_hot(&order.body).expect("an envelope's body was written here")
+        codec::get_hot(&order.body).expect("a stored envelope body decodes")
     }
 
     const fn open_ms(&self) -> u64 {
@@ -125,7 +119,7 @@ fn encode(content: &impl Encode) -> Vec<u8> {
     bytes
 }
 
-/// Who is to have a share; `None` where something else is asked.
+/// The receiver of an encoded claim. `None` if the action is not a claim.
 #[must_use]
 pub fn receiver(action: &[u8]) -> Option<AccountId> {
     let Action::Open { receiver } = codec::get_hot(action).ok()?;
@@ -173,7 +167,7 @@ impl Product for Envelopes {
     }
 
     fn listing(&self, order: &Order) -> Option<Listing> {
-        // Every claim asks, so the shares are not copied.
+        // This runs for every claim, so it avoids copying the shares.
         let (sender, is_paid) = codec::peek_hot(&order.body).ok()?;
         let state = match order.ended_at {
             Some(_) if Body::of(order).envelope.left == 0 => lists::ENVELOPE_EMPTY,
@@ -199,7 +193,7 @@ impl Product for Envelopes {
 fn make(terms: &[u8], seed: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     let read = codec::get_hot::<FullTerms>(terms);
     let (terms, ttl_ms) = read.map_err(|_| Rejection::InvalidCommand)?;
-    // A card's payment waits no longer than that for what comes back.
+    // A card payment waits no longer than this for a refund.
     if ttl_ms.0 > OPEN_MS {
         return Err(Rejection::InvalidCommand);
     }
@@ -214,7 +208,7 @@ fn make(terms: &[u8], seed: &[u8; 32], now: Time) -> Result<Step, Rejection> {
     Ok(body.step().report(EventKind::EnvelopeCreated { total: terms.total }.to(terms.sender)))
 }
 
-/// Its sender pays exactly what is to be in it, once.
+/// Accepts the sender's one payment of the exact total.
 fn pay(
     mut body: Body,
     (payer, amount): (AccountId, Amount),
@@ -234,7 +228,7 @@ fn pay(
 }
 
 fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection> {
-    // Such an id names no account, wherever it says it is.
+    // Reserved ids and order ids are not accounts on any shard.
     if AccountKind::reserves(receiver) || OrderId::of_payee(receiver).is_some() {
         return Err(Rejection::AccountNotFound);
     }
@@ -260,7 +254,7 @@ fn open(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection
     }
 }
 
-/// What nobody has opened goes back.
+/// Refunds what was not claimed.
 fn expire(body: &Body, balance: u64) -> Step {
     let rest = Amount::from_minor(balance).ok();
     let pays = rest.map(|amount| Payout { receiver: body.sender, amount });

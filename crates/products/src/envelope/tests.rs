@@ -34,7 +34,7 @@ fn equal_shares_have_the_rest_in_the_last() {
     assert_eq!(shares, [333, 333, 334]);
     assert_eq!(envelope.luckiest().unwrap().receiver, receiver(3));
     assert_eq!(open(&mut envelope, 4, NOW), Err(Rejection::EnvelopeEmpty));
-    // Asking again is no second share, and empty is said before expired.
+    // A repeated claim gets no second share, and `EnvelopeEmpty` takes precedence over expiry.
     let late = NOW.plus_ms(OPEN_MS);
     assert_eq!(open(&mut envelope, 2, late), Ok(333));
     assert_eq!(open(&mut envelope, 4, late), Err(Rejection::EnvelopeEmpty));
@@ -42,7 +42,7 @@ fn equal_shares_have_the_rest_in_the_last() {
 }
 
 #[test]
-fn the_deadline_is_the_first_moment_after() {
+fn an_envelope_is_expired_at_its_deadline() {
     let mut envelope = lucky(10_000, 10).unwrap();
     let last = NOW.plus_ms(OPEN_MS - 1);
     let opened: u64 = (0..7).map(|who| open(&mut envelope, who, last).unwrap()).sum();
@@ -53,7 +53,7 @@ fn the_deadline_is_the_first_moment_after() {
 }
 
 #[test]
-fn a_directed_envelope_is_for_whom_it_names() {
+fn only_named_receivers_can_claim_a_directed_envelope() {
     let named = |shares: &[(u128, u64)]| {
         let share =
             |(who, minor): &(u128, u64)| Share { receiver: receiver(*who), amount: amount(*minor) };
@@ -85,7 +85,7 @@ fn what_cannot_be_divided_is_refused() {
 }
 
 proptest! {
-    /// I5, whoever comes, how often, and in which order.
+    /// I5 holds for any receivers, repeats and order of claims.
     #[test]
     fn nothing_is_lost_or_doubled(
         (shares, total) in (1..=SHARES_MAX).prop_flat_map(|shares| {

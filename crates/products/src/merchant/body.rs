@@ -28,10 +28,9 @@ pub enum State {
     Settled,
 }
 
-/// What the ledger keeps of a charge.
+/// The stored state of a charge.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// What it was created with.
     pub terms: Terms,
     /// The payment deadline, exclusive.
     pub until: Time,
@@ -84,12 +83,13 @@ impl Body {
     }
 
     pub(super) fn read(bytes: &[u8]) -> Self {
-        codec::get_hot(bytes).expect("a charge's body was written here")
+        codec::get_hot(bytes).expect("a stored charge body decodes")
     }
 
-    /// The first three fields of an order's body. The ledger's indexes ask for them several times in each step.
+    /// Decodes only the first three fields of an order's body. The ledger's indexes need them
+    /// several times in each step.
     pub(super) fn head(order: &Order) -> (Terms, Time, Option<(AccountId, Payment)>) {
-        codec::peek_hot(&order.body).expect("a charge's body was written here")
+        codec::peek_hot(&order.body).expect("a stored charge body decodes")
     }
 
     /// Reads it for a step, in the version of the level in force.
@@ -125,7 +125,6 @@ impl Body {
         self.level_2().and_then(|fields| fields.ttl_ms).unwrap_or(PAY_MS)
     }
 
-    /// When it was created.
     #[must_use]
     pub fn created_at(&self) -> Time {
         self.until.minus_ms(self.ttl_ms())

@@ -1,8 +1,8 @@
 //! Deposits for refunds. A charge in a remote bucket cannot draw on its merchant's account.
 //!
-//! It rejects a refund that it cannot cover, and names the missing amount. The merchant deposits
-//! that, and asks again. The refund itself thus stays one decision in one entry. A deposit belongs
-//! to the merchant until a refund uses it, and goes back if none does.
+//! The charge rejects a refund that it cannot cover, and names the missing amount. The merchant
+//! deposits that, and retries. The refund itself thus stays one decision in one entry. A deposit
+//! belongs to the merchant until a refund uses it, and is returned if none does.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Movement, Order, Payout, Present, Rejection, Step, Time};
@@ -17,7 +17,7 @@ pub const DEPOSIT_MS: u64 = 5_000;
 pub(super) struct Deposit {
     /// The amount, in minor units.
     pub(super) minor: u64,
-    /// When it goes back.
+    /// When the deposit is returned.
     pub(super) until: Time,
 }
 

@@ -1,13 +1,15 @@
-//! Refunds that a merchant funds in full, because the charge is in a remote bucket. This is the way of
-//! feature level 1. Later levels use deposits, and keep this for refunds that began before the upgrade.
+//! Refunds that a merchant funds in full, because the charge is in a remote bucket. This is the
+//! method of feature level 1. Later levels use deposits, and keep this for refunds that began
+//! before the upgrade.
 //!
 //! ```text
-//! funded  Dr MAV r, Cr MPN r: a transfer to the charge's refund payee. The refund counts from here, or the money goes back
-//! due     Dr MPN r, Cr payer r; and Dr IFE x, Cr MAV x for the fee's part
+//! funded  Dr merchant r, Cr charge r    a transfer to the charge's refund payee; returned if the refund is rejected
+//! due     Dr charge r, Cr payer r       and Dr fees x, Cr merchant x for the refunded part of the fee
 //! ```
 //!
-//! An order pays nothing in answer to a payment, so there are two steps, mostly in one entry. Between them that money is the payer's: it is
-//! neither settled nor refunded again.
+//! An order cannot pay out in the step that receives a payment, so there are two steps, usually in
+//! one entry. Between them the money belongs to the payer: it can be neither settled nor refunded
+//! again.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -22,9 +24,9 @@ use crate::event::EventKind;
 /// Refunds that are funded and not paid out yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Funded {
-    /// [`super::REFUNDS_MAX`] at the most, so they fit one journal.
+    /// At most [`super::REFUNDS_MAX`], so that they fit one journal.
     refunds: Vec<Amount>,
-    /// What the merchant has back of the fee for them, in minor units.
+    /// The fee to return to the merchant for them, in minor units.
     fee: u64,
 }
 
@@ -35,7 +37,7 @@ impl Funded {
     }
 }
 
-/// The merchant sends the whole of a refund. It is due now, so the ledger asks at once what to do.
+/// Accepts the merchant's funding of a whole refund. The charge becomes due at once, to pay it out.
 pub(super) fn fund_refund(
     order: &Order,
     (from, amount): (AccountId, Amount),
@@ -54,7 +56,7 @@ pub(super) fn fund_refund(
     Ok(body.step(now).report(event))
 }
 
-/// Pays them out, and is due again at a time.
+/// Pays out the funded refunds, and sets the next deadline to `due`.
 pub(super) fn pay_out(mut body: Body, payer: AccountId, due: Time) -> Step {
     let Funded { refunds, fee } = std::mem::take(body.funded_mut());
     let fee = Amount::from_minor(fee).ok();

@@ -1,14 +1,16 @@
-//! Merchant payments 商户收款: refunds 退款 and profit sharing 分账 of one payment.
+//! Merchant payments 商户收款, with their refunds 退款 and profit sharing 分账.
 //!
-//! A payment waits with its merchant until it is settled, and meanwhile parts of it may go back to who paid, or on to others, who may
-//! give them back 分账回退. All of that is decided on one value, one decision after the other: however many ask at once, no more goes out
-//! than came in.
+//! A payment is held until it is settled to its merchant. Parts of it may be refunded to the payer,
+//! or shared with partners, who may return them 分账回退. All such requests are applied in turn to one
+//! value, so even concurrent requests cannot pay out more than came in.
 //!
-//! The fee goes back with the refunds in proportion. What has gone back is computed from all refunds together, never added up from
-//! roundings, so that a payment refunded in whole has its whole fee back.
+//! The fee is refunded in proportion. The refunded fee is computed from the total of all refunds,
+//! not summed from rounded parts, so a full refund returns the whole fee.
 //!
-//! Invariants (I9): refunds together are not above what was paid, and not more than [`REFUNDS_MAX`]; what is shared is not above the
-//! cap, and with the fee not above what is left of the payment.
+//! Invariants (I9):
+//! - Refunds total at most the payment, and number at most [`REFUNDS_MAX`].
+//! - Shares total at most the cap. Together with the fee, they fit into what is left of the
+//!   payment.
 
 mod body;
 mod deposit;
@@ -34,26 +36,26 @@ pub use refund::{
 };
 pub use terms::{Action, FullTerms, PAY_MS, TTL_MS_MAX, Terms, is_trade_no, merchant_of};
 
-/// Parts in which a payment may be refunded at the most.
+/// Maximum refunds of one payment.
 pub const REFUNDS_MAX: u32 = 50;
 
-/// Days after a payment's date on which it may still be refunded.
+/// Days after a payment's date during which it can be refunded.
 pub const REFUND_DAYS: u32 = 365;
 
-/// How often a payment may be shared at the most.
+/// Maximum profit-sharing requests for one payment.
 pub const SHARINGS_MAX: u32 = 50;
 
-/// Among how many receivers at once at the most.
+/// Maximum receivers in one profit-sharing request.
 pub const RECEIVERS_MAX: usize = 50;
 
-/// How many different receivers may have a part of one payment: so many an order can remember.
+/// Maximum distinct partners of one payment. It bounds the order's body.
 pub const PARTNERS_MAX: usize = 300;
 
 /// Maximum transfers that a charge names: room for the payment, every refund with its deposit, every sharing and the
 /// settlement. Only returned shares and unused deposits have no limit of their own.
 pub const TRANSFERS_MAX: usize = 200;
 
-/// A payment to a merchant, and what has become of it.
+/// A payment to a merchant, with its refunded and shared totals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Payment {
     paid: Amount,
@@ -69,10 +71,10 @@ pub struct Payment {
 }
 
 impl Payment {
-    /// A payment with the fee that the merchant will be charged, and the part of it that may be shared.
+    /// A new payment, with the merchant's fee and the cap on profit sharing.
     ///
     /// # Panics
-    /// When the fee is above the payment.
+    /// If the fee exceeds the payment.
     #[must_use]
     pub fn new((paid, paid_on): (Amount, BusinessDate), fee: u64, share_cap: Rate) -> Self {
         assert!(fee <= paid.minor(), "a fee of {fee} on {}", paid.minor());
@@ -90,7 +92,7 @@ impl Payment {
         }
     }
 
-    /// The payment with one more refund.
+    /// Adds a refund.
     ///
     /// # Errors
     /// [`Refused::RefundTooLate`], [`Refused::TooManyRefunds`], [`Refused::RefundExceeded`].
@@ -111,7 +113,7 @@ impl Payment {
         Ok(Self { refunded, refunds: self.refunds.saturating_add(1), fee_back, ..self })
     }
 
-    /// The payment with parts of it shared out.
+    /// Adds the shares of one profit-sharing request.
     ///
     /// # Errors
     /// [`Refused::SharingFinished`], [`Refused::TooManyShares`], [`Refused::ShareCapExceeded`].
@@ -124,7 +126,7 @@ impl Payment {
         }
         let requested = shares.iter().map(|share| share.minor()).fold(0, u64::saturating_add);
         let cap = self.share_cap.floor_of(self.paid.minor()).saturating_sub(self.shared);
-        // A share is a part, and never the whole.
+        // The shares must total less than the whole payment.
         let whole = self.paid.minor().saturating_sub(1).saturating_sub(self.shared);
         let left = cap.min(whole).min(self.rest().saturating_sub(self.fee_left()));
         if requested > left {
@@ -134,17 +136,17 @@ impl Payment {
         Ok(Self { shared, sharings: self.sharings.saturating_add(1), ..self })
     }
 
-    /// The payment with something of what was shared given back: that can be shared again, or refunded.
+    /// Takes back a shared amount, which can then be shared again or refunded.
     ///
     /// # Panics
-    /// When more is given back than was shared.
+    /// If the amount exceeds what was shared.
     #[must_use]
     pub fn take_back(self, amount: Amount) -> Self {
         let shared = self.shared.checked_sub(amount.minor());
-        Self { shared: shared.expect("nobody gives back what he does not have"), ..self }
+        Self { shared: shared.expect("a returned share is at most what was shared"), ..self }
     }
 
-    /// The payment with its rest released to the merchant, and how much of that the service keeps, in minor units.
+    /// Releases the rest to the merchant. Also returns the fee to take, in minor units.
     ///
     /// # Errors
     /// [`Refused::SharingFinished`].
@@ -155,37 +157,36 @@ impl Payment {
         Ok((Self { is_finished: true, ..self }, self.fee_left().min(self.rest())))
     }
 
-    /// What has gone back to who paid, in minor units.
+    /// The total refunded to the payer, in minor units.
     #[must_use]
     pub const fn refunded(&self) -> u64 {
         self.refunded
     }
 
-    /// What has gone back of the fee, in minor units.
+    /// The refunded part of the fee, in minor units.
     #[must_use]
     pub const fn fee_back(&self) -> u64 {
         self.fee_back
     }
 
-    /// What others have of it, in minor units.
+    /// The total that partners hold, in minor units.
     #[must_use]
     pub const fn shared(&self) -> u64 {
         self.shared
     }
 
-    /// On which date it was made.
     #[must_use]
     pub const fn paid_on(&self) -> BusinessDate {
         self.paid_on
     }
 
-    /// Whether its rest was released to the merchant.
+    /// Whether the rest was released to the merchant.
     #[must_use]
     pub const fn is_finished(&self) -> bool {
         self.is_finished
     }
 
-    /// What is still there of the payment.
+    /// The part that is neither refunded nor shared.
     const fn rest(&self) -> u64 {
         self.paid.minor().saturating_sub(self.refunded).saturating_sub(self.shared)
     }
@@ -206,7 +207,7 @@ mod tests {
         Amount::from_minor(minor).unwrap()
     }
 
-    /// 100 yuan, 0.6 % for the service, 30 % to be shared.
+    /// 100 yuan, with a fee of 0.6 % and a sharing cap of 30 %.
     fn payment() -> Payment {
         let day = BusinessDate::default();
         Payment::new((amount(10_000), day), 60, Rate::from_ppm(300_000).unwrap())
@@ -241,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn refunds_have_a_number_and_a_last_day() {
+    fn refunds_are_limited_in_number_and_time() {
         let many = (0..REFUNDS_MAX).try_fold(payment(), |now, _| refund(now, 1)).unwrap();
         assert_eq!(refund(many, 1), Err(Refused::TooManyRefunds));
         let on = |day| payment().refund(amount(1), BusinessDate::default().plus_days(day));
@@ -261,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_has_the_whole_as_a_share() {
+    fn the_whole_payment_cannot_be_shared() {
         let (all, day) = (Rate::from_ppm(1_000_000).unwrap(), BusinessDate::default());
         let free = Payment::new((amount(100), day), 0, all);
         let refused = Refused::ShareCapExceeded { left: 99, requested: 100 };
@@ -286,7 +287,7 @@ mod tests {
     }
 
     proptest! {
-        /// I9, whatever is asked in whichever order.
+        /// I9 holds for any sequence of requests.
         #[test]
         fn no_more_goes_out_than_came_in(steps in proptest::collection::vec(step(), 0..80)) {
             let (mut now, mut out, mut shared) = (payment(), 0, 0);

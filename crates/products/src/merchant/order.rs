@@ -35,7 +35,7 @@ use crate::lists;
 use crate::rate::Rate;
 use crate::tables;
 
-/// Days after its payment on which a charge with profit sharing is settled at the latest.
+/// A charge with profit sharing is settled at most this many days after its payment.
 pub const SHARE_DAYS: u32 = 30;
 
 /// The rules of charges.
@@ -181,7 +181,7 @@ fn read_terms(tenant: TenantId, terms: &[u8], present: Present<'_>) -> Result<Bo
     }
     if let Some((fee, share_cap)) = tables::Charges::at(present.directory, present.now) {
         terms.fee = fee;
-        // A charge that is not shared stays so.
+        // A charge created without profit sharing stays without it.
         terms.share_cap = if terms.share_cap == Rate::ZERO { Rate::ZERO } else { share_cap };
     }
     terms.fee = tables::own_fee(present.directory, tenant, terms.merchant).unwrap_or(terms.fee);
@@ -201,7 +201,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     Ok(body.step(body.until).with(body.merchant_beside(id).map(Effect::RequireOwner)).report(event))
 }
 
-/// Anybody else pays exactly what it asks for, once.
+/// Accepts one payment of the exact amount, from any account but the merchant's.
 fn pay(
     order: &Order,
     (payer, amount): (AccountId, Amount),
@@ -226,7 +226,7 @@ fn pay(
             return Err(Rejection::PurchaseFromSelf);
         }
         body.set_lender(lender);
-        // A shard that has not heard of level 2 yet could not send refunds to the line.
+        // A shard that is still below level 2 could not send refunds to the line.
         body.lender().ok_or(Rejection::OrderNotPayable)?;
         fee = fee.saturating_add(instalment_fee).min(amount.minor());
     }
@@ -242,7 +242,7 @@ fn pay(
     Ok(body.step(settlement(&payment)).report(event))
 }
 
-/// A partner returns part of a share. After settlement it goes on to the merchant at once.
+/// A partner returns part of a share. After settlement it is passed on to the merchant at once.
 fn take_back(
     order: &Order,
     (partner, amount): (AccountId, Amount),
@@ -285,7 +285,7 @@ fn ask(order: &Order, action: Action, present: Present<'_>) -> Result<Step, Reje
     }
 }
 
-/// Nobody has paid it, and nobody can any more.
+/// Closes an unpaid charge.
 fn close(body: &Body, now: Time) -> Step {
     body.step(now).report(body.report(EventKind::ChargeClosed)).end()
 }
@@ -330,7 +330,7 @@ fn settle(
 ) -> Result<Step, Rejection> {
     let (after, fee) = payment.finish()?;
     let net = body.pending(order).saturating_sub(fee);
-    // Log time may have jumped beyond its end already.
+    // Log time may already be past the end of the refund period.
     let due = if body.owed() > 0 { now } else { over(&payment).max(now.plus_ms(1)) };
     let receiver = body.terms.merchant;
     let earned = |amount| Clearing { debit: None, credit: Some(AccountKind::Fees), amount };
@@ -341,13 +341,13 @@ fn settle(
     Ok(body.step(due).post(payout.strict()).report(settled))
 }
 
-/// When a payment is settled, unless its merchant asks before.
+/// When a payment is settled, unless its merchant requests that earlier.
 fn settlement(payment: &Payment) -> Time {
     let days = if payment.share_cap == Rate::ZERO { 1 } else { SHARE_DAYS };
     payment.paid_on().plus_days(days).start()
 }
 
-/// From when on nobody can have a settled payment refunded.
+/// The end of a payment's refund period.
 fn over(payment: &Payment) -> Time {
     payment.paid_on().plus_days(REFUND_DAYS.saturating_add(1)).start()
 }

@@ -43,7 +43,6 @@ pub const fn refunds_of(charge: OrderId) -> Parent {
 pub struct RefundNumber {
     /// The charge's merchant. A request repeats it, because the number is fetched before the charge is read.
     pub merchant: AccountId,
-    /// The number.
     pub out_refund_no: String,
 }
 
@@ -55,10 +54,9 @@ impl RefundNumber {
     }
 }
 
-/// A request for a refund.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RefundRequest {
-    /// The amount that goes back to the payer.
+    /// The amount to refund to the payer.
     pub amount: Amount,
     /// The number, which refunds at most once.
     pub number: Option<RefundNumber>,
@@ -98,11 +96,8 @@ impl Refund {
 /// The refund that has used a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct NumberedRefund {
-    /// Its charge.
     pub charge: OrderId,
-    /// Its transfer.
     pub transfer: TransferId,
-    /// Its amount.
     pub amount: Amount,
 }
 
@@ -188,7 +183,8 @@ pub(super) fn refund(
     Ok(body.step(order.due).post(movement.strict()).with(record).with(index).report(event))
 }
 
-/// A used number is reported before any other rule, so a repetition gets the same answer for ever.
+/// A used number is reported before any other rule, so a repeated request always gets the same
+/// answer.
 fn check_request(
     charge: OrderId,
     merchant: AccountId,

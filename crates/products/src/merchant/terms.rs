@@ -1,4 +1,4 @@
-//! What a command says to a charge: its terms, and the actions on it.
+//! The terms and actions of a charge.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, AccountKind, Amount, OrderId, codec};
@@ -8,10 +8,10 @@ use crate::appended::Appended;
 use crate::rate::Rate;
 use crate::versioned::Versioned;
 
-/// How long a charge waits to be paid, unless its terms say otherwise: 7 days.
+/// The default time to pay a charge: 7 days.
 pub const PAY_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 
-/// The longest wait that its terms may set: 30 days. An unpaid charge stays in memory.
+/// The maximum time to pay: 30 days. An unpaid charge stays in memory.
 pub const TTL_MS_MAX: u64 = 30 * 24 * 60 * 60 * 1_000;
 
 /// Whether a text can be a merchant's order number 商户订单号: 1 to 32 letters, digits and `_-|*`.
@@ -29,12 +29,11 @@ pub(super) fn is_number(text: &str, bytes_max: usize) -> bool {
 /// Terms as they are encoded: followed by the order number, and by the time to pay in milliseconds.
 pub type FullTerms = (Terms, Appended<(String, Versioned<u64>)>);
 
-/// What a charge is created with.
+/// The terms that create a charge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// The account that is paid. The charge lives in one of its buckets.
+    /// The account that is paid. The charge is in one of its buckets.
     pub merchant: AccountId,
-    /// The amount.
     pub amount: Amount,
     /// The fee rate, unless a table sets another.
     pub fee: Rate,
@@ -58,19 +57,18 @@ pub enum Action {
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// The same with the merchant's order number, which may be empty.
+    /// Encodes the terms with the merchant's order number, which may be empty.
     #[must_use]
     pub fn encode_numbered(&self, out_trade_no: &str) -> Vec<u8> {
         self.encode_lasting(out_trade_no, None)
     }
 
-    /// The same with a time to pay, which needs feature level 2.
+    /// Also encodes a time to pay, which needs feature level 2.
     #[must_use]
     pub fn encode_lasting(&self, out_trade_no: &str, ttl_ms: Option<u64>) -> Vec<u8> {
         encode(&(self, Appended((out_trade_no, ttl_ms.map_or(Versioned::V1, Versioned::V2)))))
@@ -78,7 +76,6 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)

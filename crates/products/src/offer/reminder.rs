@@ -7,7 +7,7 @@ use ledger::{Next, Rejection, Step, Time};
 use super::{Body, OPEN_MS, State};
 use crate::event::EventKind;
 
-/// The receiver is reminded when half of the time is over.
+/// The receiver is reminded halfway to the expiry.
 const REMIND_MS: u64 = OPEN_MS / 2;
 
 /// Sets the timer in the step that opens an offer.

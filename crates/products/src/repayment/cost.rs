@@ -1,8 +1,8 @@
-//! The fee of a repayment: a table for each time, and a quota a month that is free.
+//! The fee of a repayment: dated tariffs, each with a free monthly quota.
 //!
-//! The quota belongs to the person who pays, over all his accounts, and to the month in which the order was made. The fee is fixed
-//! then, from what all his orders of that month have taken, and stays however long the bank takes. Money that is in the wallet
-//! already repays for nothing and uses no quota.
+//! The quota belongs to the person who pays, across all accounts, and to the month in which the
+//! order was created. The fee is fixed at that time from the month's usage, however long the bank
+//! takes. A repayment from the wallet is free and uses no quota.
 
 use ledger::Limit;
 
@@ -11,13 +11,13 @@ use crate::rate::{Fee, Rate};
 use crate::refused::Refused;
 use crate::used::Used;
 
-/// The most that one order may repay on the payer's own card, in minor units, unless a table says otherwise: 50,000 yuan.
+/// The default limit per repayment to the payer's own card, in minor units: 50,000 yuan.
 pub const ORDER_MAX_OWN: u64 = 5_000_000;
 
-/// The most that one order may repay on somebody else's card, in minor units, unless a table says otherwise: 10,000 yuan.
+/// The default limit per repayment to another person's card, in minor units: 10,000 yuan.
 pub const ORDER_MAX_OTHER: u64 = 1_000_000;
 
-/// What a withdrawal costs, unless a table says otherwise: 0.1 %, and 0.10 yuan at the least.
+/// The default withdrawal fee: 0.1 %, and at least 0.10 yuan.
 pub const WITHDRAWAL: Fee = Fee { rate: Rate::THOUSANDTH, min: 10 };
 
 /// Where the money comes from.
@@ -29,49 +29,49 @@ pub enum Funding {
     Card,
 }
 
-/// What applies from one date on.
+/// The fee and the quota from a date on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tariff {
     /// The first day.
     pub from: BusinessDate,
-    /// On what is above the quota.
+    /// The fee on the amount above the quota.
     pub fee: Fee,
-    /// What is free in a month, in minor units.
+    /// The free monthly quota, in minor units.
     pub quota: u64,
 }
 
-/// What a repayment costs, and what it takes of the month's quota.
+/// A repayment's fee, and the month's usage after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cost {
     /// The fee, in minor units.
     pub fee: u64,
-    /// The month's orders with this one reserved.
+    /// The month's usage, including this repayment's reservation.
     pub used: Used,
 }
 
-/// Tariffs in the order of their dates. Before the first one nothing costs anything.
+/// Tariffs in order of date. Before the first one, repayments are free.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tariffs(Vec<Tariff>);
 
 impl Tariffs {
-    /// Tariffs in any order; of two from the same day the later one in the list counts.
+    /// Accepts tariffs in any order. Of two with the same date, the later one in the list wins.
     #[must_use]
     pub fn new(mut tariffs: Vec<Tariff>) -> Self {
         tariffs.sort_by_key(|tariff| tariff.from);
         Self(tariffs)
     }
 
-    /// What applies on a date.
+    /// The tariff in force on a date.
     #[must_use]
     pub fn on(&self, date: BusinessDate) -> Option<&Tariff> {
         let begun = self.0.partition_point(|tariff| tariff.from <= date);
         self.0.get(begun.checked_sub(1)?)
     }
 
-    /// What a repayment costs, made on a date by somebody whose orders of that month have taken `used`.
+    /// The cost of a repayment on a date, given the month's usage so far.
     ///
     /// # Errors
-    /// [`Refused::LimitExceeded`] when an order may not move so much; on whose card it is says `most`.
+    /// [`Refused::LimitExceeded`] if the amount exceeds `most`, the limit per order.
     pub fn cost(
         &self,
         date: BusinessDate,
@@ -94,8 +94,9 @@ impl Tariffs {
     }
 }
 
-/// What WeChat Pay has taken for repaying a card from a bank card, by its notices: from December 2017 on 0.1 % and at least 0.10
-/// yuan above 5,000 yuan a month, 20,000 yuan in that first month; from August 2018 on of everything.
+/// WeChat Pay's published fees for repaying a card from a bank card: 0.1 %, and at least 0.10 yuan.
+/// The free monthly quota was 20,000 yuan in December 2017, then 5,000 yuan, and zero from August
+/// 2018.
 #[must_use]
 pub fn wechat() -> Tariffs {
     let fee = Fee { rate: Rate::THOUSANDTH, min: 10 };
@@ -129,7 +130,7 @@ mod tests {
 
     /// 2018-03-01: the quota is 5,000 yuan a month.
     #[test]
-    fn what_is_above_the_quota_costs() {
+    fn the_fee_applies_above_the_quota() {
         let card = |minor, before| fee(17_591, Funding::Card, minor, before);
         assert_eq!(card(300_000, 420_000), Ok((220, 720_000)));
         assert_eq!(card(80_001, 420_000), Ok((10, 500_001)));
@@ -138,12 +139,12 @@ mod tests {
         let limit = Limit::Single;
         let refused = Refused::LimitExceeded { limit, left: 5_000_000, requested: 5_000_001 };
         assert_eq!(card(5_000_001, 0), Err(refused));
-        // From the wallet it is free, and the quota stays.
+        // A repayment from the wallet is free, and uses no quota.
         assert_eq!(fee(17_591, Funding::Wallet, 300_000, 420_000), Ok((0, 420_000)));
     }
 
     #[test]
-    fn the_same_repayment_costs_what_its_day_says() {
+    fn the_fee_follows_the_tariff_of_the_date() {
         // 2017-11-30, 2017-12-15, 2018-03-01, 2018-08-01.
         let fees = [17_500, 17_515, 17_591, 17_744]
             .map(|day| fee(day, Funding::Card, 1_000_000, 0).unwrap().0);

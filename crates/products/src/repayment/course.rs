@@ -1,5 +1,8 @@
-//! The course of a repayment: money into transit, and from there to the card's bank or back. A withdrawal goes the same way, and a top-up
-//! the first half of it. A payment by a card is a top-up whose money then goes on to the payee.
+//! The state machine of a repayment: money moves into transit, and from there to the card's bank or
+//! back.
+//!
+//! A withdrawal takes the same path, and a top-up only its first half. A card payment is a top-up
+//! whose money is then passed on to the payee.
 //!
 //! ```text
 //! from the wallet            UNDER_WAY ──▶ DONE
@@ -11,9 +14,9 @@
 //!                    ╰──▶ NOT_FUNDED            ╰──▶ REFUNDED, to the wallet
 //! ```
 //!
-//! Each ends once, in exactly one of them (I7). While a bank has not said for certain what it did, a repayment waits, and its money
-//! stays in transit. What the card's bank pays after the money has gone back is booked apart, and never taken from the payer
-//! again without his knowledge.
+//! Each repayment reaches exactly one final state (I7). Until a bank's result is certain, the
+//! repayment waits and its money stays in transit. If the card's bank pays after the money was
+//! refunded, that is booked to suspense. The payer is never debited again automatically.
 
 use bincode::{Decode, Encode};
 use ledger::{Amount, Time};
@@ -21,36 +24,35 @@ use ledger::{Amount, Time};
 use crate::bank::{BankPayment, Fate, Word};
 use crate::repayment::Funding;
 
-/// Where a repayment is in its life.
+/// The state of a repayment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum State {
-    /// The payer's bank was asked for the money.
+    /// The money was requested from the payer's bank.
     Funding,
-    /// The payer's bank has not paid: over.
+    /// The payer's bank did not pay. Final.
     NotFunded,
-    /// The money is in transit, and the card's bank was asked to take it.
+    /// The money is in transit, and the payment was sent to the card's bank.
     UnderWay,
-    /// The money is where it was to go: over.
+    /// The money has reached its destination. Final.
     Done,
-    /// The payer has his money back: over.
+    /// The money was refunded to the payer. Final.
     Refunded,
-    /// The money has come through the payer's account and is on its way to the payee.
+    /// The money has passed through the payer's account and is on its way to the payee.
     Paying,
 }
 
-/// Where the money of a repayment is to go.
+/// The destination of a repayment's money.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Goal {
     /// To a card.
     Card,
     /// Into the payer's account.
     Account,
-    /// Through the payer's account, to whom he pays.
+    /// Through the payer's account to a payee.
     Payee,
 }
 
 impl State {
-    /// Whether it never changes again.
     #[must_use]
     pub const fn is_final(self) -> bool {
         match self {
@@ -60,47 +62,50 @@ impl State {
     }
 }
 
-/// Money that moves when a repayment goes on, each a journal of its own. `a` is the amount, `f` the fee.
+/// The journal that a state change posts, for an amount `a` and a fee `f`.
+/// Each variant lists its debits and credits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Move {
-    /// From the wallet into transit: Dr WAL a, Cr RPT a.
+    /// From the wallet into transit: Dr wallet a, Cr transit a.
     FromWallet,
-    /// From the payer's bank into transit: Dr BKI a+f, Cr RPT a+f.
+    /// From the payer's bank into transit: Dr bank receivable a+f, Cr transit a+f.
     FromCard,
-    /// From the payer's bank into his wallet: Dr BKI a+f, Cr WAL a+f. A top-up, or money that nobody waits for any more.
+    /// From the payer's bank into the wallet: Dr bank receivable a+f, Cr wallet a+f. A top-up, or a
+    /// card debit that arrived late.
     ToWallet,
-    /// From transit to the card's bank: Dr RPT a+f, Cr BKO a, Cr IFE f.
+    /// From transit to the card's bank: Dr transit a+f, Cr bank payable a, Cr fees f.
     ToCard,
-    /// From transit back to the payer: Dr RPT a+f, Cr WAL a+f.
+    /// From transit back to the payer: Dr transit a+f, Cr wallet a+f.
     Back,
-    /// The card's bank has paid after all: Dr SUS a, Cr BKO a.
+    /// The card's bank paid after the refund: Dr suspense a, Cr bank payable a.
     Late,
 }
 
-/// Which of a repayment's two banks has said something. Each payment has a name of its own there, which says whose it is.
+/// One of a repayment's two banks. The side is part of the payment's id at the bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum Bank {
-    /// The one that the money comes from.
+    /// The bank that the money comes from.
     Payers,
-    /// The one whose card is repaid.
+    /// The bank whose card is repaid.
     Cards,
 }
 
-/// How far a repayment is, and what its banks have said.
+/// A repayment's state, and its payments at the banks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Course {
     amount: Amount,
     fee: u64,
     goal: Goal,
     state: State,
-    /// From the payer's bank, if the money comes from one.
+    /// The debit at the payer's bank, if a card funds the repayment.
     funding: Option<BankPayment>,
-    /// To the card's bank, once it was asked.
+    /// The payment to the card's bank, once it has been requested.
     repaying: Option<BankPayment>,
 }
 
 impl Course {
-    /// A new one, and the money that it moves at once. A bank may make its payment until so long after it was asked.
+    /// Starts a repayment, and returns the money that moves at once. A bank may pay until
+    /// `cut_off_ms` after the request.
     #[must_use]
     pub fn new(
         funding: Funding,
@@ -124,15 +129,16 @@ impl Course {
         }
     }
 
-    /// A new top-up, or a new payment by a card: a bank is asked for money, which goes into the wallet, and perhaps on from there.
+    /// Starts a top-up or a card payment. The card is debited into the wallet, and a payment
+    /// continues from there.
     #[must_use]
     pub const fn top_up(amount: Amount, goal: Goal, now: Time, cut_off_ms: u64) -> Self {
         let funding = Some(BankPayment::new(now, now.plus_ms(cut_off_ms)));
         Self { amount, fee: 0, goal, state: State::Funding, funding, repaying: None }
     }
 
-    /// Its course after one of its banks has said something, and the money that moves for it. What is said of a payment that nobody
-    /// has asked for changes nothing.
+    /// Applies a bank's report, and returns the money that moves as a result. A report on a payment
+    /// that was never requested changes nothing.
     #[must_use]
     pub fn after(
         self,
@@ -162,7 +168,7 @@ impl Course {
                 (Self { state: State::UnderWay, repaying, ..heard }, Some(Move::FromCard))
             }
             (Bank::Payers, Fate::Failed) => (Self { state: State::NotFunded, ..heard }, None),
-            // It was to be there, and is the payer's.
+            // The repayment has already failed, so the money goes to the payer's wallet.
             (Bank::Payers, Fate::PaidLate) => (heard, Some(Move::ToWallet)),
             (_, Fate::Open) => (heard, None),
             (Bank::Cards, Fate::Paid) => (Self { state: State::Done, ..heard }, Some(Move::ToCard)),
@@ -173,21 +179,21 @@ impl Course {
         }
     }
 
-    /// A payment whose money has arrived goes on to its payee, at most once.
+    /// Passes a payment whose money has arrived on to its payee, at most once.
     #[must_use]
     pub fn paying(self) -> Option<Self> {
         let has_arrived = self.goal == Goal::Payee && self.state == State::UnderWay;
         has_arrived.then_some(Self { state: State::Paying, ..self })
     }
 
-    /// What becomes of a payment whose payee has it, or whose payer has his money back.
+    /// Ends a payment: as done if the payee has the money, and otherwise as refunded.
     #[must_use]
     pub const fn paid(self, has_it: bool) -> Self {
         let state = if has_it { State::Done } else { State::Refunded };
         Self { state, ..self }
     }
 
-    /// The same after one of its banks was inquired at once more.
+    /// Counts one more status inquiry at a bank.
     #[must_use]
     pub fn inquired(self, bank: Bank) -> Self {
         match bank {
@@ -196,7 +202,7 @@ impl Course {
         }
     }
 
-    /// The bank that is asked now, or that might still pay what it had declined.
+    /// The bank whose result is awaited, or that may still pay after declining.
     #[must_use]
     pub const fn asked(&self) -> Bank {
         match (self.goal, self.state) {
@@ -209,17 +215,17 @@ impl Course {
         }
     }
 
-    /// When it was made.
+    /// When the repayment started.
     ///
     /// # Panics
-    /// Never: a bank was asked at once.
+    /// Never, because every course starts with a request to a bank.
     #[must_use]
     pub fn made_at(&self) -> Time {
         let first = self.funding.or(self.repaying);
-        first.expect("a bank was asked at once").asked_at()
+        first.expect("a course starts with a bank payment").asked_at()
     }
 
-    /// Its payment at one of its banks, if that was asked.
+    /// The payment at one of the banks, if it has been requested.
     #[must_use]
     pub const fn payment(&self, bank: Bank) -> Option<BankPayment> {
         match bank {
@@ -228,19 +234,17 @@ impl Course {
         }
     }
 
-    /// Where its money is to go.
     #[must_use]
     pub const fn goal(&self) -> Goal {
         self.goal
     }
 
-    /// Where it is in its life.
     #[must_use]
     pub const fn state(&self) -> State {
         self.state
     }
 
-    /// What is in transit for it, in minor units (I7).
+    /// The amount in transit, in minor units (I7).
     #[must_use]
     pub fn in_transit(&self) -> u64 {
         match self.state {
@@ -310,7 +314,7 @@ mod tests {
             }
         }
 
-        /// What customers and banks have of us, less what banks have of us too much.
+        /// Liabilities and fees, less what banks owe or paid in error. It must stay constant.
         const fn sum(&self) -> i64 {
             self.wallet + self.transit + self.to_bank + self.fees - self.from_bank - self.late
         }
@@ -368,7 +372,7 @@ mod tests {
     fn a_card_pays_first_and_then_the_other_is_repaid() {
         let mut case = Case::new(Funding::Card, 220);
         assert_eq!(case.hear(Bank::Payers, Word::Processing, NOW).0, State::Funding);
-        assert_eq!(case.hear(Bank::Cards, Word::Paid, NOW).0, State::Funding, "it was not asked");
+        assert_eq!(case.hear(Bank::Cards, Word::Paid, NOW).0, State::Funding, "not yet requested");
         assert_eq!(case.hear(Bank::Payers, Word::Paid, NOW).0, State::UnderWay);
         assert_eq!(case.hear(Bank::Payers, Word::Paid, NOW).0, State::UnderWay, "said twice");
         let (state, books) = case.hear(Bank::Cards, Word::Paid, NOW);
@@ -376,7 +380,7 @@ mod tests {
         let mut case = Case::new(Funding::Card, 220);
         assert_eq!(case.hear(Bank::Payers, Word::Declined, NOW).0, State::NotFunded);
         let (state, books) = case.hear(Bank::Payers, Word::Paid, NOW);
-        assert_eq!((state, books.wallet), (State::NotFunded, 160_220), "taken all the same: his");
+        assert_eq!((state, books.wallet), (State::NotFunded, 160_220), "a late debit is the payer's");
     }
 
     #[test]
@@ -390,7 +394,7 @@ mod tests {
     }
 
     proptest! {
-        /// I7, whatever the banks say, how often, and in which order.
+        /// I7 holds for any sequence of bank reports.
         #[test]
         fn a_repayment_ends_once(
             is_card in any::<bool>(),

@@ -1,8 +1,8 @@
 //! The bank's side of a credit line's draw to a card, or repayment from one.
 //!
 //! Such an order holds no money and bypasses the wallet. When the bank has paid, it posts between
-//! the bank and credit clearing. Either way it tells the line, once. A payment that the bank makes
-//! after it had failed is booked as for any other order, and does not change the line.
+//! the bank and credit clearing. Either way it notifies the line, once. A payment that the bank
+//! makes after it had failed is booked as for any other order, and does not change the line.
 
 use ledger::{AccountKind, Clearing, Effect, Movement, OrderId, Step, Time};
 
@@ -20,7 +20,7 @@ impl Terms {
     }
 }
 
-/// The line has checked the wallet and its limits, so the bank is asked at once.
+/// The line has checked the wallet and its limits, so the bank is called at once.
 pub(super) fn make(terms: Terms, now: Time) -> Step {
     let course = Some(if terms.from.is_some() {
         Course::top_up(terms.amount, Goal::Account, now, terms.window_ms(Bank::Payers))

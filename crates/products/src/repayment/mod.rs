@@ -1,5 +1,5 @@
-//! Credit-card repayment 信用卡还款: what it costs, which part of it is free, and how it ends. Withdrawals 提现 and top-ups 充值 go the same
-//! way.
+//! Credit-card repayment 信用卡还款: its fee, its free quota and its life cycle. Withdrawals 提现, top-ups
+//! 充值 and card payments use the same kind of order.
 
 mod cost;
 mod course;

@@ -1,19 +1,24 @@
-//! Repayments, withdrawals and top-ups as orders of the ledger's: money between an account and a card, or from one card to another.
+//! Repayments, withdrawals and top-ups as ledger orders: money between an account and a card, or
+//! from one card to another.
 //!
-//! The payer pays when it is made, or his card's bank is asked for the money. From then on the shard's leader asks a bank for each payment,
-//! under one name however often: at once, and then ever less often, until the bank has said for certain what it did.
+//! The order is paid from the account, or the money is requested from the payer's bank. The shard's
+//! leader then calls the bank for each payment, always under the same id. It calls at once, and
+//! then inquires with backoff until the bank's result is certain.
 //!
 //! ```text
-//! made ──paid──▶ under way ──the bank has paid──▶ over: the card is repaid
-//!   └─15 min─▶ over    └──it never will──▶ refunded ──3 days──▶ over
+//! created ──paid──▶ under way ──bank paid──▶ ended, the card is repaid
+//!    │                 └──bank declined──▶ refunded ──3 days──▶ ended
+//!    └─15 min─▶ ended
 //! ```
 //!
-//! For three days after a bank has not paid it is asked once a day whether it has all the same. What it has paid out then is booked apart:
-//! somebody owes it, and it is never taken from the payer again without his knowledge. What it has taken from a card goes to the account.
-//! A repayment that has ended never changes, so what is reported later still is booked in the same way by an order of its own ([`late`]).
+//! For three days after a failure, the bank is queried daily in case it paid after all. A late
+//! payout is booked to suspense as a receivable, and the payer is never debited again
+//! automatically. A late card debit is credited to the account. An ended repayment never changes,
+//! so a still later report is booked in the same way by a separate order ([`late`]).
 //!
-//! When somebody pays another by a card, his bank's money goes through his account, as two entries that follow each other. What the payee
-//! cannot be paid stays there. If the account was frozen while the bank was being asked, the money bypasses it and returns to the card.
+//! In a card payment, the bank's money passes through the payer's account in two consecutive
+//! journals. If the payee cannot be paid, the money stays in the account. If the account was frozen
+//! during the bank call, the money bypasses it and returns to the card.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -35,130 +40,135 @@ use crate::tables::Cards;
 /// How long a repayment waits to be paid: 15 minutes in log time.
 pub const PAY_MS: u64 = 15 * 60 * 1_000;
 
-/// How long after a bank has not paid it is asked whether it has all the same: 3 days in log time.
+/// How long a failed bank payment is still checked, in case it was paid late: 3 days of log time.
 pub const LATE_MS: u64 = 3 * DAY_MS;
 
-/// How long a bank may take to make a payment at the most: a day.
+/// The longest time that a bank may take to make a payment: a day.
 pub const WINDOW_MS_MAX: u32 = 24 * 60 * 60 * 1_000;
 
-/// Bytes of what a bank calls a card at the most.
+/// Maximum bytes of a bank's card token.
 pub const CARD_BYTES_MAX: usize = 64;
 
 pub(super) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// However far log time has jumped, a bank is not asked again before this.
+/// The minimum interval between inquiries, even if log time has jumped.
 const INQUIRY_MS_MIN: u64 = 5 * 1_000;
 
-/// What it is for whoever asks for it.
+/// The purpose of an order that moves money through a bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Kind {
-    /// A credit card is repaid 还款.
+    /// A credit card repayment 还款.
     Repayment,
-    /// Money goes from the account to a card 提现.
+    /// From the account to a card 提现.
     Withdrawal,
-    /// Money comes from a card into the account 充值.
+    /// From a card into the account 充值.
     TopUp,
-    /// Somebody is paid by a card 快捷支付.
+    /// A payment funded by a card 快捷支付.
     Payment,
-    /// A bank has moved money that nobody had asked it for: written down until somebody says whose it is 挂账.
-    /// Also a payment reported after its repayment had ended; a card debit then goes to the payee, who owns the card.
+    /// A bank payment that was never requested. It is booked to suspense 挂账 until the operator
+    /// assigns it.
+    ///
+    /// Also a payment reported after its repayment had ended. A card debit then goes to the payee,
+    /// who owns the card.
     Unasked,
-    /// What a card has paid goes back to it.
+    /// A refund of a card payment to that card.
     Refund,
     /// The operator clears a bank's payment out of suspense.
     Clearing,
-    /// A bank's files lack a payment that was booked, or a part of it: taken off the bank's account, into suspense.
+    /// All or part of a booked payment is missing from the bank's files, and is moved from the
+    /// bank's account to suspense.
     Unlisted,
-    /// A bank settles what it has taken in, or paid out, on a day.
+    /// A bank settles one day's debits or payouts.
     Settlement,
 }
 
 /// A card at its bank.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BankCard {
-    /// Its bank, by the number that the cluster's configuration gives it.
+    /// The bank's number in the cluster's configuration.
     pub bank: u16,
-    /// What the bank calls the card: 1 to [`CARD_BYTES_MAX`] visible ASCII characters, and never the card's number.
+    /// The bank's token for the card: 1 to [`CARD_BYTES_MAX`] visible ASCII characters. Never the
+    /// card number.
     pub card: String,
-    /// How long after it was first asked the bank may still pay, 1 to [`WINDOW_MS_MAX`] ms.
+    /// How long after the first request the bank may still pay, 1 to [`WINDOW_MS_MAX`] ms.
     pub window_ms: u32,
 }
 
-/// What a repayment is made with.
+/// The terms that create a repayment.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// What it is.
     pub kind: Kind,
-    /// Whose account it is.
     pub account: AccountId,
-    /// How much.
     pub amount: Amount,
-    /// What it costs beside that, in minor units.
+    /// The fee on top of the amount, in minor units.
     pub fee: u64,
-    /// The card that the money comes from; the account, when absent.
+    /// The card that pays. `None` is the account.
     pub from: Option<BankCard>,
-    /// The card that it goes to; the account, when absent.
+    /// The card that is paid. `None` is the account.
     pub to: Option<BankCard>,
-    /// Whom it goes to through the account, of a payment: an account, or another order.
-    /// Of a closed wallet's withdrawal: the closure that gets the money back if the bank declines.
+    /// For a card payment, the account or order that is paid. For a closed wallet's withdrawal, the
+    /// closure that gets the money back if the bank declines.
     pub payee: Option<AccountId>,
-    /// The customer's record that is told how it ends, if that counts it against his limits, and what it is then reminded of.
+    /// The customer record that counts this order against its limits, and the note to send back to
+    /// it when the order ends.
     pub counted: Option<(OrderId, Vec<u8>)>,
 }
 
-/// How a repayment has ended, for the customer's record that has made it.
+/// The result of a repayment, sent to the customer record that created it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Ended {
-    /// What the record wanted to be reminded of.
+    /// The note from [`Terms::counted`].
     pub note: Vec<u8>,
-    /// Whether the money has gone where it was to go; otherwise its payer has it back, or never paid it.
+    /// Whether the money reached its destination. Otherwise it was refunded or never paid.
     pub has_moved: bool,
 }
 
-/// What is asked of a repayment: by the shard's leader, and by operators who have asked a bank in person.
+/// An action on a repayment, from the shard's leader or from an operator who has checked with the
+/// bank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// To take in what one of its banks has said.
+    /// Records a bank's report.
     Hear(Bank, Word),
-    /// The same of a bank that speaks by itself, by its number: it is heard of what it was asked for, and of nothing else.
+    /// Records a callback from the bank with this number. It counts only for a payment that was
+    /// sent to that bank.
     HearFrom(u16, Bank, Word),
-    /// An operator says that a bank has not paid. Unlike the bank's own decline, this is accepted only from the cut-off on.
+    /// An operator declares that a bank has not paid. Unlike the bank's own decline, this is
+    /// accepted only from the cut-off on.
     NotPaid(Bank),
-    /// An operator says whose money in suspense is.
+    /// An operator releases money in suspense to an account.
     Release(AccountId),
 }
 
-/// What the ledger keeps of a repayment.
+/// The stored state of a repayment.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// What it was made with.
     pub terms: Terms,
-    /// Its course, once it was paid, or a bank was asked for the money.
+    /// `None` until the order is paid, or the money is requested from a bank.
     pub course: Option<Course>,
-    /// Until when it waits to be paid, for a payment that comes too late, or for refunds. In log time.
+    /// The log time until which the order waits for its payment, for a late bank payment, or for
+    /// refunds.
     pub until: Time,
-    /// Each state that it was in, and since when, the first first.
+    /// Each state with the time at which it was entered, oldest first.
     pub progress: Vec<(State, Time)>,
-    /// What has come back, of a payment by a card.
+    /// The refunds of a card payment.
     pub(super) refunds: Appended<Refunds>,
 }
 
-/// What the leader is to ask a bank for.
+/// A call that the leader must make to a bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BankCall {
-    /// Which of its banks it is.
+    /// Which of the repayment's banks to call.
     pub side: Bank,
-    /// The same by its number.
+    /// That bank's number.
     pub bank: u16,
-    /// The repayment. With the side it is the payment's name there, however often it is asked for.
+    /// The repayment. Together with the side, it is the payment's id at the bank in every retry.
     pub reference: OrderId,
-    /// What the bank calls the card.
+    /// The bank's token for the card.
     pub card: String,
-    /// How much: from the card, if it is the payer's, and else to it.
+    /// The amount to debit at the payer's bank, or to pay to the card's bank.
     pub amount: Amount,
-    /// In what.
     pub currency: Currency,
-    /// How the bank was asked for it so far.
+    /// The state of the request and its inquiries so far.
     pub payment: BankPayment,
 }
 
@@ -172,16 +182,15 @@ impl BankCard {
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// The amount and the fee together.
+    /// The amount plus the fee.
     ///
     /// # Errors
-    /// When that is no amount.
+    /// If the sum is out of range.
     pub fn whole(&self) -> Result<Amount, Rejection> {
         Ok(Amount::from_minor(self.amount.minor().saturating_add(self.fee))?)
     }
@@ -208,7 +217,6 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -216,13 +224,13 @@ impl Action {
 }
 
 impl Body {
-    /// Reads the repayment in an order.
+    /// Decodes the repayment in an order.
     ///
     /// # Panics
-    /// When the order is no repayment.
+    /// If the order is not a repayment.
     #[must_use]
     pub fn of(order: &Order) -> Self {
-        codec::get_hot(&order.body).expect("a repayment's body was written here")
+        codec::get_hot(&order.body).expect("a stored repayment body decodes")
     }
 
     pub(super) fn step(&self, due: impl Into<Option<Time>>) -> Step {
@@ -236,7 +244,7 @@ fn encode(content: &impl Encode) -> Vec<u8> {
     bytes
 }
 
-/// The errand of an order, if it is a repayment that a bank was asked for.
+/// The bank call for an order, if it is a repayment with a requested bank payment.
 #[must_use]
 pub fn errand(order: &Order) -> Option<BankCall> {
     if order.kind() != AccountKind::Repayment {
@@ -251,7 +259,8 @@ pub fn errand(order: &Order) -> Option<BankCall> {
     Some(BankCall { side, bank, reference, card, amount, currency, payment })
 }
 
-/// Whether an action is a bank's word about a payment whose fate is final, and stays as it is. Such a word is counted, and changes nothing.
+/// Whether an action is a bank's report that cannot change the payment's final result. Such reports
+/// are only counted.
 #[must_use]
 pub fn is_ignored(order: &Order, action: &[u8], now: Time) -> bool {
     let Ok(Action::Hear(side, word)) = codec::get_hot(action) else { return false };
@@ -281,7 +290,7 @@ pub fn late(order: &Order, side: Bank) -> Option<Terms> {
 pub(crate) struct Repayments;
 
 impl Product for Repayments {
-    /// Each new state is noted with its time, and reported to the payer.
+    /// Records each new state with its time, and reports it to the payer.
     fn decide(
         &self,
         order: &Order,
@@ -374,7 +383,7 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
             if body.course.is_some_and(|course| course.state() == State::Done) {
                 return Ok(refunds::wait(body, now));
             }
-            // The ledger asks next what to do, but not in the same instant.
+            // The order becomes due in the next millisecond, not in this entry.
             Ok(paid(body, false, now.plus_ms(1)))
         }
         Trigger::Received { .. } | Trigger::Undelivered { .. } => Err(Rejection::InvalidCommand),
@@ -435,9 +444,9 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
             Some(Course::new(Funding::Card, (*amount, terms.fee), now, window_ms).0)
         }
     };
-    // Where a bank has the money, it is due now, so the ledger asks at once what to do.
+    // If a bank provides the money, the order is due at once, so that the bank is called.
     let (until, is_paid) = (now.plus_ms(PAY_MS), course.is_some());
-    // What a bank pays may end in the account.
+    // The bank's money may be credited to the account.
     let owner = is_paid.then_some(Effect::RequireOwner(*account));
     let created = EventKind::RepaymentCreated { kind: *kind, amount: *amount };
     let event = created.to(*account).filter(|_| !is_paid);
@@ -445,7 +454,7 @@ fn make(order: &Order, terms: &[u8], present: Present<'_>) -> Result<Step, Rejec
     Ok(body.step(if is_paid { now } else { until }).with(owner).report(event))
 }
 
-/// It is due now, so the ledger writes it down at once.
+/// Creates an order that only books a journal. It is due at once.
 fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
     let Terms { fee, from, to, payee, counted, .. } = &terms;
     let is_owner = |payee| {
@@ -460,7 +469,8 @@ fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
         .step(now))
 }
 
-/// What a bank has paid out somebody owes us, and what it has taken in we owe somebody: the payee is paid, if he is known.
+/// Books an unrequested bank payment. A payout becomes a receivable. A debit goes to the payee if
+/// one is known, and otherwise to suspense.
 fn written_down(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
     let bank = |card: &Option<BankCard>| card.as_ref().map(|card| card.bank);
     let (debit, credit) = match (bank(from), bank(to)) {
@@ -472,7 +482,8 @@ fn written_down(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
     Step::END.post(payout.after_clearing([Clearing { debit: Some(debit), credit, amount }]))
 }
 
-/// Its payer pays exactly what it is about, once. It is due now, so the ledger asks at once what to do.
+/// Accepts the payer's one payment of the amount plus the fee. The order becomes due at once, so
+/// that the bank is called.
 fn pay(order: &Order, (payer, amount): (AccountId, Amount), now: Time) -> Result<Step, Rejection> {
     let body = Body::of(order);
     if body.terms.kind == Kind::Clearing {
@@ -503,7 +514,7 @@ fn resolve_not_paid(order: &Order, side: Bank, present: Present<'_>) -> Result<S
     hear(order, (side, Word::Declined), present)
 }
 
-/// What a bank says twice, or when it is too late, changes nothing.
+/// Applies a bank's report. A duplicate, or a report after the order has ended, changes nothing.
 fn hear(order: &Order, said: (Bank, Word), present: Present<'_>) -> Result<Step, Rejection> {
     let now = present.now;
     if order.ended_at.is_some() {
@@ -538,11 +549,11 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
     let pays =
         [Payout { receiver: closure.map_or(body.terms.account, OrderId::payee), amount: whole }];
     let step = match moved {
-        // The ledger has done it when it was paid.
+        // The ledger posted this when the order was paid.
         Move::FromWallet => body.step(due),
-        // It is due now, so the ledger asks at once what to do.
+        // The order becomes due at once, for its next step.
         Move::FromCard => body.step(now).post(Movement::clear([comes_in])),
-        // It is due now, too, if it goes on to somebody.
+        // A payment that continues to a payee also becomes due at once.
         Move::ToWallet if body.course.is_some_and(|course| course.paying().is_some()) => {
             body.step(now).post(Movement::pay(pays).after_clearing([comes_in]))
         }
@@ -570,7 +581,8 @@ fn move_money(body: Body, moved: Move, (due, now): (Time, Time)) -> Result<Step,
     Ok(step.with(closure.map(|closure| Effect::Tell(closure, Vec::new()))))
 }
 
-/// A bank has not paid, and never will. For a while it is asked whether it has all the same.
+/// Handles a failed bank payment. The bank is still queried daily for [`LATE_MS`], in case it pays
+/// late.
 pub(super) fn not_paid(body: Body, now: Time) -> Step {
     let body = Body { until: now.plus_ms(LATE_MS), ..body };
     let told = credit::tell_line(&body.terms, false).or_else(|| tell_end(&body));
@@ -582,7 +594,7 @@ pub(super) fn tell_customer(body: &Body, has_moved: bool) -> Option<Effect> {
     Some(Effect::Tell(customer, encode(&Ended { note, has_moved })))
 }
 
-/// Tells the customer's record the final state, and whether a card's money has stayed in the account.
+/// Sends the customer record the final state, and whether a card's money has stayed in the account.
 fn tell_end(body: &Body) -> Option<Effect> {
     let ((customer, note), state) = (body.terms.counted.clone()?, body.course?.state());
     let is_kept = state == State::Refunded && body.terms.from.is_some();
@@ -590,13 +602,14 @@ fn tell_end(body: &Body) -> Option<Effect> {
     Some(Effect::Tell(customer, encode(&(ended, Appended(is_kept)))))
 }
 
-/// A payment's payee has the money, or its payer has kept it. What follows is done at `due`.
+/// Records whether the payee got a card payment's money. The next step runs at `due`.
 fn paid(body: Body, has_it: bool, due: Time) -> Step {
     let course = body.course.map(|course| course.paid(has_it));
     Body { course, ..body }.step(due)
 }
 
-/// What a payment does once the money has come into the account: it pays, waits to hear of that and of refunds, and is over.
+/// The steps of a card payment after its money has reached the account: pay the payee, await the
+/// result and any refunds, then end.
 fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
     let Terms { account: payer, amount, payee, .. } = body.terms;
     if let Some(paying) = course.paying() {
@@ -620,7 +633,7 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
     }
 }
 
-/// Its time has come: to be over, or to ask a bank.
+/// The step at a deadline: ends the order, or calls a bank.
 fn go_on(order: &Order, now: Time) -> Step {
     let body = Body::of(order);
     let Some(course) = body.course else {

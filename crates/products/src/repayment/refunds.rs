@@ -1,9 +1,12 @@
-//! Refunds by the original route 原路退回: what a card has paid goes back to the card.
+//! Refunds by the original route 原路退回: a card payment is refunded to the card.
 //!
-//! A card's payment of a charge or an envelope stays open for as long as that can refund it. A refund reaches the payer's account like
-//! any other; the ledger tells the payment, which sends it on to the card by an order of its own, without a fee and outside all limits.
-//! If the account cannot pay, because it is frozen for instance, or the bank declines, the money stays in the account. If the account
-//! cannot take the refund, because it is closed or full, that is unclaimed money, and the card hears nothing of it.
+//! A card payment of a charge or an envelope stays open for as long as that order can refund it. A
+//! refund reaches the payer's account like any other. The ledger then notifies the payment, which
+//! forwards the money to the card in a separate order, without a fee and outside all limits.
+//!
+//! If the account cannot pay, for example because it is frozen, or if the bank declines, the money
+//! stays in the account. If the account cannot be credited, because it is closed or full, the
+//! refund becomes unclaimed funds and is not sent to the card.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -16,21 +19,22 @@ use crate::envelope::OPEN_MS;
 use crate::merchant::REFUND_DAYS;
 use crate::service_order::{charge_of, is_service_order};
 
-/// How much longer a payment waits than its payee refunds: a last day ends at midnight, and the payee's shard may be behind.
+/// How long a payment outlasts its payee's refund period. The last day ends at midnight, and the
+/// payee's shard may lag.
 const GRACE_MS: u64 = 2 * DAY_MS;
 
-/// What has come back of a payment by a card.
+/// The refunds of a card payment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Refunds {
-    /// Whether the customer's record was told that the payment is done.
+    /// Whether the customer record was notified that the payment is done.
     is_told: bool,
-    /// What has reached the account, in minor units: never more than the card has paid.
+    /// The refunds that have reached the account, in minor units. Never more than the card paid.
     arrived: u64,
-    /// How much of that was sent on, or left in the account for good.
+    /// The part of `arrived` that was forwarded, or left in the account for good.
     handled: u64,
 }
 
-/// A refund can overtake the answer to its payment, so a payment watches from the moment at which it pays.
+/// A refund can overtake the payment's result, so the watch starts when the payment is sent.
 pub(super) fn watches(&Body { ref terms, course, .. }: &Body) -> Option<RefundWatch> {
     let (of, _) = refunder(terms)?;
     let state = course?.state();
@@ -53,7 +57,7 @@ pub(super) fn awaits_charge_refunds(body: &Body) -> bool {
     body.refunds.0.is_told && watches(body).is_some_and(is_its_payment)
 }
 
-/// A refund has reached the account. The payment is due now, so the ledger asks at once what to do.
+/// Records a refund that has reached the account. The payment becomes due at once, to forward it.
 pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Rejection> {
     let amount: Amount = codec::get_hot(said).map_err(|_| Rejection::InvalidCommand)?;
     let refunds = &mut body.refunds.0;
@@ -61,13 +65,14 @@ pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Re
     Ok(body.step(now))
 }
 
-/// What a payment that is done does when it is due; `None` when its payee never refunds.
+/// The step of a completed payment at its deadline. `None` if its payee never refunds.
 pub(super) fn go_on(mut body: Body, now: Time) -> Option<Step> {
     let (_, for_ms) = refunder(&body.terms)?;
     let Refunds { is_told, arrived, handled } = body.refunds.0;
     let owed = Amount::from_minor(arrived.saturating_sub(handled)).ok();
     if !is_told {
-        // In a step of its own: one that makes an order may be refused as a whole.
+        // Notify in a separate step, because a step that creates an order can be rejected as a
+        // whole.
         body.refunds.0.is_told = true;
         body.until = now.plus_ms(for_ms).plus_ms(GRACE_MS);
         let due = if owed.is_some() { now.plus_ms(1) } else { body.until };
@@ -91,7 +96,7 @@ fn card_refund(payment: &Terms, paid: Draw) -> Effect {
     Effect::Make(Making { kind: AccountKind::Repayment.into(), terms, paid: Some(paid) })
 }
 
-/// All that has arrived is handled: the payment waits for more, if more can come.
+/// Marks all arrived refunds as handled. The payment ends unless more can come.
 pub(super) fn wait(mut body: Body, now: Time) -> Step {
     let refunds = &mut body.refunds.0;
     refunds.handled = refunds.arrived;

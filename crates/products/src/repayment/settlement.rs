@@ -1,12 +1,15 @@
-//! A bank settles a business day 清算, on the next: what its file of that day adds up to moves between its clearing accounts and the reserve.
+//! Bank settlement 清算. On the next day, the totals of a bank's daily file move between its clearing
+//! accounts and the reserve.
 //!
 //! ```text
-//! what it has taken in    Dr NOS, Cr BKI
-//! what it has paid out    Dr BKO, Cr NOS
+//! card debits    Dr reserve, Cr bank receivable
+//! payouts        Dr bank payable, Cr reserve
 //! ```
 //!
-//! Each side of a day is an order of its own, whose id follows from bank, day and currency: so it is booked once. It lives on one shard, whichever
-//! have booked the payments. What stays on a bank's clearing accounts, summed over the shards, is what the bank has not settled yet.
+//! Each side of a day is one order. Its id is derived from the bank, the day and the currency, so
+//! it is booked once. The order is on one shard, regardless of which shards booked the payments.
+//! The balance of a bank's clearing accounts, summed over all shards, is what the bank has not
+//! settled yet.
 
 use ledger::{
     AccountId, AccountKind, Amount, Clearing, Currency, Movement, Order, OrderId, RETENTION_MS,
@@ -17,10 +20,12 @@ use super::course::Bank;
 use super::order::{BankCard, Body, DAY_MS, Kind, Terms};
 use crate::calendar::BusinessDate;
 
-/// How many days back a day can be settled: the ledger must not have forgotten that it was.
+/// How many days back a day can be settled. The ledger must still retain an earlier settlement of
+/// that day.
 pub const SETTLE_DAYS_MAX: u64 = RETENTION_MS / DAY_MS - 1;
 
-/// The terms of the order that settles one side of a bank's day. The day stands where a payment has its card.
+/// The terms of the order that settles one side of a bank's day. The date is stored in the card
+/// token's field.
 #[must_use]
 pub fn settlement(
     order: OrderId,
@@ -34,7 +39,7 @@ pub fn settlement(
     Terms { kind, account, amount, fee: 0, from, to, payee: None, counted: None }
 }
 
-/// Whether an order has settled a day just as is asked again.
+/// Whether an existing order is a settlement with exactly these terms.
 pub(super) fn is_settled_as(order: &Order, (currency, terms): (Currency, &[u8])) -> bool {
     let settled = Body::of(order).terms;
     settled.kind == Kind::Settlement
@@ -42,7 +47,7 @@ pub(super) fn is_settled_as(order: &Order, (currency, terms): (Currency, &[u8]))
         && codec::get_hot::<Terms>(terms).is_ok_and(|asked| asked == settled)
 }
 
-/// Refuses a day that has not begun, or that may have been settled and forgotten.
+/// Rejects a future day, and a day whose settlement may no longer be retained.
 pub(super) fn check(Terms { from, to, payee, .. }: &Terms, now: Time) -> Result<(), Rejection> {
     let today = BusinessDate::at(now);
     let date = from.as_ref().or(to.as_ref()).and_then(|day| day.card.parse::<BusinessDate>().ok());

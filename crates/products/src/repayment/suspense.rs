@@ -1,14 +1,15 @@
-//! The way out of suspense 销账: the operator has found whose a bank's payment is.
+//! Clearing suspense 销账, once the operator has found the account that a bank's payment belongs to.
 //!
 //! ```text
-//! the bank took in, nobody asked      Dr SUS, Cr WAL: released to an account
-//! the bank paid out, late or unasked  Dr WAL, Cr SUS: collected by a transfer to this order
-//! the bank took in less than booked   collected likewise
-//! the bank paid out less than booked  released likewise
+//! an unrequested card debit           released to an account
+//! a late or unrequested payout        collected from an account, by a transfer to this order
+//! the bank debited less than booked   collected
+//! the bank paid out less than booked  released
 //! ```
 //!
-//! The order that booked the payment has ended, so an order of its own clears it. There is one for each payment; it waits until the whole
-//! amount has moved and then ends, so that happens once under any number of keys.
+//! The order that booked the payment has ended, so a separate order clears it. There is one for
+//! each payment. It ends when the whole amount has moved, so a payment is cleared only once, even
+//! under different idempotency keys.
 
 use ledger::{
     AccountId, AccountKind, Amount, Clearing, Movement, Order, OrderId, Payout, RETENTION_MS,
@@ -21,16 +22,17 @@ use crate::appended::Appended;
 use crate::bank::Fate;
 use crate::event::EventKind;
 
-/// For how long a payment can be cleared: the ledger must not have forgotten that it was.
+/// How long a payment can be cleared. The ledger must still retain an earlier clearing of it.
 const CLEAR_MS: u64 = RETENTION_MS - DAY_MS;
 
-/// The terms of the order that clears what an ended one has booked to suspense; `None` when it has booked nothing there.
+/// The terms of the order that clears what an ended order booked to suspense. `None` if it booked
+/// nothing there.
 #[must_use]
 pub fn clearing(order: &Order, now: Time) -> Option<Terms> {
     order.ended_at.filter(|at| now < at.plus_ms(CLEAR_MS))?;
     let Body { terms, course, .. } = Body::of(order);
     if terms.kind == Kind::Unlisted {
-        // What a bank has not taken in is owed like what it has paid out, and the other way round.
+        // A missing debit is cleared like a payout, and a missing payout like a debit.
         return Some(Terms { kind: Kind::Clearing, from: terms.to, to: terms.from, ..terms });
     }
     let is_unasked = terms.kind == Kind::Unasked && terms.payee.is_none();
@@ -41,11 +43,14 @@ pub fn clearing(order: &Order, now: Time) -> Option<Terms> {
     Some(Terms { kind: Kind::Clearing, fee: 0, from, counted: None, ..terms })
 }
 
-/// The terms of the order that brings the books to what a bank's files list of a payment, in minor units; `None` when there is no more to
-/// book. `first` is its earlier correction: there is a second one only for a payment that was missing altogether and is listed after all.
+/// The terms of the order that corrects a payment's booking to the amount that the bank's files
+/// list, in minor units. `None` if there is nothing more to book.
+///
+/// `first` is an earlier correction. A second one is made only for a payment that was missing
+/// altogether and is listed later.
 ///
 /// # Errors
-/// [`Rejection::OrderNotFound`] unless it is booked as made by that bank, which is for ever.
+/// [`Rejection::OrderNotFound`] unless the payment is booked as paid by that bank.
 pub fn correction(
     order: &Order,
     (bank, side): (u16, Bank),
@@ -75,7 +80,7 @@ pub fn correction(
     Ok(Some(Terms { kind, amount, fee: 0, from, to, payee: None, counted: None, ..terms }))
 }
 
-/// What a bank has not taken in somebody owes us, and what it has not paid out we owe somebody.
+/// Books a missing debit as a receivable, and a missing payout as a liability in suspense.
 pub(super) fn unlisted(Terms { from, to, amount, .. }: &Terms) -> Step {
     let short = from.iter().map(|card| (AccountKind::Late, AccountKind::BankIn(card.bank)));
     let long = to.iter().map(|card| (AccountKind::BankOut(card.bank), AccountKind::Suspense));
@@ -84,7 +89,7 @@ pub(super) fn unlisted(Terms { from, to, amount, .. }: &Terms) -> Step {
     Step::END.post(Movement::clear(short.chain(long).map(clear)))
 }
 
-/// Whom an action pays.
+/// The account that an action pays.
 pub(super) fn payee(action: &[u8]) -> Option<AccountId> {
     let Ok(Action::Release(payee)) = codec::get_hot(action) else { return None };
     Some(payee)
@@ -98,7 +103,7 @@ pub(super) fn make(terms: Terms, now: Time) -> Result<Step, Rejection> {
     Ok(Body { terms, course: None, until: now, progress, refunds }.step(None))
 }
 
-/// What a bank has taken in goes to an account.
+/// Releases money in suspense to an account.
 pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<Step, Rejection> {
     let mut body = Body::of(order);
     let Terms { kind, amount, ref from, .. } = body.terms;
@@ -119,7 +124,8 @@ pub(super) fn release(order: &Order, receiver: AccountId, now: Time) -> Result<S
     Ok(body.step(now).post(payout.agreed_at(Time(0)).strict()).report(event).end())
 }
 
-/// Somebody pays what a bank has paid out. It is due now, so the ledger books it in the same entry.
+/// Accepts a transfer that covers a bank's payout. The order becomes due at once, so it is booked
+/// in the same entry.
 pub(super) fn collect(
     order: &Order,
     (payer, amount): (AccountId, Amount),

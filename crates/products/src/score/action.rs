@@ -1,4 +1,4 @@
-//! What a tenant can ask of an open score.
+//! The actions that a tenant can perform on an open score.
 
 use bincode::{Decode, Encode};
 use ledger::AMOUNT_MAX;
@@ -49,7 +49,6 @@ pub enum Action {
     Appeal {
         /// The incident's number.
         incident: u32,
-        /// What the customer says.
         statement: String,
     },
     /// Notes that a person has taken up an appeal.
@@ -61,7 +60,7 @@ pub enum Action {
     Decide {
         /// The incident's number.
         incident: u32,
-        /// Whether the customer is right.
+        /// Whether the appeal succeeds.
         is_upheld: bool,
         /// The id of a person's decision.
         decision: String,

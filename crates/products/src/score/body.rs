@@ -14,12 +14,10 @@ use super::sanctions::Sanctions;
 use crate::appended::Appended;
 use crate::tables::ScoreTable;
 
-/// What the ledger keeps of a customer's score.
+/// The stored state of a customer's score.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// The customer's wallet.
     pub account: AccountId,
-    /// When the score was opened.
     pub opened_at: Time,
     /// The request that opened it, until the payments before that have been counted.
     pub uncounted_before: Option<TransferId>,
@@ -29,13 +27,10 @@ pub struct Body {
     pub inputs: Inputs,
     /// When the score was last computed.
     pub updated_at: Time,
-    /// The score.
     pub score: u16,
-    /// Its zone.
     pub zone: Zone,
-    /// Its parts.
     pub sub_scores: SubScores,
-    /// What they were computed from.
+    /// What the sub-scores were computed from.
     pub evidence: Evidence,
     /// The incidents, by rising number.
     pub incidents: Vec<Incident>,
@@ -54,7 +49,7 @@ pub struct Body {
 /// The fields of feature level 3.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Level3 {
-    /// Whether it stands against its [person](crate::person).
+    /// Whether it counts against its [person](crate::person).
     pub(super) is_watched: bool,
     /// Whether it is in the list of appeals, which it never leaves.
     pub(super) is_listed: bool,

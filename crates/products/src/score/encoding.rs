@@ -4,7 +4,7 @@
 macro_rules! encoded {
     ($($name:ty),+) => {$(
         impl $name {
-            /// Its bytes.
+            /// Encodes the value, with its version byte.
             #[must_use]
             pub fn encode(&self) -> Vec<u8> {
                 let mut bytes = Vec::with_capacity(128);

@@ -1,5 +1,5 @@
-//! What a score leaves behind: events, which webhooks carry and which have no number, and the
-//! customer's history, which has.
+//! The events and the history of a score. Events go out as webhooks, so only the history contains
+//! the score itself.
 
 use bincode::{Decode, Encode};
 use ledger::{Family, OrderId, Parent, Time};
@@ -15,9 +15,8 @@ const HISTORY: Family = Family(130);
 /// An event of the customer's account. A `u32` is an incident's number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ScoreEvent {
-    /// The score was opened.
     Opened,
-    /// The number has changed.
+    /// The score has changed.
     Updated,
     /// The tenant has supplied inputs.
     InputsSet,
@@ -25,7 +24,6 @@ pub enum ScoreEvent {
     ZoneChanged(Zone),
     /// A default was recorded, with its amount in minor units.
     Defaulted(u32, u64),
-    /// A complaint was recorded.
     Complained(u32),
     /// The customer is on the blacklist.
     Blacklisted(u32),
@@ -33,17 +31,15 @@ pub enum ScoreEvent {
     Reversed(u32),
     /// Large orders are refused before this day.
     Restricted(BusinessDate),
-    /// The restriction is over.
+    /// The restriction has ended.
     Unrestricted,
     /// Benefits are frozen before this day.
     Frozen(BusinessDate),
-    /// The freeze is over.
+    /// The freeze has ended.
     Unfrozen,
     /// An appeal has a new state.
     Appeal {
-        /// The incident.
         incident: u32,
-        /// The state.
         state: AppealState,
         /// When the answer is due.
         answer_by: Time,
@@ -55,17 +51,14 @@ pub enum ScoreEvent {
 /// A row of the history: a point of the curve.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Change {
-    /// Why the row was written.
     pub reason: Reason,
     /// The score before.
     pub previous: u16,
     /// The score after.
     pub score: u16,
-    /// Its zone.
     pub zone: Zone,
-    /// Its parts.
     pub sub_scores: SubScores,
-    /// What they were computed from.
+    /// What the sub-scores were computed from.
     pub evidence: Evidence,
     /// The id of the tenant's latest inputs.
     pub snapshot: String,
@@ -80,15 +73,11 @@ pub enum Reason {
     EarlierPayments,
     /// The update at 03:00 changed something.
     Daily,
-    /// A default.
     Default(u32),
-    /// A complaint.
     Complaint(u32),
-    /// A blacklisting.
     Blacklist(u32),
-    /// An upheld appeal.
     AppealUpheld(u32),
-    /// A service order asked for a benefit. The score stays as it is.
+    /// A service order requested a benefit. The score is unchanged.
     Checked(OrderId, Decision),
 }
 

@@ -11,17 +11,14 @@ pub const SCORE_MAX: u16 = 1_000;
 /// What the ledger saw in the last six months.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Evidence {
-    /// Payments.
     pub payments: u32,
     /// Calendar months with enough payments for the first bonus.
     pub active_months: u32,
-    /// Those with enough for the second.
+    /// Calendar months with enough payments for the second bonus.
     pub busy_months: u32,
     /// Orders and bills that were paid on time.
     pub on_time: u32,
-    /// Defaults.
     pub defaults: u32,
-    /// Complaints.
     pub complaints: u32,
 }
 

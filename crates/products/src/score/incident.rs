@@ -26,9 +26,7 @@ const ANSWER_MS: u64 = 48 * 60 * 60 * 1_000;
 pub struct Incident {
     /// Its number among the customer's incidents, from 1.
     pub number: u32,
-    /// When it happened.
     pub at: Time,
-    /// What happened.
     pub cause: Cause,
     /// The latest appeal against it.
     pub appeal: Option<Appeal>,
@@ -52,24 +50,20 @@ pub enum Cause {
     OperatorBlacklist(String),
 }
 
-/// An appeal.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Appeal {
-    /// Its state.
     pub state: AppealState,
     /// Which review this is, from 1 to [`REVIEWS_MAX`].
     pub review: u8,
-    /// What the customer says.
     pub statement: String,
     /// When the answer is due.
     pub answer_by: Time,
-    /// Whether that time passed without one.
+    /// Whether that time passed without an answer.
     pub is_overdue: bool,
     /// The id of the decision. Empty while it is open.
     pub decision: String,
 }
 
-/// The state of an appeal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum AppealState {
     /// It waits for a reviewer.

@@ -16,7 +16,7 @@ pub fn record_id(tenant: TenantId, account: AccountId) -> OrderId {
 /// A message to a score record, from a service order or a credit line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Message {
-    /// Asks for a [`Decision`], which is sent back.
+    /// Requests a [`Decision`], which is sent back.
     Gate(Gate),
     /// An order or a bill was paid on time.
     OnTime {
@@ -35,9 +35,8 @@ pub enum Message {
 /// A request for a benefit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Gate {
-    /// The benefit.
     pub benefit: Benefit,
-    /// The least score that the service accepts.
+    /// The minimum score that the service accepts.
     pub threshold: u16,
     /// The order's risk fund, in minor units.
     pub amount: u64,

@@ -40,7 +40,7 @@ impl BirthDate {
     }
 }
 
-/// What opens a score.
+/// The terms that open a score.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     /// The customer's wallet.

@@ -52,7 +52,7 @@ impl Product for Scores {
                 update
             }
             Trigger::Due => resume()?,
-            // The customer has no credit line, or the order that asked has ended.
+            // The customer has no credit line, or the requesting order has ended.
             Trigger::Undelivered { .. } => return Ok(Step::unchanged(order)),
             Trigger::Paid { .. } => return Err(Rejection::OrderNotPayable),
             Trigger::Told(_) | Trigger::Refused(_) | Trigger::Spent { .. } => return Err(INVALID),

@@ -36,7 +36,7 @@ impl Sanctions {
         defaults().map(judge).fold(Self::default(), Self::longer)
     }
 
-    /// Those that are not over yet.
+    /// The sanctions that are still in force at `now`.
     #[must_use]
     pub fn at(self, now: Time) -> Self {
         Self {

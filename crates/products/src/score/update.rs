@@ -17,13 +17,13 @@ use crate::event::EventKind;
 use crate::person::Standing;
 use crate::tables::{CASH_LOAN, PAY_LATER, ScoreTable};
 
-/// A step in the making.
+/// A step of a score record while it is being built.
 pub(super) struct Update<'a> {
     order: &'a Order,
     present: Present<'a>,
     table: ScoreTable,
     body: Body,
-    /// What the person's other records say. Nothing below feature level 3.
+    /// The state of the person's other records. Empty below feature level 3.
     standing: Standing,
     /// The score before this step.
     previous: u16,

@@ -1,4 +1,4 @@
-//! What the ledger keeps of a service.
+//! The stored state of a service.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Effect, Order, Report, SubKind, Time, codec};
@@ -12,15 +12,12 @@ use super::terms::Terms;
 use crate::event::EventKind;
 use crate::versioned::Version2;
 
-/// A service.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
     version: Version2,
     /// The application, with the policy that is in force.
     pub terms: Terms,
-    /// When the merchant applied.
     pub created_at: Time,
-    /// The stage of onboarding.
     pub stage: Stage,
     /// Why it was rejected or suspended. Empty in other stages.
     pub note: String,
@@ -36,7 +33,7 @@ pub struct Body {
     pub gray: GrayRelease,
     /// The circuit breaker. Every live service has one.
     pub breaker: Option<Breaker>,
-    /// What has become of its orders.
+    /// The outcomes of its orders.
     pub orders: OrderCounts,
 }
 

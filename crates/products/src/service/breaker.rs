@@ -35,7 +35,7 @@ pub struct BreakerSettings {
 }
 
 impl BreakerSettings {
-    /// The settings unless an operator chooses others.
+    /// The default settings.
     pub const DEFAULT: Self = Self {
         min_calls: 50,
         failure_percent: 50,
@@ -94,10 +94,8 @@ struct Trip {
     successes: u32,
 }
 
-/// A circuit breaker.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Breaker {
-    /// Its settings.
     pub settings: BreakerSettings,
     window: Vec<Bucket>,
     trip: Option<Trip>,

@@ -23,7 +23,7 @@ pub struct SandboxRun {
     pub passed: u32,
     /// The calls to the merchant's receiver.
     pub calls: u32,
-    /// Those that it answered wrongly, or not at all.
+    /// The calls that the receiver answered wrongly, or not at all.
     pub failures: u32,
 }
 
@@ -57,7 +57,7 @@ pub struct GrayRelease {
     pub users_needed: u32,
     /// The distinct customers of the sample who were admitted.
     pub users: u32,
-    /// Those of them who have paid for an order.
+    /// The admitted customers who have paid for an order.
     pub conversions: u32,
 }
 

@@ -10,7 +10,7 @@ use super::event::ServiceEvent;
 use super::gates::{GrayRelease, SandboxRun};
 use super::terms::{THRESHOLD_MAX, encode, is_text};
 
-/// Enough testers for a team, and too few to trade without a release.
+/// Maximum testers: enough for a team, but too few to run a business in the sandbox stage.
 pub const TESTERS_MAX: usize = 16;
 
 /// A request to a service. Encoded: variants are only added at the end.
@@ -92,7 +92,6 @@ impl Settings {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)

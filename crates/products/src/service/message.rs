@@ -8,7 +8,7 @@ use super::terms::{Policy, encode};
 /// What a service order sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Message {
-    /// Asks whether the order may go ahead. The reply is an [`Admission`].
+    /// Requests admission for the order. The reply is an [`Admission`].
     Admit(Admit),
     /// Reports on an admitted order. There is no reply.
     Outcome {
@@ -16,21 +16,17 @@ pub enum Message {
         customer: AccountId,
         /// The amount concerned, in minor units.
         amount: u64,
-        /// What happened.
         outcome: Outcome,
     },
 }
 
-/// An order that asks for admission.
+/// An order's request for admission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Admit {
-    /// The order's merchant.
     pub merchant: AccountId,
-    /// The order's currency.
     pub currency: Currency,
     /// The customer who confirms. Without one, the check is provisional and nothing is counted.
     pub customer: Option<AccountId>,
-    /// The order's risk fund.
     pub risk_fund: Amount,
 }
 
@@ -52,12 +48,11 @@ pub enum Outcome {
 pub enum Admission {
     /// The order may go ahead under these rules.
     Granted(Policy),
-    /// It may not.
+    /// The order is refused.
     Refused(Rejection),
 }
 
 impl Message {
-    /// As it is sent.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)

@@ -47,11 +47,9 @@ impl Anomaly {
 pub struct AbnormalOrder {
     /// The service order.
     pub order: OrderId,
-    /// Its customer.
     pub customer: AccountId,
     /// The amount owed or paid, or the risk fund in a burst, in minor units.
     pub amount: u64,
-    /// What is abnormal.
     pub anomaly: Anomaly,
 }
 
@@ -86,7 +84,7 @@ impl Burst {
     }
 }
 
-/// What has become of a service's orders since it was created.
+/// The outcomes of a service's orders since it was created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct OrderCounts {
     /// Confirmations that the service admitted.

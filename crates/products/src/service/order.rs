@@ -46,7 +46,7 @@ impl Product for Services {
                 body.receive(record, from, decode(message)?, present.now)
             }
         } else if let Trigger::Undelivered { .. } = trigger {
-            // The order has ended since it asked.
+            // The order has ended since its request.
             Vec::new()
         } else {
             return Err(Rejection::InvalidCommand);
@@ -63,7 +63,7 @@ impl Product for Services {
         Some(Listing { kind: LIST, state: list_state(stage), accounts: [terms.merchant; 2] })
     }
 
-    /// A service in use stays in memory, because every order asks it.
+    /// A service in use stays in memory, because every order needs its admission.
     fn may_sleep(&self, record: &Order) -> bool {
         Body::read(record).is_some_and(|body| !matches!(body.stage, Stage::Gray | Stage::Live))
     }

@@ -25,7 +25,6 @@ pub enum Mode {
 /// The rules that a service sets for its orders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Policy {
-    /// The mode.
     pub mode: Mode,
     /// The lowest score that is served on trust.
     pub threshold: u16,
@@ -49,7 +48,6 @@ pub struct Terms {
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)

@@ -1,7 +1,8 @@
 //! One customer's use of one service.
 //!
-//! The conversion gate counts distinct customers, and 50,000 of them fit no body. So each has a small
-//! dormant order beside the service, which tells the service what is new about that customer.
+//! The conversion gate counts distinct customers, and 50,000 of them do not fit into one body. So
+//! each has a small dormant order beside the service, which notifies the service of anything new
+//! about that customer.
 
 use bincode::{Decode, Encode};
 use ledger::directory::LEVEL_2;
@@ -14,10 +15,10 @@ use super::monitor::{AbnormalOrder, Burst};
 use super::terms::{decode, encode, hash};
 use crate::versioned::Version2;
 
-/// What a service tells a user's record.
+/// A message from a service to a user's record.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub(super) enum Use {
-    /// An order was admitted. `is_sampled` says that the gray release counts it.
+    /// An order was admitted. `is_sampled` is set if the gray release counts it.
     Ordered { order: OrderId, customer: AccountId, risk_fund: u64, is_sampled: bool },
     /// An order was paid during the gray release.
     Paid,
@@ -31,7 +32,7 @@ impl Use {
     }
 }
 
-/// What a user's record tells its service.
+/// A message from a user's record to its service.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub(super) enum Notice {
     NewUser,

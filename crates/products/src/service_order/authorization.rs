@@ -1,7 +1,8 @@
 //! A customer's authorization of a service 服务授权, and the customer's open orders for it.
 //!
-//! The record lives beside the wallet, and keeps it open while it has open orders. Its first message
-//! creates it. A grant comes through the customer's record, which checks the password.
+//! The record is on the wallet's shard, and keeps the wallet open while there are open orders. Its
+//! first message creates it. A grant comes through the customer's record, which checks the
+//! password.
 
 use bincode::{Decode, Encode};
 use ledger::directory::{LEVEL_2, LEVEL_3};
@@ -21,15 +22,15 @@ use crate::{lists, person};
 /// Open orders of one customer for one service. They take 1 KiB of the record.
 pub const OPEN_ORDERS_MAX: usize = 64;
 
-/// The longest life that a grant can name: ten years. It can also name none.
+/// The maximum lifetime of a grant that expires: ten years. A grant may also have no expiry.
 pub const GRANT_MS_MAX: u64 = 3_660 * 24 * 60 * 60 * 1_000;
 
-/// What a customer limits a grant to.
+/// The limits that a customer sets on a grant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Bounds {
     /// The total of the orders without confirmation in a business day.
     pub day_max: Option<Amount>,
-    /// Its life, up to [`GRANT_MS_MAX`].
+    /// The lifetime, up to [`GRANT_MS_MAX`].
     pub ttl_ms: Option<u64>,
 }
 
@@ -43,10 +44,9 @@ struct Level3 {
     overdue: Vec<OrderId>,
 }
 
-/// Whom an authorization concerns.
+/// The parties to an authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Parties {
-    /// The customer.
     pub customer: AccountId,
     /// The service's record.
     pub service: OrderId,
@@ -62,18 +62,16 @@ pub enum Action {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(self) -> Vec<u8> {
         encode(&self)
     }
 }
 
-/// What the ledger keeps of an authorization.
+/// The stored state of an authorization.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
     version: Version2,
-    /// Whom it concerns.
     pub parties: Parties,
     /// The merchant's number for the latest grant, or empty.
     pub code: String,

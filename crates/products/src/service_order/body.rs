@@ -17,7 +17,7 @@ use crate::versioned::Version2;
 /// How long an order waits for its confirmation: 30 days.
 const CONFIRM_MS: u64 = 30 * 24 * HOUR_MS;
 
-/// What the ledger keeps of a service order.
+/// The stored state of a service order.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
     version: Version2,
@@ -26,7 +26,6 @@ pub struct Body {
     /// Identifies the original terms, to tell a repetition from a conflict.
     fingerprint: u128,
     pub(super) stage: Stage,
-    /// When it was created.
     pub created_at: Time,
     /// Its customer and the time of confirmation.
     pub confirmed: Option<(AccountId, Time)>,
@@ -38,7 +37,7 @@ pub struct Body {
     pub decision: Option<Decision>,
     /// Its total and schedule, once it is completed.
     pub collection: Option<Collection>,
-    /// How many payments it has asked for.
+    /// The number of payments that it has requested.
     pub(super) payments: u32,
     /// What paid it.
     pub paid_by: Option<PaidBy>,
@@ -54,7 +53,7 @@ pub struct Body {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) enum Stage {
     Created,
-    /// The checks of a confirmation are under way.
+    /// The checks of a confirmation are in progress.
     Confirming {
         customer: AccountId,
         request: TransferId,

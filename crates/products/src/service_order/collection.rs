@@ -1,8 +1,8 @@
 //! Collecting an order's total.
 //!
-//! An attempt asks the customer's sources one after another, each for the whole total. It moves on
-//! only after a certain refusal, so it has no timeout: a bank that is silent may still pay. While an
-//! attempt is open, the total cannot change and no other attempt starts.
+//! An attempt tries the customer's sources one after another, each for the whole total. It moves on
+//! only after a definite refusal, so it has no timeout: a bank that has not answered may still pay.
+//! While an attempt is open, the total cannot change and no other attempt starts.
 
 use ledger::{
     AccountId, AccountKind, Amount, Draw, Effect, Making, Plant, Purpose, Rejection, TransferId,
@@ -58,7 +58,7 @@ impl Transition<'_> {
         Ok(())
     }
 
-    /// Asks the next source. If none is left, the attempt fails for the reason given.
+    /// Tries the next source. If none is left, the attempt fails for the reason given.
     pub(super) fn ask_next_source(&mut self, why: Rejection) -> Ruling {
         let Stage::Collecting { asked, rest, .. } = &mut self.body.stage else {
             return Err(Rejection::InvalidCommand);
@@ -117,7 +117,7 @@ impl Transition<'_> {
         Ok(())
     }
 
-    /// Accepts the money that the order has asked for, and no other.
+    /// Accepts only the payment that the order has requested.
     pub(super) fn take_money(
         &mut self,
         payer: AccountId,

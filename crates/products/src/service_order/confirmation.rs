@@ -1,8 +1,9 @@
-//! From creation to confirmation or cancellation.
+//! A service order from its creation to its confirmation or cancellation.
 //!
-//! A confirmation asks in turn for the customer's consent, a place among the customer's open orders,
+//! A confirmation obtains in turn the customer's consent, a place among the customer's open orders,
 //! the service's admission, the score's decision, and the deposit if that is not waived. The caller
-//! waits for the last answer. A cancellation meanwhile wins, and a deposit on its way bounces.
+//! waits for the last answer. A cancellation in the meantime wins, and a deposit in transit is
+//! returned.
 
 use ledger::directory::LEVEL_3;
 use ledger::{AccountId, AccountKind, Effect, OrderId, Rejection, ServiceOrderState, SubKind};

@@ -9,11 +9,9 @@ use crate::event::EventKind;
 /// A change to a service order or an authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ServiceOrderEvent {
-    /// What changed.
     pub change: Change,
     /// The service's record.
     pub service: OrderId,
-    /// The merchant.
     pub merchant: AccountId,
     /// The customer, once known.
     pub customer: Option<AccountId>,
@@ -21,10 +19,8 @@ pub struct ServiceOrderEvent {
     pub minor: Option<u64>,
 }
 
-/// What changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Change {
-    /// The order was created.
     Created,
     /// The service has started.
     Confirmed {

@@ -1,5 +1,5 @@
-//! The messages between a service order, its customer's record and its authorization.
-//! A question is refused by a rejection, which the ledger brings back to its sender.
+//! The messages between a service order, its customer's record and its authorization. A request is
+//! refused with a rejection, which the ledger returns to the sender.
 
 use bincode::{Decode, Encode};
 use ledger::{Amount, Effect, OrderId, Rejection, TransferId, codec};
@@ -15,11 +15,11 @@ use crate::customer::wallet::RequestDigest;
 pub(crate) enum ToCustomer {
     /// [`Self::ConsentTo`] below feature level 3.
     Consent,
-    /// Asks for the funding order.
+    /// Requests the funding order.
     Sources,
     /// Pays the sender from a card or the wallet. The money itself is the answer.
     Pay { amount: Amount, card: Option<CardId>, number: u32 },
-    /// The authorization that this request asked for is stored.
+    /// The authorization from this request has been stored.
     Granted(TransferId),
     /// Uses up the consent to this request, if the customer has a password.
     ConsentTo(RequestDigest),
@@ -38,7 +38,8 @@ pub(crate) enum ToAuthorization {
     Leave,
     /// [`Self::Join`] for an order without confirmation, from feature level 3.
     JoinUnconfirmed { parties: Parties, risk_fund: Amount },
-    /// [`Self::Leave`] for an order that counts against a daily total, and has cost so many minor units.
+    /// [`Self::Leave`] for an order that counts against a daily total, with its final cost in minor
+    /// units.
     LeavePaid(u64),
     /// Whether the sender is overdue and unpaid, from feature level 3.
     Overdue(bool),
@@ -53,7 +54,7 @@ pub(crate) enum Reply {
     Joined,
     /// Answers [`ToCustomer::Sources`].
     Sources(Vec<Source>),
-    /// A card's bank is being asked. That can take days.
+    /// The payment was requested from a card's bank. That can take days.
     BankAsked,
     /// The payment with this number will never arrive.
     NotPaid(u32),
@@ -61,7 +62,8 @@ pub(crate) enum Reply {
     Counted,
 }
 
-/// Names one payment that an order has asked for, so that a late answer cannot end a later one.
+/// Identifies one payment that an order has requested, so that a late answer cannot end a later
+/// one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Ticket {
     pub(crate) order: OrderId,

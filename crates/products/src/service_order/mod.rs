@@ -6,13 +6,13 @@
 //!    └──cancel──▶ revoked
 //! ```
 //!
-//! An order lives in a bucket of its merchant, and decides everything about itself. It asks other
-//! orders by message, one question at a time, so each race is settled by the order of one log.
+//! An order is in a bucket of its merchant, and makes all decisions about its own state. It sends
+//! other orders one request at a time, so each race is settled by the order of one log.
 //!
-//! | It asks | For |
+//! | Request to | For |
 //! | --- | --- |
 //! | the customer's record | the password, the funding order, and money from the wallet or a card |
-//! | the [`authorization`] | leave to skip confirmation, and to keep the wallet open |
+//! | the [`authorization`] | permission to skip confirmation, and keeping the wallet open |
 //! | the service | its stage, threshold and risk cap |
 //! | the score | the benefit |
 //! | the credit line | money |

@@ -1,4 +1,4 @@
-//! The service order as a product: which rule answers which trigger.
+//! The service order as a product: dispatches each trigger to its rule.
 
 use ledger::directory::LEVEL_2;
 use ledger::lists::Listing;
@@ -42,7 +42,7 @@ impl Product for ServiceOrders {
             Trigger::Received { from, message } => next.receive(from, message),
             Trigger::Undelivered { to, message, why } => next.undelivered(to, message, why),
             Trigger::Due => next.meet_deadline(),
-            // A frozen merchant cannot take the charge yet. The customer has paid all the same.
+            // A frozen merchant cannot take the charge yet, but the customer has paid.
             Trigger::Refused(_) => {
                 next.answer(Ok(()));
                 let retry = Next::Wait(Some(present.now.plus_ms(HOUR_MS)));
@@ -197,7 +197,7 @@ impl Transition<'_> {
         Ok(())
     }
 
-    /// A question that comes back was declined. A notice that comes back needs nothing.
+    /// An undelivered request counts as declined. An undelivered notice is ignored.
     fn undelivered(&mut self, to: OrderId, message: &[u8], why: Rejection) -> Ruling {
         let if_missing = |missing| if why == Rejection::OrderNotFound { missing } else { why };
         match to.product() {
@@ -231,7 +231,7 @@ impl Transition<'_> {
         }
     }
 
-    /// The open question was answered with no.
+    /// Handles the refusal of the pending request.
     fn declined(&mut self, why: Rejection) -> Ruling {
         if let Stage::Confirming { .. } = self.body.stage {
             self.refuse(why);

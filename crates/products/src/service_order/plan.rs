@@ -66,7 +66,7 @@ impl Collection {
         self.next_attempt = next.unwrap_or(Time(u64::MAX));
     }
 
-    /// Takes the next step of the ladder if its day has come, and says whether it did.
+    /// Takes the next step of the ladder if its day has come, and returns whether it did.
     pub(super) fn climb(&mut self, now: Time) -> bool {
         match self.next_step().filter(|(_, at)| *at <= now) {
             Some((DEFAULT_DAY, _)) => self.is_defaulted = true,

@@ -1,4 +1,4 @@
-//! What a command says to a service order: its terms, and the actions on it.
+//! The terms and actions of a service order.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,9 +12,9 @@ use crate::customer::{CardId, NoCard};
 use crate::merchant::is_trade_no;
 use crate::rate::Rate;
 
-/// Items of an order, as in WeChat Pay.
+/// Maximum items of an order, as in WeChat Pay.
 pub const ITEMS_MAX: usize = 100;
-/// Discounts of an order, as in WeChat Pay.
+/// Maximum discounts of an order, as in WeChat Pay.
 pub const DISCOUNTS_MAX: usize = 30;
 /// Encoded bytes of an order's lines. With the other fields they fit a request of 4 KiB.
 pub const LINES_BYTES_MAX: usize = 3_500;
@@ -28,7 +28,7 @@ pub const REASON_BYTES_MAX: usize = 160;
 /// The discount that sums up the returns of a pay-later order.
 const RETURNS: &str = "Returned goods";
 
-/// What a service order is created with.
+/// The terms that create a service order.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
     /// The service's record.
@@ -69,7 +69,6 @@ pub enum RiskFundKind {
 /// An item or a discount.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Item {
-    /// Its name.
     pub name: String,
     /// The amount of the whole line, in minor units.
     pub minor: u64,
@@ -133,7 +132,6 @@ pub enum Action {
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -156,7 +154,6 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)

@@ -1,4 +1,5 @@
-//! A step in the making. The rules change a copy of the body and add effects; a rejection drops both.
+//! A service order's step while it is being built. The rules change a copy of the body and add
+//! effects. A rejection drops both.
 
 use ledger::directory::LEVEL_3;
 use ledger::{
@@ -93,7 +94,7 @@ impl Transition<'_> {
         self.effects.push(Effect::Report(event.report(&terms.out_order_no)));
     }
 
-    /// Has the caller wait for [`Self::answer`].
+    /// Defers the caller's reply until [`Self::answer`].
     pub(super) fn answer_later(&mut self) -> TransferId {
         self.effects.push(Effect::AnswerLater);
         self.present.transfer()
@@ -129,7 +130,7 @@ impl Transition<'_> {
         )))
     }
 
-    /// Asks a card or the wallet for the deposit or the total.
+    /// Requests the deposit or the total from a card or the wallet.
     pub(super) fn ask_for_money(&mut self, card: Option<CardId>) -> Ruling {
         self.body.payments = self.body.payments.wrapping_add(1);
         let amount = Amount::from_minor(self.amount())?;

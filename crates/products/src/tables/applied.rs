@@ -1,4 +1,5 @@
-//! What applies at a time, written out as a table: what was published, and the built-in values for all that it does not name.
+//! The effective values of a table at a given time: the published ones, and the defaults for the
+//! rest.
 
 use ledger::Time;
 use serde_json::{Map, Value, to_value};
@@ -11,10 +12,11 @@ use crate::calendar::BusinessDate;
 use crate::rate::Rate;
 use crate::repayment::wechat;
 
-/// Every value of a table as it applies at a log time, as JSON; `None` when no product reads a table of this name.
+/// All effective values of a table at a log time, as JSON. `None` if no product reads a table of
+/// this name.
 ///
-/// `published` is the content that is in force then, if any is. `charges` are the fee and the part that may be shared that merchants agree to
-/// without a table.
+/// `published` is the content in force at that time, if any. `charges` has the fee rate and the
+/// sharing cap that apply without a table.
 #[must_use]
 pub fn applied(
     (name, published): (&str, Option<&str>),
@@ -51,7 +53,7 @@ fn built_in(name: &str, at: Time, (fee, share_cap): (Rate, Rate)) -> Option<Valu
     values.ok()
 }
 
-/// The built-in regime of that day. Before the first one nothing costs anything.
+/// The built-in tariff of that day. Before the first one, repayments are free.
 fn repayment(at: Time) -> Cost {
     let tariff = wechat().on(BusinessDate::at(at)).copied();
     let (fee, quota) = tariff.map(|tariff| (tariff.fee, tariff.quota)).unwrap_or_default();
@@ -71,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn each_day_has_the_regime_that_was_built_in_for_it() {
+    fn each_day_has_its_built_in_tariff() {
         let costs = ["2017-11-30", "2017-12-01", "2018-07-31", "2018-08-01"].map(|day| {
             let cost = cards(None, day).repayment.unwrap();
             (cost.fee_ppm, cost.fee_min_minor, cost.month_free_minor)
@@ -83,14 +85,14 @@ mod tests {
     }
 
     #[test]
-    fn what_a_table_does_not_name_is_built_in() {
+    fn omitted_fields_have_their_defaults() {
         let published = r#"{ "order_max_minor": 7, "repayment": null }"#;
         let expected = Cards { order_max_minor: 7, ..cards(None, "2018-03-01") };
         assert_eq!(cards(Some(published), "2018-03-01"), expected);
     }
 
     #[test]
-    fn what_is_built_in_can_be_published() {
+    fn the_defaults_can_be_published() {
         for name in [SCORE, CARDS, PAYMENTS, CHARGES, BANK_DAYS, AUTHORIZATIONS] {
             let content = applied((name, None), Time(0), FREE).unwrap();
             assert_eq!(check(name, &content), Ok(()), "{content}");

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// The name of [`Authorizations`].
 pub const AUTHORIZATIONS: &str = "authorizations";
 
-/// What may be paid without the password, in minor units. Zero switches a method off.
+/// Limits on payments without the password, in minor units. Zero switches a method off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Authorizations {
@@ -29,7 +29,7 @@ impl Default for Authorizations {
 }
 
 impl Authorizations {
-    /// What is in force at a log time.
+    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         super::in_force(directory, AUTHORIZATIONS, now).filter(Self::is_sound).unwrap_or_default()

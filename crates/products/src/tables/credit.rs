@@ -12,7 +12,7 @@ use crate::credit::line::{Due, EarlySettlement, LateCharge, Options};
 use crate::credit::{Division, PERIODS_MAX, Parts, Remainder, Rounding};
 use crate::rate::Rate;
 
-/// What stands before a product's name in the name of its table.
+/// The prefix of a product's table name.
 pub const CREDIT_PREFIX: &str = "credit.";
 
 /// The shipped product for purchases and cash.
@@ -49,9 +49,9 @@ pub struct CreditProduct {
     parts: Parts,
     remainder: Remainder,
     early_settlement: EarlyRule,
-    /// Zero is no cap.
+    /// Zero means no cap.
     cost_cap_ppm: u32,
-    /// Zero is no cap.
+    /// Zero means no cap.
     exposure_cap_minor: u64,
     /// When absent, true for every product but [`CASH_LOAN`].
     allows_purchases: Option<bool>,

@@ -15,9 +15,9 @@ pub const SCORE: &str = "score";
 pub struct ScoreTable {
     /// Whether opening needs a real name, a face check and a bound card.
     pub requires_verification: bool,
-    /// The least age that needs no guardian.
+    /// The minimum age that needs no guardian.
     pub age_min: u8,
-    /// The greatest age that needs no guardian.
+    /// The maximum age that needs no guardian.
     pub age_max: u8,
     /// The weight of payment behaviour, in percent.
     pub payment_weight: u8,
@@ -57,7 +57,7 @@ pub struct ScoreTable {
     pub friend_points_max: u16,
     /// A money fund above this earns its bonus.
     pub money_fund_above_minor: u64,
-    /// That bonus.
+    /// The bonus for a money fund.
     pub money_fund_points: u16,
     /// A lower score is in the yellow zone.
     pub yellow_below: u16,
@@ -81,7 +81,7 @@ pub struct ScoreTable {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Uplift {
-    /// The least score.
+    /// The minimum score.
     pub score: u16,
     /// Parts per million of the approved limit.
     pub ppm: u32,
@@ -127,7 +127,7 @@ impl Default for ScoreTable {
 }
 
 impl ScoreTable {
-    /// What is in force at a log time.
+    /// The table in force at a log time.
     #[must_use]
     pub fn at(directory: &Directory, now: Time) -> Self {
         let published = super::in_force::<Self>(directory, SCORE, now);

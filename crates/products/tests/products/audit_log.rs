@@ -1,4 +1,4 @@
-//! Which requests the audit log records, and which seals the ledger takes.
+//! Which requests the audit log records, and which seals the ledger accepts.
 
 #![allow(
     clippy::unwrap_used,

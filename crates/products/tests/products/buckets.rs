@@ -1,11 +1,11 @@
-//! A charge in a bucket, on another shard than its merchant and its payer: whatever meets in one entry, and however late the mail is,
-//! everybody has in the end what he was told.
+//! A charge in a bucket, on a different shard from its merchant and its payer. The final balances
+//! match the reported outcomes, for any batching of requests and any delay of messages.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 mod refunds;
@@ -27,7 +27,7 @@ const DAY_MS: u64 = 24 * 3_600_000;
 const PAYER: AccountId = person(0);
 const PARTNER: AccountId = person(2);
 
-/// On the second shard, with buckets on all three.
+/// The merchant: on the second shard, with buckets on all three.
 fn shop() -> AccountId {
     person(7).with_buckets(Buckets::new(6).unwrap())
 }
@@ -40,7 +40,7 @@ fn transfer(debit: AccountId, credit: AccountId, units: u64) -> Command {
     Command::Transfer { debit, credit, amount: minor(units), currency: Currency::CNY }
 }
 
-/// 100 yuan, 0.6 % for the service, 30 % to be shared.
+/// A charge of 100 yuan, with a fee of 0.6 % and a sharing cap of 30 %.
 fn make(order: OrderId) -> Command {
     let [fee, share_cap] = [6_000, 300_000].map(|ppm| Rate::from_ppm(ppm).unwrap());
     let terms = Terms { merchant: shop(), amount: minor(PAID), fee, share_cap }.encode();
@@ -63,7 +63,7 @@ struct Run {
 }
 
 impl Run {
-    /// A charge that is paid, in one of the buckets.
+    /// Starts with a paid charge in the given bucket.
     fn new(bucket: u128) -> Self {
         let charge = OrderId::new(AccountKind::Charge, 1 << 16, shop().bucket(bucket).slot());
         let mut run = Self { cluster: Cluster::new(OPENING), charge };
@@ -92,7 +92,7 @@ impl Run {
         self.cluster.outcomes[&key]
     }
 
-    /// One entry on each shard.
+    /// Applies the requests in one entry on each shard.
     fn all_at_once(&mut self, wishes: &[Wish]) -> Vec<(Wish, ScopedKey)> {
         let (mut entries, mut keys) = (vec![Vec::new(); SHARDS.into()], Vec::new());
         for wish in wishes {
@@ -112,7 +112,7 @@ impl Run {
         keys
     }
 
-    /// So much time passes, and a little more, while all mail is carried.
+    /// Advances time by `ms` and a few more milliseconds, and delivers all messages.
     fn pass(&mut self, ms: u64) {
         for ms in [ms, 1, 1, 1] {
             for from in 0..SHARDS {
@@ -150,7 +150,7 @@ fn the_fee_comes_back_with_what_the_merchant_funds() {
 }
 
 #[test]
-fn nobody_else_funds_a_refund_and_no_other_slot_is_a_bucket() {
+fn only_the_merchant_funds_a_refund_and_only_its_slots_are_buckets() {
     let mut run = Run::new(3);
     assert_eq!(
         run.ask(transfer(PARTNER, run.charge.refund_payee(), 1)),
@@ -161,7 +161,7 @@ fn nobody_else_funds_a_refund_and_no_other_slot_is_a_bucket() {
 }
 
 #[test]
-fn a_frozen_merchant_has_his_money_once_he_is_unfrozen() {
+fn a_frozen_merchant_is_paid_once_unfrozen() {
     let (mut run, account, authority) = (Run::new(3), shop(), Authority::Judicial);
     run.ask(Command::Freeze { account, scope: FreezeScope::All, authority }).unwrap();
     run.pass(31 * DAY_MS);
@@ -185,7 +185,7 @@ fn what_a_charge_reports_counts_against_its_channel() {
 }
 
 #[test]
-fn a_verdict_reaches_the_merchant_from_his_bucket() {
+fn a_verdict_reaches_the_merchant_from_a_bucket() {
     let mut run = Run::new(3);
     run.ask(request(0, run.command(Wish::Share(1))).allowed(false).command).unwrap();
     let heard = run.cluster.shards[1].events(shop(), ledger::EventPlace::default());
@@ -206,7 +206,7 @@ proptest! {
     #![proptest_config(crate::properties::sampled(256))]
 
     #[test]
-    fn everybody_has_what_he_was_told(
+    fn balances_match_the_outcomes(
         bucket in 0..6_u128,
         rounds in vec((vec(wish(), 1..6), proptest::option::of(0..20_u64)), 1..6),
     ) {

@@ -1,11 +1,12 @@
-//! Charges on the real ledger: however refunds, shares, settlements and deadlines follow one another, whoever paid has back what was
-//! refunded, no more goes out than came in, and what is missing from all of it is what the service has earned.
+//! Charges on the real ledger, under any sequence of refunds, shares, settlements and deadlines.
+//! The payer gets every refund, no more goes out than came in, and the difference is the operator's
+//! fee income.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use crate::world::{World, request};
@@ -18,7 +19,6 @@ use products::{Business, Rate};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// Who pays, who is paid, and with whom merchants share.
 const CUSTOMERS: [u8; 2] = [0, 1];
 const MERCHANTS: [u8; 2] = [2, 3];
 const PARTNERS: [u8; 2] = [4, 5];
@@ -29,7 +29,7 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// A merchant charges a customer, who pays that, or something else.
+    /// A merchant creates a charge. The customer pays the exact amount if `pays` is set.
     Charge {
         merchant: usize,
         customer: usize,
@@ -39,7 +39,7 @@ enum Step {
     },
     Refund(usize, u64),
     Share(usize, usize, u64),
-    /// A partner gives so much of his share back.
+    /// A partner returns this much of a share.
     Return(usize, usize, u64),
     Settle(usize),
     Close(usize),
@@ -92,7 +92,7 @@ fn a_small_entry_does_little_of_what_falls_due_at_once() {
     assert_eq!(entries.map(|entry| run.world.decide(entry).settled), [10, 256, 34]);
 }
 
-/// A charge, and what was told about it.
+/// A charge, and its expected totals.
 struct Made {
     id: OrderId,
     customer: u8,
@@ -103,7 +103,7 @@ struct Made {
 struct Run {
     world: World,
     charges: Vec<Made>,
-    /// What partners were told to have.
+    /// The expected shares of each partner.
     shared: [u64; 2],
     asked: u64,
 }
@@ -166,7 +166,7 @@ impl Run {
         self.ask(Command::Act { order, action: action.encode() })
     }
 
-    /// A charge that is paid.
+    /// Creates and pays a charge.
     fn paid(&mut self, units: u64, share_cap: u32) -> OrderId {
         let (id, made) = self.make(&terms(2, units, share_cap));
         made.unwrap();
@@ -237,7 +237,7 @@ impl Run {
         for (partner, shared) in PARTNERS.into_iter().zip(self.shared) {
             assert_eq!(self.has(partner), i128::from(shared));
         }
-        // What the service has earned is what its charges say, as far as they are still known.
+        // Fee income covers the fees of the charges that are still in memory.
         let open = self.charges.iter().filter_map(|charge| self.world.ledger.order(&charge.id));
         let fees: u64 = open.map(|order| Body::of(order).fee_taken).sum();
         let fee_income = self.total(AccountKind::Fees);
@@ -247,15 +247,15 @@ impl Run {
     }
 }
 
-/// 100 yuan, of which the service takes 0.6 %.
+/// 100 yuan, with a fee of 0.6 %.
 #[test]
-fn a_merchant_is_settled_with_on_the_next_day() {
+fn a_charge_is_settled_on_the_next_day() {
     let mut run = Run::new();
     let id = run.paid(10_000, 0);
     assert_eq!((run.has(0), run.has(2), run.total(AccountKind::Charge)), (-10_000, 0, 10_000));
     run.pass(DAY_MS);
     assert_eq!((run.has(2), run.total(AccountKind::Fees)), (9_940, 60));
-    // The fee goes back with the refunds, and the merchant pays the rest of them.
+    // The fee is refunded in proportion, and the merchant pays the rest of each refund.
     for (refund, merchant, fees) in [(3_333, 6_627, 40), (3_333, 3_314, 20), (3_334, 0, 0)] {
         run.act(id, &Action::Refund(minor(refund))).unwrap();
         assert_eq!((run.has(2), run.total(AccountKind::Fees)), (merchant, fees));
@@ -265,7 +265,7 @@ fn a_merchant_is_settled_with_on_the_next_day() {
     assert_eq!(run.act(id, &Action::Refund(minor(1))), refused);
 }
 
-/// The same, of which 30 % may be shared.
+/// 100 yuan, with a sharing cap of 30 %.
 #[test]
 fn a_shared_charge_waits_until_its_merchant_is_done() {
     let mut run = Run::new();
@@ -281,7 +281,7 @@ fn a_shared_charge_waits_until_its_merchant_is_done() {
     assert_eq!(run.total(AccountKind::Fees), 60);
     assert_eq!(run.act(id, &more), Err(Rejection::SharingFinished));
 
-    // Left alone, it is settled after 30 days.
+    // Without a request, it is settled after 30 days.
     run.paid(1_000, 300_000);
     run.pass(29 * DAY_MS);
     assert_eq!(run.has(2), 6_940);
@@ -289,7 +289,7 @@ fn a_shared_charge_waits_until_its_merchant_is_done() {
     assert_eq!(run.has(2), 6_940 + 994);
 }
 
-/// What others have of it, the merchant cannot refund. When they give it back, he can.
+/// The merchant lacks the money for a refund until a partner returns a share.
 #[test]
 fn shares_come_back() {
     let mut run = Run::new();
@@ -297,7 +297,7 @@ fn shares_come_back() {
     let shares = [(4, 1_800), (5, 1_200)].map(|(who, units)| (person(who), minor(units)));
     run.act(id, &Action::Share(shares.to_vec())).unwrap();
     for (who, units) in [(4, 1_801), (3, 1), (0, 10_000)] {
-        assert_eq!(run.give_back(who, id, units), Err(Rejection::OrderNotPayable), "not his");
+        assert_eq!(run.give_back(who, id, units), Err(Rejection::OrderNotPayable), "no share");
     }
     run.act(id, &Action::Settle).unwrap();
     let (debit, credit, amount) = (person(2), person(3), minor(OPENING));
@@ -311,10 +311,11 @@ fn shares_come_back() {
     run.act(id, &refund).unwrap();
     assert_eq!(run.has(2), 788 - i128::from(OPENING));
     assert_eq!((run.has(0), run.total(AccountKind::Fees)), (-2_000, 12));
-    assert_eq!(run.give_back(4, id, 1), Err(Rejection::OrderNotPayable), "he has nothing left");
+    assert_eq!(run.give_back(4, id, 1), Err(Rejection::OrderNotPayable), "the share is used up");
 }
 
-/// The same before the merchant has anything: he has added to the refund what others had, and has that back with the rest.
+/// Before settlement: the merchant covers the shared part of a refund, and recovers it at
+/// settlement.
 #[test]
 fn a_share_that_comes_back_is_settled_with_the_rest() {
     let mut run = Run::new();
@@ -327,7 +328,7 @@ fn a_share_that_comes_back_is_settled_with_the_rest() {
     assert_eq!((run.has(2), run.total(AccountKind::Fees)), (994, 6));
 }
 
-/// Whoever has closed his account can have nothing back.
+/// A share cannot be returned to a closed account.
 #[test]
 fn a_share_stays_where_it_is_when_its_merchant_is_gone() {
     let mut run = Run::new();
@@ -341,7 +342,8 @@ fn a_share_stays_where_it_is_when_its_merchant_is_gone() {
     assert_eq!((run.has(4), run.total(AccountKind::Unclaimed)), (3_000, 0));
 }
 
-/// In one batch with a refund, which takes it before the merchant has it, and gives his part of the fee back all the same.
+/// A refund in the same batch uses the returned share before the merchant gets it, and still
+/// refunds its part of the fee.
 #[test]
 fn a_share_comes_back_just_before_a_refund() {
     let mut run = Run::new();
@@ -355,12 +357,12 @@ fn a_share_comes_back_just_before_a_refund() {
     assert!(decided.answers.iter().all(|answer| answer.now().unwrap().outcome.is_ok()));
     assert_eq!((run.has(2), run.total(AccountKind::Fees)), (6_940 + 515, 45));
     assert_eq!(run.total(AccountKind::Charge), 0);
-    // The charge goes on: more of it can be refunded.
+    // The charge can still be refunded.
     run.act(id, &Action::Refund(minor(7_500))).unwrap();
     assert_eq!((run.has(0), run.has(2)), (0, 0));
 }
 
-/// What the merchant no longer has, he cannot refund; and then nothing has changed.
+/// A refund that the merchant cannot cover is rejected, and changes nothing.
 #[test]
 fn a_refund_needs_money() {
     let mut run = Run::new();
@@ -375,7 +377,7 @@ fn a_refund_needs_money() {
     assert_eq!(run.has(0), -9_960);
 }
 
-/// A merchant who can take nothing is not settled with; his customer can have it back meanwhile.
+/// Settlement waits for a frozen merchant. Refunds still work in the meantime.
 #[test]
 fn money_waits_for_its_merchant() {
     let mut run = Run::new();
@@ -392,9 +394,9 @@ fn money_waits_for_its_merchant() {
     assert_eq!((run.has(2), run.total(AccountKind::Fees)), (4_970, 30));
 }
 
-/// What was his comes back to him, whatever has frozen him, and stays frozen with the rest.
+/// A refund is credited to a frozen payer, and is frozen with the rest of the balance.
 #[test]
-fn a_refund_reaches_who_is_frozen() {
+fn a_refund_reaches_a_frozen_payer() {
     let mut run = Run::new();
     let id = run.paid(10_000, 0);
     let (account, authority) = (person(0), ledger::Authority::Judicial);
@@ -406,7 +408,6 @@ fn a_refund_reaches_who_is_frozen() {
     assert_eq!(run.pay(0, other, 500), Err(Rejection::AccountFrozen));
 }
 
-/// Whom nobody can pay, nothing is shared with.
 #[test]
 fn a_share_needs_a_receiver() {
     let mut run = Run::new();
@@ -419,9 +420,9 @@ fn a_share_needs_a_receiver() {
     assert_eq!(run.has(4), 0);
 }
 
-/// Money that a merchant had set aside is his again at the deadline, and not when the ledger gets round to it.
+/// A hold frees its money at its deadline, even if the timer has not run.
 #[test]
-fn a_hold_that_is_over_stops_no_refund() {
+fn an_expired_hold_stops_no_refund() {
     let mut run = Run::new();
     let id = run.paid(10_000, 0);
     run.pass(DAY_MS);
@@ -435,7 +436,7 @@ fn a_hold_that_is_over_stops_no_refund() {
 }
 
 #[test]
-fn a_charge_has_its_time() {
+fn a_charge_is_payable_until_its_deadline() {
     let mut run = Run::new();
     let (id, made) = run.make(&terms(2, 500, 0));
     made.unwrap();
@@ -457,27 +458,27 @@ fn a_charge_has_its_time() {
 }
 
 #[test]
-fn a_charge_that_cannot_be_is_refused() {
+fn an_invalid_charge_is_refused() {
     let mut run = Run::new();
     let good = terms(2, 500, 0);
     let nobody = AccountKind::Suspense.system_id(Currency::CNY, good.merchant.slot());
     for merchant in [nobody, person(PEOPLE)] {
         assert_eq!(run.make(&Terms { merchant, ..good }).1, Err(Rejection::AccountNotFound));
     }
-    // Somewhere else than its merchant.
+    // The charge's slot is not one of the merchant's.
     let order = OrderId::new(AccountKind::Charge, 7 << 16, ledger::Slot::of(4_000));
     let (currency, terms) = (Currency::CNY, good.encode());
     let asked = Command::Make { order, currency, terms, seed: [0; 32] };
     assert_eq!(run.ask(asked), Err(Rejection::InvalidCommand));
 }
 
-/// What he has not been settled with would find nobody.
+/// An unsettled charge could not pay a closed account.
 #[test]
-fn a_merchant_closes_his_account_when_all_his_charges_are_done() {
+fn a_merchant_can_close_once_all_charges_are_settled() {
     let mut run = Run::new();
     let merchant = person(2);
     let close = |run: &mut Run| {
-        // He pays out what he has before.
+        // Empty the account first.
         let posted = run.world.ledger.account(&merchant).unwrap().posted;
         if let Ok(amount) = Amount::from_minor(u64::try_from(posted).unwrap()) {
             let (credit, currency) = (person(3), Currency::CNY);
@@ -495,7 +496,7 @@ fn a_merchant_closes_his_account_when_all_his_charges_are_done() {
     run.act(first, &Action::Settle).unwrap();
     assert_eq!(close(&mut run), in_use, "one is left");
     run.world.checkpoint();
-    assert_eq!(close(&mut run), in_use, "a replica that starts knows it, too");
+    assert_eq!(close(&mut run), in_use, "also after a restart");
     run.act(second, &Action::Settle).unwrap();
-    assert!(close(&mut run).is_ok(), "refunds are no reason to stay");
+    assert!(close(&mut run).is_ok(), "the refund period does not block it");
 }

@@ -1,10 +1,11 @@
-//! Three shards of real ledgers, six people on them, and somebody who carries the mail between them when he likes.
+//! A test cluster of three real ledgers with six accounts. The test decides when cross-shard
+//! messages are delivered.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use std::collections::BTreeMap;
@@ -28,13 +29,13 @@ pub(crate) const fn person(who: u8) -> AccountId {
 
 pub(crate) struct Cluster {
     pub(crate) shards: Vec<World>,
-    /// What became of each request, as far as it is known.
+    /// The outcomes that are known so far.
     pub(crate) outcomes: BTreeMap<ScopedKey, Outcome>,
     pub(crate) asked: u64,
 }
 
 impl Cluster {
-    /// Everybody begins with so much, in minor units.
+    /// Opens each account with this balance, in minor units.
     pub(crate) fn new(opening: u64) -> Self {
         let shards = Shards::new(SHARDS).unwrap();
         let world = |shard| World::with_products(Books { shard, shards }, &Business);
@@ -48,7 +49,7 @@ impl Cluster {
         cluster
     }
 
-    /// The shard on which something is.
+    /// The shard that owns an id.
     pub(crate) fn at(&mut self, subject: u128) -> &mut World {
         let shards = self.shards[0].ledger.books().shards;
         &mut self.shards[usize::from(shards.shard(AccountId::from_u128(subject).slot()))]
@@ -66,7 +67,7 @@ impl Cluster {
         scoped
     }
 
-    /// Brings one shard what another has sent it.
+    /// Delivers the pending messages from one shard to another.
     pub(crate) fn carry(&mut self, from: u16, to: u16) {
         if from == to {
             return;

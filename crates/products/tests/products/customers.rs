@@ -1,11 +1,11 @@
-//! Customers on the real ledger: whatever they bind, repay and leave to itself, and whatever banks say, what counts against a day's limit
-//! is what that day's repayments have taken (I8), and nobody repays more than he may.
+//! Customer records on the real ledger. For any cards, repayments, autopays and bank answers, a
+//! day's counter equals that day's repayments (I8), and no limit is exceeded.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 mod cards;
@@ -39,7 +39,7 @@ const fn person(who: u8) -> AccountId {
     AccountId::from_u128(0x0192_0000_0000_7000_8000_0000_0000_0000 | (who as u128) << 12)
 }
 
-/// Where a test keeps what is known of a customer.
+/// The id that these tests use for an account's customer record.
 fn customer_of(account: AccountId) -> OrderId {
     OrderId::new(AccountKind::Customer, account.to_u128(), account.slot())
 }
@@ -65,12 +65,13 @@ fn card(number: u64) -> Card {
 struct Run {
     world: World,
     asked: u64,
-    /// The repayments that a bank was ever to be asked for.
+    /// Every repayment that has had a bank call.
     repayments: BTreeSet<OrderId>,
 }
 
 impl Run {
-    /// Two people with an account, of whom the first is a customer with two cards, one of them another's.
+    /// Two accounts. The first has a customer record with two cards, one of which belongs to
+    /// another person.
     fn new() -> Self {
         let books = Books { shard: 0, shards: Shards::new(1).unwrap() };
         let world = World::with_products(books, &Business);
@@ -109,7 +110,7 @@ impl Run {
         self.moves((Kind::Repayment, card, None), units)
     }
 
-    /// Moves money, and says under which id.
+    /// Moves money, and returns the order's id with the outcome.
     fn moves(
         &mut self,
         (kind, card, from): (Kind, u64, Option<u64>),
@@ -151,7 +152,7 @@ impl Run {
         self.body().used_on(BusinessDate::at(self.world.at)).sum()
     }
 
-    /// What was repaid from other cards in this month.
+    /// This month's repayments that were funded by other cards.
     fn by_card(&self) -> u64 {
         self.body().counters.used(Count::ByCard, BusinessDate::at(self.world.at)).sum()
     }
@@ -191,7 +192,7 @@ fn a_repayment_is_made_and_counted_or_neither() {
     assert_eq!(run.repay(1, ORDER_MAX_OWN + 1).1, limit(ORDER_MAX_OWN, Limit::Single));
     assert_eq!(run.repay(1, 940_001).1, limit(940_000, Limit::Day), "10,000 yuan a day");
     run.act(&Action::Limit(Some(100_000))).unwrap();
-    assert_eq!(run.repay(1, 40_001).1, limit(40_000, Limit::User), "his own limit is lower");
+    assert_eq!(run.repay(1, 40_001).1, limit(40_000, Limit::User), "the own limit is lower");
     run.act(&Action::Limit(None)).unwrap();
     run.act(&Action::Trust(5)).unwrap();
     assert_eq!(run.repay(2, 1).1, Err(Rejection::CardNotFound));
@@ -202,7 +203,7 @@ fn a_repayment_is_made_and_counted_or_neither() {
     assert_eq!((run.has(), run.used()), (OPENING - 60_000, 60_000), "nothing has changed");
 
     run.hear(order, Word::Declined).unwrap();
-    assert_eq!((run.has(), run.used()), (OPENING, 0), "it counts no more");
+    assert_eq!((run.has(), run.used()), (OPENING, 0), "the limit is released");
     let (order, made) = run.repay(1, 70_000);
     made.unwrap();
     run.hear(order, Word::Paid).unwrap();
@@ -212,20 +213,20 @@ fn a_repayment_is_made_and_counted_or_neither() {
     assert_eq!(run.used(), 0, "a new day");
     run.repay(1, 5).1.unwrap();
     run.hear(order, Word::Declined).unwrap();
-    assert_eq!(run.used(), 5, "what comes back counted on another day");
+    assert_eq!(run.used(), 5, "the refund belongs to another day");
 }
 
 fn bill(full: u64) -> Bill {
     Bill { full, minimum: full / 10, due: BusinessDate::at(world::START).plus_days(20) }
 }
 
-/// What its reports to an account say, the oldest first.
+/// The first account's events, oldest first.
 fn events(run: &Run) -> Vec<EventKind> {
     let events = run.world.events(person(0), EventPlace::default()).into_iter();
     events.filter_map(|(_, event)| EventKind::read(&event.what)).collect()
 }
 
-/// The same without what he has set himself.
+/// The events without those of card settings.
 fn told(run: &Run) -> Vec<EventKind> {
     let mut told = events(run);
     told.retain(|one| !matches!(one, EventKind::CardBound { .. } | EventKind::CardChanged { .. }));
@@ -292,7 +293,7 @@ fn soon(now: Time, part: Part) -> Schedule {
 }
 
 #[test]
-fn a_card_is_repaid_by_itself_once_a_month() {
+fn autopay_repays_a_card_once_a_month() {
     let mut run = Run::new();
     let schedule = soon(run.world.at, Part::Fixed(minor(30_000)));
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
@@ -320,7 +321,8 @@ fn a_card_is_repaid_by_itself_once_a_month() {
     assert_eq!(run.has(), OPENING - 60_000);
 }
 
-/// Has the first card repaid 300.00 by itself in the next minute, and lets that pass. Gives the repayment, if one was made.
+/// Sets an autopay of 300.00 for the first card in the next minute, and advances past it. Returns
+/// the repayment, if one was created.
 fn autopay_soon(run: &mut Run) -> Option<OrderId> {
     let schedule = soon(run.world.at, Part::Fixed(minor(30_000)));
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
@@ -382,7 +384,7 @@ fn an_autopay_that_is_declined_a_day_later_is_missed() {
 }
 
 #[test]
-fn its_bank_is_asked_for_the_bill_first() {
+fn autopay_fetches_the_bill_first() {
     let mut run = Run::new();
     let schedule = soon(run.world.at, Part::Minimum);
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
@@ -390,11 +392,11 @@ fn its_bank_is_asked_for_the_bill_first() {
     assert_eq!(run.pass(MINUTE_MS).external_calls, [customer]);
     let asked = bills(run.world.ledger.order(&customer).unwrap());
     assert_eq!(asked.iter().map(|(card, _)| card.id).collect::<Vec<_>>(), [CardId(1)]);
-    assert_eq!(run.pass(TRY_AGAIN_MS).external_calls, [customer], "silence is asked again");
+    assert_eq!(run.pass(TRY_AGAIN_MS).external_calls, [customer], "the inquiry is retried");
     run.act(&Action::Owes(CardId(1), bill(50_000))).unwrap();
     assert_eq!(run.has(), OPENING - 5_000);
     run.act(&Action::Owes(CardId(1), bill(50_000))).unwrap();
-    assert_eq!(run.has(), OPENING - 5_000, "nobody has asked again");
+    assert_eq!(run.has(), OPENING - 5_000, "no second repayment");
 
     run.pass(31 * DAY_MS);
     run.act(&Action::Owes(CardId(1), bill(0))).unwrap();
@@ -451,7 +453,7 @@ fn what_is_refused_takes_nothing_of_the_days_limit() {
     let fixed = soon(run.world.at, Part::Fixed(minor(30_000)));
     let schedule = Schedule { or_card: Some(CardId(2)), ..fixed };
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
-    // Now it is somebody else's, and pays for nobody.
+    // The fallback card is now another person's, so it cannot be debited.
     run.act(&Action::Bind(Card { is_others: true, ..card(2) })).unwrap();
     let (account, scope, authority) = (person(0), FreezeScope::Debit, Authority::Risk);
     run.ask(Command::Freeze { account, scope, authority }).0.unwrap();
@@ -463,7 +465,7 @@ fn what_is_refused_takes_nothing_of_the_days_limit() {
 }
 
 #[test]
-fn its_customer_is_told_what_a_card_owes() {
+fn autopay_can_report_the_bill_without_repaying() {
     let mut run = Run::new();
     let schedule = soon(run.world.at, Part::Nothing);
     run.act(&Action::Autopay(CardId(1), Some(schedule))).unwrap();
@@ -479,7 +481,7 @@ fn its_customer_is_told_what_a_card_owes() {
     assert_eq!(told(&run)[1..], [EventKind::AutopayMissed { card: CardId(1) }], "silence");
 }
 
-/// From a card into the account, and from there to a card: each bank is asked until it has paid.
+/// Top-ups and withdrawals, paid and declined.
 #[test]
 fn money_comes_from_a_card_and_goes_to_one() {
     let mut run = Run::new();
@@ -506,12 +508,12 @@ fn money_comes_from_a_card_and_goes_to_one() {
     run.hear_of(declined, (Bank::Payers, Word::Declined)).unwrap();
     assert_eq!(run.has(), OPENING - 50);
     run.hear_of(declined, (Bank::Payers, Word::Paid)).unwrap();
-    assert_eq!(run.has(), OPENING + 650, "taken all the same: it is his");
+    assert_eq!(run.has(), OPENING + 650, "a late debit is credited");
     let refused = run.moves((Kind::TopUp, 100, None), 1).1;
     assert_eq!(refused, Err(Rejection::LimitExceeded { left: 0, limit: Limit::Single }));
 }
 
-/// From one card to another: today everything costs a thousandth.
+/// Under today's tariff, the whole amount bears a fee of 0.1 %.
 #[test]
 fn a_card_repays_another() {
     let mut run = Run::new();
@@ -533,7 +535,7 @@ fn a_card_repays_another() {
     made.unwrap();
     run.hear_of(order, (Bank::Payers, Word::Paid)).unwrap();
     run.hear(order, Word::Declined).unwrap();
-    assert_eq!(run.has(), OPENING + 1_010, "what his card has paid, in his account");
+    assert_eq!(run.has(), OPENING + 1_010, "the card's money is in the account");
     assert_eq!((run.used(), run.total(AccountKind::Repayment)), (300_000, 0));
 }
 
@@ -563,7 +565,7 @@ fn cards_are_bound_labelled_and_forgotten() {
         assert_eq!(run.act(&bad), Err(Rejection::InvalidCommand), "{bad:?}");
     }
     assert_eq!(run.body().allowed(&DAY_MAX), (Limit::Day, DAY_MAX[0]));
-    // Of an account that is closed, or not there, nothing is known.
+    // A missing or closed account cannot use a customer record.
     let terms = Terms { account: person(9) }.encode();
     let (order, currency, seed) = (customer_of(person(9)), Currency::CNY, [0; 32]);
     let nobody = Command::Make { order, currency, terms, seed };
@@ -608,7 +610,7 @@ proptest! {
     #[test]
     fn a_limit_counts_what_its_day_has_taken(steps in vec(step(), 1..60)) {
         let mut run = Run::new();
-        // Every repayment's day, amount and whether it came back.
+        // Each repayment's day, amount, and whether it was refunded.
         let mut all: BTreeMap<OrderId, (BusinessDate, u64, bool)> = BTreeMap::new();
         for step in steps {
             match step {
@@ -617,7 +619,7 @@ proptest! {
                 }
                 Step::Autopay(others, units) => {
                     let at = run.world.at;
-                    // The schedule of a minute that is another day's would be a month away.
+                    // Just before midnight, the schedule's next time would be a month away.
                     if BusinessDate::at(at) == BusinessDate::at(at.plus_ms(2 * MINUTE_MS)) {
                         let schedule = soon(at, Part::Fixed(minor(units)));
                         let card = CardId(if others { 100 } else { 1 });
@@ -660,20 +662,20 @@ fn a_password_may_be_guessed_five_times() {
     let prove = |run: &mut Run, proof| run.act(&Action::Prove(proof)).map(drop);
     let set = |run: &mut Run, old, new| run.act(&Action::Password { old, new }).map(drop);
     assert_eq!(prove(&mut run, right), Err(Rejection::PasswordNotSet));
-    // Nobody has one to show yet.
+    // No password is set yet, so the old one is not checked.
     assert_eq!(set(&mut run, Some(wrong), Some(right)), Ok(()));
     for round in 0..2 {
         for left in (1..u64::from(PASSWORD_TRIES_MAX)).rev() {
             assert_eq!(prove(&mut run, wrong), Err(Rejection::PasswordWrong { left }), "{round}");
         }
         if round == 0 {
-            assert_eq!(prove(&mut run, right), Ok(()), "and then it begins anew");
+            assert_eq!(prove(&mut run, right), Ok(()), "success resets the count");
         }
     }
     let until = run.world.at.plus_ms(LOCKED_MS);
     let locked = Err(Rejection::PasswordLocked { until });
-    assert_eq!(set(&mut run, Some(wrong), Some(other)), locked, "a wrong one is a wrong one");
-    assert_eq!(prove(&mut run, right), locked, "nobody looks at it");
+    assert_eq!(set(&mut run, Some(wrong), Some(other)), locked, "a failed change counts too");
+    assert_eq!(prove(&mut run, right), locked, "not checked while locked");
     run.pass(LOCKED_MS);
     assert_eq!(prove(&mut run, right), Ok(()));
     assert_eq!(set(&mut run, None, Some(other)), Ok(()), "an operator needs none");
@@ -683,7 +685,7 @@ fn a_password_may_be_guessed_five_times() {
 }
 
 #[test]
-fn a_password_that_was_shown_lets_one_payment_pass() {
+fn a_password_check_allows_one_payment() {
     let mut run = Run::new();
     let [right, wrong] = [1, 2].map(|byte| Proof([byte; 32]));
     let pay = |run: &mut Run, way, units| {
@@ -693,7 +695,7 @@ fn a_password_that_was_shown_lets_one_payment_pass() {
             .map(drop)
     };
     let needed = Err(Rejection::PasswordNeeded);
-    assert_eq!(pay(&mut run, Way::Online, 1), Ok(()), "he has none");
+    assert_eq!(pay(&mut run, Way::Online, 1), Ok(()), "no password set");
     run.act(&Action::Password { old: None, new: Some(right) }).unwrap();
     assert_eq!((pay(&mut run, Way::Online, 1), run.repay(1, 1).1.map(drop)), (needed, needed));
     let schedule = soon(run.world.at, Part::Fixed(minor(1)));
@@ -712,7 +714,7 @@ fn a_password_that_was_shown_lets_one_payment_pass() {
     assert_eq!(pay(&mut run, Way::Online, 1), needed, "too long ago");
     run.act(&Action::Prove(right)).unwrap();
     run.act(&Action::Password { old: Some(right), new: Some(right) }).unwrap();
-    assert_eq!(pay(&mut run, Way::Online, 1), needed, "that was the one before");
+    assert_eq!(pay(&mut run, Way::Online, 1), needed, "the check was for the old password");
 
     run.act(&Action::Prove(right)).unwrap();
     for _ in 0..PASSWORD_TRIES_MAX {
@@ -737,7 +739,7 @@ fn a_customer_is_reminded_once_before_an_unpaid_bill_is_due() {
             assert_eq!((asked(&run), told(&run).len()), (0, usize::from(owed > 0 && day >= 17)));
             run.pass(DAY_MS);
         }
-        assert_eq!(run.pass(DAY_MS / 6).external_calls.len(), 1, "a silent bank is asked again");
+        assert_eq!(run.pass(DAY_MS / 6).external_calls.len(), 1, "the inquiry is retried");
         assert!(autopay_soon(&mut run).is_some(), "an autopay works beside it");
         run.act(&Action::Unbind(CardId(1))).unwrap();
         assert_eq!(run.world.ledger.order(&customer_of(person(0))).unwrap().due, None);
@@ -763,7 +765,7 @@ fn the_fullest_record_fits_its_order() {
         run.pass(MINUTE_MS);
     }
     let bytes = run.world.ledger.order(&customer_of(person(0))).unwrap().body.len();
-    // The rest is for a password, more counters, and what autopays keep while they are tried.
+    // The rest is room for a password, more counters, and the state of autopay retries.
     assert!(bytes + 1_024 < ledger::BODY_BYTES_MAX, "{bytes}");
 }
 
@@ -801,11 +803,11 @@ fn a_second_account_brings_no_second_limit_or_quota() {
     let refused = Err(Rejection::LimitExceeded { left: 280_000, limit: Limit::Day });
     assert_eq!(fee_of_second(&mut run, 280_001), refused);
     run.hear_of(first, (Bank::Payers, Word::Declined)).unwrap();
-    assert_eq!(fee_of_second(&mut run, 200_000), Ok(0), "what one releases the other has");
+    assert_eq!(fee_of_second(&mut run, 200_000), Ok(0), "the released quota is shared");
 }
 
 #[test]
-fn an_account_keeps_its_owner_and_an_owner_has_few() {
+fn an_account_keeps_its_owner_and_an_owners_accounts_are_limited() {
     let mut run = Run::new();
     let of = |owner| Action::IdentifyAs(Identity::UNKNOWN, Owner(owner));
     for (others, who) in (0..=OWNER_ACCOUNTS_MAX).zip(2..) {

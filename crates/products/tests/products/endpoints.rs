@@ -1,11 +1,11 @@
-//! Endpoints on the real ledger: whatever receivers answer, and whoever leads, each event of an account is sent until it is taken or given up,
-//! and none is left out.
+//! Webhook endpoints on the real ledger. For any responses and leader changes, every event of an
+//! account is sent until it is accepted or given up.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 mod accounts;
@@ -52,7 +52,7 @@ struct Run {
 }
 
 impl Run {
-    /// A shop whose events are sent somewhere from the third charge on.
+    /// A shop whose endpoint is created after its first two charges.
     fn new() -> Self {
         let books = Books { shard: 0, shards: Shards::new(1).unwrap() };
         let world = World::with_products(books, &Business);
@@ -90,20 +90,20 @@ impl Run {
         self.ask(Command::Act { order: endpoint(), action: action.encode() })
     }
 
-    /// So many charges are made and paid: two events each.
+    /// Creates and pays `count` charges, with two events each.
     fn charge(&mut self, count: usize) {
         for _ in 0..count {
             let (order, currency) = (
                 OrderId::new(AccountKind::Charge, u128::from(self.asked) << 16, SHOP.slot()),
                 Currency::CNY,
             );
-            // It is settled in 30 days, and tells nobody anything before.
+            // With profit sharing, settlement and its event come only after 30 days.
             let (fee, share_cap, amount) = (Rate::ZERO, Rate::from_ppm(1).unwrap(), minor(100));
             let terms = merchant::Terms { merchant: SHOP, amount, fee, share_cap }.encode();
             self.ask(Command::Make { order, currency, terms, seed: [0; 32] }).unwrap();
             let (debit, credit) = (CUSTOMER, order.payee());
             let paid = self.decide(Command::Transfer { debit, credit, amount, currency });
-            assert_eq!(paid.reported.len(), 1, "the leader hears of it");
+            assert_eq!(paid.reported.len(), 1, "the leader is notified");
             self.charges.push(order);
         }
     }
@@ -122,7 +122,7 @@ impl Run {
         Body::of(self.world.ledger.order(&endpoint()).unwrap())
     }
 
-    /// What a leader sends in one round, of which its receiver answers each with the next of these.
+    /// The attempts of the next round. The receiver cycles through `answers`.
     fn attempts(&self, answers: &[u16]) -> Vec<Attempt> {
         let level = self.world.ledger.directory().level();
         let Some(Task::Send(Wanted { account, late, after, filter, new_max })) =
@@ -143,7 +143,7 @@ impl Run {
         .collect()
     }
 
-    /// Sends what there is to send; `false` where there is nothing.
+    /// Runs one round. Returns `false` if there was nothing to send.
     fn round(&mut self, answers: &[u16]) -> bool {
         let (round, attempts) = (self.body().round, self.attempts(answers));
         if attempts.is_empty() {
@@ -153,7 +153,7 @@ impl Run {
         self.taken.extend(taken.map(|attempt| attempt.event.place));
         let sent = Action::Sent { round, attempts };
         self.act(&sent).unwrap();
-        // A second leader that has sent the same tells nobody anything new.
+        // A duplicate report from a second leader changes nothing.
         let body = self.body();
         self.act(&sent).unwrap();
         assert_eq!(self.body(), body);
@@ -172,7 +172,7 @@ impl Run {
 #[test]
 fn events_are_sent_from_then_on_and_once_more_when_asked() {
     let mut run = Run::new();
-    assert!(!run.round(&[200]), "what was before is not sent");
+    assert!(!run.round(&[200]), "earlier events are not sent");
     run.charge(20);
     run.world.checkpoint();
     run.charge(1);
@@ -181,23 +181,23 @@ fn events_are_sent_from_then_on_and_once_more_when_asked() {
     run.taken.clear();
     run.act(&Action::Replay(EventPlace::default())).unwrap();
     while run.round(&[200]) {}
-    assert_eq!(run.taken.len(), 47, "all there ever were");
+    assert_eq!(run.taken.len(), 47, "every event so far");
     let first = run.world.events(SHOP, EventPlace::default()).remove(1).1;
     let paid = EventKind::ChargePaid { payer: CUSTOMER, amount: minor(100) };
     assert_eq!((EventKind::read(&first.what), first.order), (Some(paid), run.charges[0]));
 }
 
 #[test]
-fn what_is_not_taken_is_sent_for_a_day_and_holds_nobody_up() {
+fn a_failed_event_is_retried_for_a_day_and_blocks_no_other() {
     let mut run = Run::new();
     run.charge(2);
     assert!(run.round(&[200, 500, 200, 200]));
     assert_eq!(run.taken.len(), 3);
     for again_s in AGAIN_S {
         assert_eq!(run.body().late.len(), 1);
-        assert!(!run.round(&[500]), "it is left alone for {again_s} s");
+        assert!(!run.round(&[500]), "no retry for {again_s} s");
         let decided = run.pass(again_s * 1_000);
-        assert_eq!(decided.external_calls, [endpoint()], "the ledger says when");
+        assert_eq!(decided.external_calls, [endpoint()], "the timer starts the retry");
         assert!(run.round(&[500]));
     }
     let body = run.body();
@@ -205,7 +205,7 @@ fn what_is_not_taken_is_sent_for_a_day_and_holds_nobody_up() {
     assert_eq!(
         run.pass(60 * 60 * 1_000).external_calls,
         [endpoint()],
-        "it looks for what was forgotten"
+        "the timer checks for unsent events"
     );
     assert!(!run.round(&[200]));
 }
@@ -215,7 +215,7 @@ fn a_receiver_that_is_gone_misses_nothing() {
     let mut run = Run::new();
     run.charge(75);
     while run.round(&[0]) {}
-    assert_eq!(run.body().late.len(), LATE_MAX, "no more are begun than can be sent again");
+    assert_eq!(run.body().late.len(), LATE_MAX, "new events wait for room to retry");
     run.pass(60_000);
     while run.round(&[200]) {
         run.pass(60_000);
@@ -237,13 +237,13 @@ fn a_receiver_that_is_gone_misses_nothing() {
 }
 
 #[test]
-fn what_an_old_round_says_is_about_nothing_any_more() {
+fn the_results_of_an_outdated_round_are_ignored() {
     let mut run = Run::new();
     run.charge(2);
     let sent = Action::Sent { round: run.body().round, attempts: run.attempts(&[410]) };
     run.act(&Action::Set("https://new.example/".to_owned())).unwrap();
     let late = run.decide(Command::Act { order: endpoint(), action: sent.encode() });
-    assert_eq!(late.external_calls, [endpoint()], "the new receiver is sent them at once");
+    assert_eq!(late.external_calls, [endpoint()], "a new round starts at once");
     assert_eq!((run.body().state, run.body().late.len()), (State::On, 0));
     let sent = Action::Sent { round: run.body().round, attempts: run.attempts(&[200]) };
     run.act(&Action::Replay(EventPlace::default())).unwrap();

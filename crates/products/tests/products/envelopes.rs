@@ -1,12 +1,13 @@
-//! Envelopes on the real ledger: three shards, many people, and somebody who carries the mail when he likes. Accounts are closed
-//! and frozen, keys are used again, checkpoints are made and replicas restarted. In the end every envelope's money is accounted for:
-//! with those who opened it, one share each, or with its sender.
+//! Envelopes on three real ledgers, with delayed cross-shard messages.
+//!
+//! Accounts are closed and frozen, keys are reused, checkpoints are taken and replicas restart. In
+//! the end each envelope's money is with its receivers, one share each, or back with its sender.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use std::collections::BTreeMap;
@@ -29,7 +30,7 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Somebody makes an envelope of so many shares, and pays it, or not quite.
+    /// Creates an envelope, and pays the exact total if `pays` is set.
     Send {
         from: u8,
         shares: u16,
@@ -37,17 +38,17 @@ enum Step {
         split: u8,
         pays: bool,
     },
-    /// Somebody opens one, and perhaps repeats it under the same key.
+    /// Claims a share, twice if `again` is set.
     Open {
         envelope: usize,
         who: u8,
         again: bool,
     },
-    /// A request that was made before, once more.
+    /// Repeats an earlier request under the same key.
     Again(usize),
     Freeze(u8),
     Unfreeze(u8),
-    /// Somebody gives all he has to his neighbour, and closes.
+    /// Transfers an account's whole balance to the next account, and closes it.
     Leave(u8),
     Carry(u16, u16),
     Pass(u64),
@@ -92,7 +93,7 @@ proptest! {
     }
 }
 
-/// One of everything that happens to envelopes: a model test is worth what its draws reach.
+/// Checks that the generated steps reach every possible outcome of an envelope.
 #[test]
 fn the_draws_reach_every_end_of_an_envelope() {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
@@ -121,7 +122,7 @@ fn the_draws_reach_every_end_of_an_envelope() {
         "unclaimed for ever",
     ];
     for end in ends {
-        assert!(met.contains_key(end), "no draw meets {end}: {met:#?}");
+        assert!(met.contains_key(end), "no case reaches {end}: {met:#?}");
     }
 }
 
@@ -129,7 +130,7 @@ struct Sent {
     id: OrderId,
     from: u8,
     total: u64,
-    /// The key of its payment, and what became of it.
+    /// The idempotency key of its payment.
     payment: ScopedKey,
     shares: BTreeMap<u8, u32>,
 }
@@ -138,7 +139,7 @@ struct Run {
     shards: Vec<World>,
     envelopes: Vec<Sent>,
     asked: Vec<(u64, Command)>,
-    /// Final outcomes by key, and what they gave.
+    /// Final outcomes by key, each with the claimed share.
     outcomes: BTreeMap<ScopedKey, (Outcome, u32)>,
     closed: [bool; PEOPLE as usize],
     met: Vec<&'static str>,
@@ -184,7 +185,7 @@ impl Run {
         usize::from(shards.shard(AccountId::from_u128(subject).slot()))
     }
 
-    /// Asks under a new key.
+    /// Sends a command under a new key.
     fn ask(&mut self, command: Command) -> ScopedKey {
         let key = u64::try_from(self.asked.len()).unwrap();
         self.asked.push((key, command.clone()));
@@ -213,7 +214,7 @@ impl Run {
         }
     }
 
-    /// A key has one outcome, and it always gave the same.
+    /// Checks that a key always has the same outcome and share.
     fn learn(&mut self, scoped: ScopedKey, outcome: Outcome, share: u32) {
         if let Err(rejection) = outcome {
             self.met.push(rejection.code());
@@ -308,7 +309,7 @@ impl Run {
         self.shards[shard].ledger.account(&person(who)).unwrap().posted
     }
 
-    /// Carries everything from one shard to another.
+    /// Delivers the pending messages from one shard to another.
     fn carry(&mut self, from: u16, to: u16) {
         if from == to {
             return;
@@ -332,7 +333,7 @@ impl Run {
         }
     }
 
-    /// What somebody has heard of an envelope.
+    /// An account's events for an envelope.
     fn told(&self, who: u8, envelope: OrderId) -> Vec<EventKind> {
         let shard = self.shard_of(person(who).to_u128());
         let events = self.shards[shard].events(person(who), EventPlace::default()).into_iter();
@@ -355,7 +356,7 @@ impl Run {
         }
     }
 
-    /// Everybody who can be paid again is, all mail arrives, and days pass until every envelope is over.
+    /// Unfreezes all accounts, delivers all messages, and advances until every envelope has ended.
     fn finish(&mut self) {
         self.settle();
         if self.total(AccountKind::Unclaimed) > 0 {
@@ -372,7 +373,7 @@ impl Run {
         let unclaimed = self.total(AccountKind::Unclaimed);
         if unclaimed > 0 {
             self.met.push("unclaimed for ever");
-            assert!(self.closed.contains(&true), "only who is gone does not take his money");
+            assert!(self.closed.contains(&true), "only a closed account leaves it unclaimed");
         }
         let people: i128 = (0..PEOPLE).map(|who| self.balance(who)).sum();
         let suspense = self.total(AccountKind::Suspense);
@@ -387,7 +388,7 @@ impl Run {
         }
     }
 
-    /// I5, by what everybody was told.
+    /// Checks I5 against the outcomes and events.
     fn check_shares(&mut self) {
         let mut refunded = false;
         for Sent { id, from, total, payment, shares } in &self.envelopes {
@@ -409,7 +410,7 @@ impl Run {
             assert_eq!(
                 told,
                 if is_paid { &life[..] } else { &closed },
-                "{from} hears of {id} once"
+                "{from} gets each event of {id} once"
             );
         }
         if refunded {
@@ -420,7 +421,7 @@ impl Run {
 
 /// The worked example: three shares of ten yuan, a stranger's payment, and the deadline to the millisecond.
 #[test]
-fn an_envelope_from_its_making_to_its_end() {
+fn an_envelope_from_creation_to_expiry() {
     let mut run = Run::new();
     run.send((0, 3, 334), 0, true);
     run.settle();
@@ -448,9 +449,9 @@ fn an_envelope_from_its_making_to_its_end() {
     assert_eq!(run.shards[0].at, Time(START.0 + OPEN_MS));
 }
 
-/// Ids of the shard's own accounts can be worked out by anybody.
+/// Any caller can derive the ids of a shard's system accounts.
 #[test]
-fn nobody_claims_for_an_account_of_the_shards_own() {
+fn a_system_account_cannot_claim() {
     let mut run = Run::new();
     run.send((0, 2, 5), 0, true);
     run.settle();
@@ -470,9 +471,9 @@ fn nobody_claims_for_an_account_of_the_shards_own() {
     run.finish();
 }
 
-/// A share that its receiver could not take is his: if he went, nobody would ever have it.
+/// An unclaimed share blocks closing the account, because it could never be paid afterwards.
 #[test]
-fn whoever_closes_his_account_has_his_shares_first() {
+fn an_unclaimed_share_blocks_closing() {
     let mut run = Run::new();
     run.send((0, 1, 5), 0, true);
     run.step(&Step::Freeze(3));

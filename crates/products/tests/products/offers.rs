@@ -1,11 +1,12 @@
-//! Offers on the real ledger: three shards, some people, and somebody who carries the mail when he likes. However acceptances, returns
-//! and deadlines race, an offer's money ends with its receiver or with its sender, and whoever was told where finds it there.
+//! Offers on three real ledgers, with delayed cross-shard messages. However acceptances, returns
+//! and deadlines race, an offer's money ends with its receiver or its sender, as the outcomes
+//! reported.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use crate::cluster::{Cluster, PEOPLE, SHARDS, person};
@@ -22,11 +23,10 @@ const OPENING: u64 = 100_000;
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Somebody offers another so much, and pays it, or not quite.
+    /// Creates an offer (sender, receiver, amount), and pays the exact amount if the flag is set.
     Send(u8, u8, u64, bool),
-    /// Somebody says that he accepts one.
+    /// An account tries to accept an offer.
     Accept(usize, u8),
-    /// One is returned.
     Return(usize),
     Carry(u16, u16),
     Pass(u64),
@@ -65,11 +65,11 @@ struct Sent {
     from: u8,
     to: u8,
     amount: u64,
-    /// Whether its payment was told as posted.
+    /// The idempotency key of its payment.
     payment: ScopedKey,
     accepted: bool,
     returned: bool,
-    /// Whether it was still open when somebody returned it.
+    /// Whether it was still open when it was returned.
     by_hand: bool,
 }
 
@@ -143,13 +143,13 @@ impl Run {
         self.cluster.outcomes[&scoped]
     }
 
-    /// Where an offer is, if it could be made.
+    /// An offer's state, if it was created.
     fn state(&mut self, offer: usize) -> Option<State> {
         let id = self.offers[offer].id;
         self.cluster.at(id.to_u128()).ledger.order(&id).map(|order| Body::of(order).state)
     }
 
-    /// All mail arrives, and a day passes.
+    /// Delivers all messages, lets every offer expire, and checks the balances.
     fn finish(&mut self) {
         for _ in 0..3 {
             for _ in 0..4 {
@@ -160,7 +160,7 @@ impl Run {
         }
         let mut expected = [i128::from(OPENING); PEOPLE as usize];
         for Sent { id, from, to, amount, payment, accepted, returned, by_hand } in &self.offers {
-            assert!(!(*accepted && *returned), "{id} was told to have two ends");
+            assert!(!(*accepted && *returned), "{id} was both accepted and returned");
             let is_paid = self.cluster.outcomes.get(payment).is_some_and(Result::is_ok);
             assert!(is_paid || !accepted, "{id} was accepted unpaid");
             self.check_told((*id, *amount), (*from, *to), is_paid.then_some((*accepted, *by_hand)));
@@ -175,13 +175,13 @@ impl Run {
         }
         for world in &self.cluster.shards {
             let left = world.ledger.totals().get(&(Currency::CNY, AccountKind::Offer));
-            assert_eq!(left.copied().unwrap_or(0), 0, "an offer that is over has nothing");
+            assert_eq!(left.copied().unwrap_or(0), 0, "an ended offer holds no money");
         }
     }
 }
 
 impl Run {
-    /// Its receiver hears that an offer was paid, and both hear once how it ended.
+    /// The receiver gets the event of the payment, and both sides get one event for the end.
     fn check_told(
         &self,
         (id, amount): (OrderId, u64),
@@ -195,7 +195,7 @@ impl Run {
             (false, false) => EventKind::OfferExpired { amount },
         });
         let opened = end.map(|_| EventKind::OfferPaid { payer: person(from), amount });
-        // An offer to oneself is never made.
+        // An offer to oneself is never created.
         let life =
             [EventKind::OfferCreated { amount }, end.unwrap_or(EventKind::OfferClosed { amount })];
         assert_eq!(
@@ -217,9 +217,9 @@ impl Run {
     }
 }
 
-/// The deadline to the millisecond, and what whoever comes twice or too late hears.
+/// The deadline to the millisecond, and the outcomes of repeated and late actions.
 #[test]
-fn an_offer_from_its_making_to_its_end() {
+fn an_offer_from_creation_to_expiry() {
     let mut run = Run::new();
     for _ in 0..3 {
         run.step(&Step::Send(0, 3, 700, true));
@@ -228,7 +228,7 @@ fn an_offer_from_its_making_to_its_end() {
         (Action::Accept { receiver: person(3) }, Action::Accept { receiver: person(1) });
     assert_eq!(run.answer(0, others), Err(Rejection::OfferForAnother));
     assert!(run.answer(0, mine).is_ok());
-    assert!(run.answer(0, mine).is_ok(), "again, under another key: he has it");
+    assert!(run.answer(0, mine).is_ok(), "a repeat under another key succeeds");
     assert_eq!(run.answer(0, Action::Return), Err(Rejection::OfferEnded));
     assert!(run.answer(1, Action::Return).is_ok());
     assert_eq!(run.answer(1, mine), Err(Rejection::OfferEnded));
@@ -246,7 +246,7 @@ fn an_offer_from_its_making_to_its_end() {
 }
 
 #[test]
-fn whoever_closes_his_account_answers_his_offers_first() {
+fn an_open_offer_blocks_closing_its_receiver() {
     let mut run = Run::new();
     run.step(&Step::Send(0, 3, 700, true));
     let close = |run: &mut Run| {

@@ -1,11 +1,12 @@
-//! What customers pay, on the real ledger: three shards, people who pay each other and merchants, from accounts and from cards, and somebody who
-//! carries the mail when he likes. Whoever is told that he has paid has paid, nobody pays more than he may, and what comes back counts no more.
+//! Customer payments from accounts and cards, on three real ledgers with delayed cross-shard
+//! messages. Balances match the outcomes, no limit is exceeded, and a returned payment no longer
+//! counts against a limit.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use crate::cluster::{Cluster, PEOPLE, SHARDS, person};
@@ -22,19 +23,19 @@ use proptest::prelude::*;
 
 const OPENING: u64 = 1_000_000;
 const DAY_MS: u64 = 24 * 3_600_000;
-/// What somebody of whom nothing is known may ever pay.
+/// The lifetime limit of an unverified customer.
 const EVER_MAX: u64 = 100_000;
 const CARD: CardId = CardId(1);
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Somebody pays another so much, perhaps by his card.
+    /// A payment (payer, payee, amount), by card if the flag is set.
     Pay(u8, u8, u64, bool),
-    /// Somebody pays a merchant's new charge, and perhaps not what it asks for.
+    /// Pays a merchant's new charge, with the exact amount if the flag is set.
     Charge(u8, u8, u64, bool),
-    /// The bank of one of the cards says something.
+    /// A bank pays or declines one of the card payments.
     Hear(usize, bool),
-    /// Somebody can receive nothing, or again everything.
+    /// Freezes or unfreezes an account.
     Freeze(u8, bool),
     Carry(u16, u16),
     Pass(u64),
@@ -78,9 +79,9 @@ struct Sent {
 }
 
 enum How {
-    /// The payment's own key says what became of it.
+    /// Paid from the account. The key has the outcome.
     Account(ScopedKey),
-    /// This repayment does.
+    /// Paid by card. This order has the outcome.
     Card(OrderId),
 }
 
@@ -128,7 +129,7 @@ impl Run {
         run
     }
 
-    /// Asks something of a customer that is answered at once.
+    /// Sends a customer action whose outcome is immediate.
     fn act(&mut self, who: u8, action: &customer::Action) -> Outcome {
         let order = customer_of(person(who));
         let scoped = self.cluster.ask(Command::Act { order, action: action.encode() });
@@ -211,7 +212,7 @@ impl Run {
         Body::of(world.ledger.order(&order).unwrap()).counters.used(count, today).sum()
     }
 
-    /// What somebody has paid from his account, and what is not known to have come back.
+    /// An account's payments from its balance, except those known to have failed.
     fn paid(&self, who: u8) -> u64 {
         let paid = self.sent.iter().filter(|sent| match &sent.how {
             How::Account(scoped) => !matches!(self.cluster.outcomes.get(scoped), Some(Err(_))),
@@ -228,7 +229,8 @@ impl Run {
         }
     }
 
-    /// All banks have said something, all mail arrives, and some days pass.
+    /// Answers all bank calls, delivers all messages, advances several days, and checks the
+    /// balances.
     fn finish(&mut self) {
         for which in 0..self.sent.len() {
             self.hear(which, false);
@@ -265,7 +267,7 @@ impl Run {
                     match course.state() {
                         State::Done => expected[to] += units,
                         State::Refunded => expected[from] += units,
-                        // His bank had declined, and has paid all the same.
+                        // The bank declined, and then paid after all.
                         State::NotFunded if fate == Fate::PaidLate => expected[from] += units,
                         State::NotFunded => {}
                         open @ (State::Funding | State::UnderWay | State::Paying) => {
@@ -318,7 +320,7 @@ fn codes_and_classes_have_limits_of_their_own() {
     assert_eq!(pay(&mut run, own), Err(Rejection::SameAccount));
 }
 
-/// Whoever knows the shard's clock and how long its log is can work out what his payment's own order will be called.
+/// A caller who knows the shard's time and log index can predict the id of the payment's own order.
 #[test]
 fn a_payment_to_itself_stays_with_its_payer() {
     let mut run = Run::new();
@@ -333,7 +335,7 @@ fn a_payment_to_itself_stays_with_its_payer() {
 }
 
 impl Run {
-    /// Person 0 pays a new order 10.00 by his card. The order lives with somebody.
+    /// Person 0 pays a new order 10.00 by card. The order is in the slot of person `with`.
     fn paid_by_card(kind: AccountKind, with: u8) -> (Self, OrderId) {
         let (mut run, merchant, amount) = (Self::new(), person(with), minor(1_000));
         let terms = if kind == AccountKind::Charge {
@@ -350,7 +352,7 @@ impl Run {
         (run, order)
     }
 
-    /// Time passes, and all mail arrives.
+    /// Advances time, and delivers all messages.
     fn rest(&mut self, ms: u64) {
         self.step(&Step::Pass(ms));
         for from in (0..SHARDS).chain(0..SHARDS) {
@@ -364,7 +366,8 @@ impl Run {
         self.rest(1);
     }
 
-    /// The bank says this of every refund to person 0's card. Gives what his account has gained, and what his card has.
+    /// The bank gives this answer to every refund to person 0's card. Returns the gains of the
+    /// account and of the card.
     fn refunds_end(&mut self, word: Word) -> (i128, i128) {
         for (_, event) in self.cluster.shards[0].events(person(0), EventPlace::default()) {
             if let Some(EventKind::Repayment { kind: Kind::Refund, .. }) =
@@ -413,7 +416,7 @@ fn a_refund_goes_back_to_the_card_or_stays_in_the_account() {
 fn the_rest_of_an_envelope_goes_back_to_the_card() {
     for home in [0, 1] {
         let (mut run, order) = Run::paid_by_card(AccountKind::Envelope, home);
-        // His own share is no refund.
+        // A share that the sender claims is not a refund.
         let action = envelope::Action::Open { receiver: person(0) }.encode();
         run.cluster.ask(Command::Act { order, action });
         run.rest(DAY_MS);

@@ -1,11 +1,11 @@
-//! Repayments on the real ledger, with a bank that says anything at any time. However often it is asked and whatever it says, a
-//! repayment's money ends at the bank or with its payer, and what the bank pays too late is nobody's loss but one that is written down.
+//! Repayments on the real ledger, with a bank that gives any answer at any time. A repayment's
+//! money ends at the bank or with its payer, and a late bank payment is booked to suspense.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use crate::world::{World, request};
@@ -32,9 +32,9 @@ const WORDS: [Word; 5] =
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Somebody repays so much, and pays it, or not quite.
+    /// Creates a repayment (payer, amount), and pays the exact amount if the flag is set.
     Repay(u8, u64, bool),
-    /// The bank says something about one of them.
+    /// The bank reports on one of the repayments.
     Hear(usize, usize),
     Pass(u64),
     Restart,
@@ -64,11 +64,12 @@ proptest! {
     }
 }
 
-/// What a repayment should have come to, by what the bank has said.
+/// A repayment's expected state, given the bank's reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum End {
     Unpaid,
-    /// Since when, and whether the bank knew of none when it could no longer pay, and whether its file had none.
+    /// The start time, whether the bank reported not-found after the cut-off, and whether its file
+    /// lacked the payment.
     UnderWay {
         since: u64,
         unknown: bool,
@@ -183,7 +184,7 @@ impl Run {
         }
     }
 
-    /// Everybody has what he should have, and so has the bank.
+    /// Checks the balances of the payers and the bank.
     fn check(&self) {
         let mut expected = [i128::from(OPENING); PEOPLE as usize];
         let (mut in_transit, mut repaid, mut late) = (0, 0, 0);
@@ -235,9 +236,9 @@ fn after(end: End, word: Word, now: u64) -> End {
     }
 }
 
-/// When the bank is asked, and under which name.
+/// Checks the times of the bank calls, and their reference.
 #[test]
-fn a_bank_is_asked_until_it_has_said_what_it_did() {
+fn a_bank_is_queried_until_its_result_is_certain() {
     let mut run = Run::new();
     let (id, made) = run.make(&terms(0, 60_000));
     made.unwrap();
@@ -245,7 +246,7 @@ fn a_bank_is_asked_until_it_has_said_what_it_did() {
     assert_eq!(
         (paid.is_ok(), decided.external_calls),
         (true, vec![id]),
-        "asked in the entry that paid it"
+        "called in the entry that paid it"
     );
     let asked = errand(run.world.ledger.order(&id).unwrap()).unwrap();
     assert_eq!((asked.bank, asked.reference, asked.card.as_str()), (BANK, id, "tok_1"));
@@ -266,13 +267,13 @@ fn a_bank_is_asked_until_it_has_said_what_it_did() {
     assert_eq!(Body::of(order).course.unwrap().state(), State::Done);
     assert!(order.ended_at.is_some());
     run.step(&Step::Pass(DAY_MS));
-    assert!(run.world.decide(Vec::new()).external_calls.is_empty(), "nothing is left to ask");
-    assert!(run.hear(id, Word::Declined).is_ok(), "said too late, and it changes nothing");
+    assert!(run.world.decide(Vec::new()).external_calls.is_empty(), "no call is left");
+    assert!(run.hear(id, Word::Declined).is_ok(), "a late report changes nothing");
 }
 
-/// A refund is final for the payer, and for three days the bank is asked whether it has paid after all.
+/// A refund is final for the payer, but the bank is queried for three more days.
 #[test]
-fn what_is_paid_too_late_is_written_down() {
+fn a_late_payment_is_booked_to_suspense() {
     let mut run = Run::new();
     let (id, _made) = run.make(&terms(1, 500));
     run.pay(1, id, 500).0.unwrap();
@@ -288,7 +289,7 @@ fn what_is_paid_too_late_is_written_down() {
 }
 
 #[test]
-fn a_repayment_that_cannot_be_is_refused_and_costs_nothing() {
+fn an_invalid_repayment_is_refused_and_costs_nothing() {
     let mut run = Run::new();
     let good = terms(0, 500);
     let requested = ORDER_MAX_OWN + 1;
@@ -309,15 +310,15 @@ fn a_repayment_that_cannot_be_is_refused_and_costs_nothing() {
         assert_eq!(run.make(&bad).1, Err(why), "{bad:?}");
     }
     let (id, _made) = run.make(&good);
-    assert_eq!(run.hear(id, Word::Paid), Err(Rejection::OrderNotFound), "nobody has paid it");
+    assert_eq!(run.hear(id, Word::Paid), Err(Rejection::OrderNotFound), "it is not paid yet");
     assert_eq!(run.pay(1, id, 500).0, Err(Rejection::OrderNotPayable), "another's");
     run.step(&Step::Pass(PAY_MS));
     assert_eq!(run.pay(0, id, 500).0, Err(Rejection::OrderNotPayable), "too late");
 }
 
-/// What a bank refuses would find nobody.
+/// A declined repayment could not be refunded to a closed account.
 #[test]
-fn a_payer_closes_his_account_when_his_bank_has_said_what_it_did() {
+fn an_open_repayment_blocks_closing_its_payer() {
     let mut run = Run::new();
     let close = Command::Close { account: person(0) };
     let in_use = |blocker| {

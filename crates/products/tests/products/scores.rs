@@ -81,7 +81,8 @@ fn adult(account: AccountId) -> Terms {
     Terms { account, born, guardian_consent: String::new(), inputs: Inputs::default() }
 }
 
-/// What makes a customer's record, with these checks and a card of their own or of somebody else.
+/// The commands that create a customer record with these checks, and with an own or another
+/// person's card.
 fn verify(
     account: AccountId,
     [is_name_checked, is_face_checked, is_own]: [bool; 3],

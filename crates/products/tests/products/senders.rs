@@ -1,9 +1,10 @@
-//! Whoever has sent an envelope or an offer keeps his account until it is over, on whichever shard it lives, and no longer.
+//! The sender of an envelope or an offer cannot close the account until that order has ended, on
+//! any shard.
 
 #![allow(
     clippy::unwrap_used,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use crate::world;
@@ -17,7 +18,7 @@ use products::{envelope, offer};
 const OPENING: u64 = 500;
 const SENDER: AccountId = person(0);
 
-/// One on the sender's shard, and one on another. What is sent to them lives with them.
+/// One on the sender's shard, and one on another. Each order is created in its receiver's slot.
 const RECEIVERS: [AccountId; 2] = [person(3), person(1)];
 
 fn settle(cluster: &mut Cluster) {
@@ -26,7 +27,7 @@ fn settle(cluster: &mut Cluster) {
     }
 }
 
-/// Asks, and delivers all mail that follows.
+/// Sends a command, and delivers all resulting messages.
 fn ask(cluster: &mut Cluster, command: Command) -> Result<(), Rejection> {
     let key = cluster.ask(command);
     settle(cluster);
@@ -57,7 +58,7 @@ fn send(cluster: &mut Cluster, kind: AccountKind, receiver: AccountId, amount: u
     order
 }
 
-/// Its receiver takes all of it.
+/// The command with which the receiver takes the whole amount.
 fn take(order: OrderId, receiver: AccountId) -> Command {
     let action = if order.kind() == Some(AccountKind::Offer) {
         offer::Action::Accept { receiver }.encode()
@@ -67,7 +68,7 @@ fn take(order: OrderId, receiver: AccountId) -> Command {
     Command::Act { order, action }
 }
 
-/// What is in the way when the sender closes; nothing, when he has closed.
+/// Tries to close the sender's account. Returns the blockers, or nothing if it closed.
 fn close(cluster: &mut Cluster) -> Vec<Blocker> {
     let key = cluster.ask(Command::Close { account: SENDER });
     let Err(why) = cluster.outcomes[&key] else { return Vec::new() };
@@ -94,7 +95,7 @@ fn a_sender_stays_until_the_last_is_taken_whatever_restarts() {
 }
 
 #[test]
-fn what_expires_keeps_its_sender_until_the_money_is_home() {
+fn an_expired_order_blocks_its_sender_until_the_refund_arrives() {
     for (kind, receiver) in cases() {
         let mut cluster = Cluster::new(OPENING);
         send(&mut cluster, kind, receiver, OPENING);
@@ -120,19 +121,20 @@ fn an_offer_that_is_returned_lets_its_sender_go() {
 }
 
 #[test]
-fn a_refused_payment_neither_keeps_its_sender_nor_lets_him_go() {
+fn a_refused_payment_does_not_change_the_blockers() {
     for (kind, receiver) in cases() {
         let mut cluster = Cluster::new(OPENING);
         let (order, _) = make(kind, receiver, 100);
         ask(&mut cluster, pay(order, 100)).unwrap_err();
-        assert_eq!(close(&mut cluster), [Blocker::Balance], "nobody has made it");
+        assert_eq!(close(&mut cluster), [Blocker::Balance], "the order does not exist");
         send(&mut cluster, kind, receiver, 100);
         ask(&mut cluster, pay(order, 100)).unwrap_err();
         assert_eq!(close(&mut cluster), [Blocker::Balance, Blocker::Sent], "it was paid before");
     }
 }
 
-/// He is not told what another tenant's order reports, but his shard knows.
+/// The sender gets no events from another tenant's order, but its shard still learns that the order
+/// has ended.
 #[test]
 fn another_tenants_order_lets_its_sender_go() {
     for (kind, receiver) in cases() {

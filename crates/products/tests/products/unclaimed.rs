@@ -3,7 +3,7 @@
 #![allow(
     clippy::unwrap_used,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use crate::cluster::{Cluster, SHARDS, person};
@@ -16,7 +16,7 @@ use products::{EventKind, offer};
 
 const OPENING: u64 = 500;
 
-/// Asks, and delivers all mail that follows.
+/// Sends a command, and delivers all resulting messages.
 fn ask(cluster: &mut Cluster, command: Command) -> Result<(), Rejection> {
     let key = cluster.ask(command);
     for from in (0..SHARDS).chain(0..SHARDS) {
@@ -25,7 +25,7 @@ fn ask(cluster: &mut Cluster, command: Command) -> Result<(), Rejection> {
     cluster.outcomes[&key].map(drop)
 }
 
-/// Person 1 offers all he has to person 0, who accepts after something has happened.
+/// Person 1 offers the whole balance to person 0, who accepts after `command` has run.
 fn offered(command: Command) -> Cluster {
     let mut cluster = Cluster::new(OPENING);
     let (sender, receiver) = (person(1), person(0));
@@ -33,7 +33,7 @@ fn offered(command: Command) -> Cluster {
     let order = OrderId::new(AccountKind::Offer, 1 << 16, receiver.slot());
     let terms = offer::Terms { sender, receiver, amount }.encode();
     for command in [
-        // Whoever has nothing can close.
+        // Empty the account, so that it can be closed.
         Command::Transfer { debit: receiver, credit: person(4), amount, currency },
         command,
         Command::Make { order, currency, terms, seed: [0; 32] },
@@ -49,7 +49,7 @@ fn listed(cluster: &Cluster) -> Vec<OrderId> {
     cluster.shards[0].ledger.unclaimed(OrderId::from_u128(0)).map(|order| order.id).collect()
 }
 
-/// How often an account has heard that the money was kept, and that it was paid.
+/// The numbers of an account's `UnclaimedKept` and `UnclaimedPaid` events.
 fn heard(cluster: &mut Cluster, account: AccountId) -> [usize; 2] {
     let events = cluster.at(account.to_u128()).events(account, EventPlace::default());
     let amount = Amount::from_minor(OPENING).unwrap();
@@ -73,7 +73,7 @@ fn money_for_a_closed_account_is_released_once() {
         for nobody in [person(9), own, first.payee()] {
             assert_eq!(release(&mut cluster, first, nobody), Err(Rejection::AccountNotFound));
         }
-        // Another shard refuses it, and it comes back under a new name.
+        // Another shard refuses it, and it comes back under a new id.
         release(&mut cluster, first, person(10)).unwrap();
         let second = listed(&cluster)[0];
         release(&mut cluster, second, heir).unwrap();

@@ -1,13 +1,14 @@
-//! What the products' rules come to, worked out by hand, on the real ledger. All amounts are in fen.
+//! Worked examples of the products' rules, on the real ledger. All amounts are in fen.
 //!
-//! What rests on one rule alone has its example beside the rule: fees (`repayment/cost.rs`), the lucky split (`envelope/draw.rs`), dates
-//! (`calendar.rs`), refunds and shares (`tests/charges.rs`).
+//! An example of a single rule is next to that rule: fees (`repayment/cost.rs`), the lucky split
+//! (`envelope/draw.rs`), dates (`calendar.rs`), refunds and shares (`charges.rs` in this
+//! directory).
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 use crate::world;
@@ -48,7 +49,7 @@ fn transfer(debit: AccountId, credit: AccountId, units: u64) -> Command {
 }
 
 impl Run {
-    /// It is this time, and people have so much.
+    /// Starts at this time, with these opening balances.
     fn new(at: Time, openings: &[u64]) -> Self {
         let books = Books { shard: 0, shards: Shards::new(1).unwrap() };
         let mut run = Self { world: World::with_products(books, &Business), asked: 0 };
@@ -115,7 +116,8 @@ fn a_transfer_within_a_shard() {
     assert_eq!(run.ask(transfer(person(0), person(1), 451)), refused);
 }
 
-/// Each shard balances alone. What one owes, less what the other is owed, is in flight.
+/// Each shard balances by itself. The payable on one, less the receivable on the other, is the
+/// money in flight.
 #[test]
 fn a_transfer_between_shards() {
     let mut cluster = Cluster::new(100_000);
@@ -133,7 +135,7 @@ fn a_transfer_between_shards() {
     let there = cluster.shards[1].ledger.account(&cluster::person(1)).unwrap().posted;
     assert_eq!(there, 125_000);
     cluster.carry(1, 0);
-    assert!(cluster.outcomes[&asked].is_ok(), "its payer hears of it");
+    assert!(cluster.outcomes[&asked].is_ok(), "the payer has its outcome");
 }
 
 /// A customer with two cards, the second of which pays.
@@ -185,7 +187,7 @@ fn a_card_repays_another_above_the_free_quota() {
     let body = customer::Body::of(run.world.ledger.order(&customer).unwrap());
     assert_eq!(body.counters.used(Count::ByCard, BusinessDate::at(march)).sum(), 720_000);
 
-    // On the next day the bank settles, what came in first.
+    // On the next day the bank settles, debits first.
     run.pass(DAY_MS);
     let day = BusinessDate::at(march);
     let books = [AccountKind::BankIn(BANK), AccountKind::BankOut(BANK), AccountKind::Reserve(BANK)];
@@ -232,8 +234,8 @@ fn a_repayment_counts_in_the_month_of_its_instant() {
     assert_eq!((used(1_769_875_200_000), run.world.at.0), (30, 1_769_875_200_000));
 }
 
-/// The wallet has 1,000 yuan and repays 600, and the bank's answer does not come. At every index of the log the wallet, what is in transit and
-/// what the bank has paid, less what it has paid too late, are 1,000 yuan.
+/// The wallet has 1,000 yuan and repays 600, and the bank does not answer. At every log index,
+/// wallet + transit + bank payouts − late payouts is 1,000 yuan.
 #[test]
 fn an_unknown_outcome_waits_for_the_banks_file() {
     for ends in [State::Done, State::Refunded] {
@@ -255,7 +257,7 @@ fn an_unknown_outcome_waits_for_the_banks_file() {
             run.hear(order, Bank::Cards, Word::Processing);
             run.pass(15_000);
         }
-        assert_eq!(books(&run), (40_000, 60_000, 0, 0), "no answer is no refusal");
+        assert_eq!(books(&run), (40_000, 60_000, 0, 0), "no answer is not a decline");
         run.pass(DAY_MS);
         if ends == State::Done {
             run.hear(order, Bank::Cards, Word::Paid);
@@ -263,20 +265,20 @@ fn an_unknown_outcome_waits_for_the_banks_file() {
             continue;
         }
         run.hear(order, Bank::Cards, Word::NotFound);
-        assert_eq!(books(&run), (40_000, 60_000, 0, 0), "the file has the last word");
+        assert_eq!(books(&run), (40_000, 60_000, 0, 0), "it waits for the file");
         run.hear(order, Bank::Cards, Word::NotInFile);
         assert_eq!(books(&run), (100_000, 0, 0, 0));
         let other = repayment::Action::HearFrom(BANK + 1, Bank::Cards, Word::Paid).encode();
         assert_eq!(run.act(order, other), Err(Rejection::OrderNotFound), "another bank's word");
         let its = repayment::Action::HearFrom(BANK, Bank::Cards, Word::Paid).encode();
         run.act(order, its).unwrap();
-        assert_eq!(books(&run), (100_000, 0, 60_000, 60_000), "paid all the same: booked apart");
+        assert_eq!(books(&run), (100_000, 0, 60_000, 60_000), "paid late: booked to suspense");
     }
 }
 
-/// Its time counts from its payment, and ends before that in which it had to be paid.
+/// The lifetime counts from the payment, and may end before the original payment deadline.
 #[test]
-fn an_envelope_expires_when_its_sender_has_said() {
+fn an_envelope_expires_after_its_chosen_lifetime() {
     let mut run = Run::new(world::START, &[1_000, 0, 0, 0]);
     let terms =
         envelope::Terms { sender: person(0), total: fen(1_000), shares: 4, split: Split::Even };
@@ -294,7 +296,7 @@ fn an_envelope_expires_when_its_sender_has_said() {
     assert_eq!(open(&mut run, 2), Err(Rejection::EnvelopeExpired));
 }
 
-/// Of ten shares that make 100 yuan seven are opened.
+/// Seven of ten shares of 100 yuan in total are claimed.
 #[test]
 fn an_envelope_that_expires_gives_the_rest_back() {
     let amounts = [1_483, 303, 572, 752, 88, 2_361, 485, 2_111, 627, 1_218];

@@ -1,4 +1,4 @@
-//! What an application is made with, is asked, and keeps.
+//! The terms, actions and stored state of a credit application.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -9,12 +9,10 @@ use sha2::{Digest, Sha256};
 
 use crate::score::BirthDate;
 
-/// What the applicant says.
+/// The applicant's input.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// The applicant's wallet.
     pub account: AccountId,
-    /// The product's name.
     pub product: String,
     /// The billing day, 1 to 31.
     pub bill_day: u8,
@@ -24,12 +22,12 @@ pub struct Terms {
     pub wanted: Option<Amount>,
 }
 
-/// What a wallet paid to others and got from them in six months, in minor units.
+/// A wallet's payments to others and income from them over six months, in minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Turnover {
     /// Payments, with credit purchases.
     pub payments: u64,
-    /// Income. Top-ups, borrowed money and refunds are none.
+    /// Income, excluding top-ups, borrowed money and refunds.
     pub income: u64,
 }
 
@@ -38,14 +36,11 @@ pub struct Turnover {
 pub enum Action {
     /// Decides by the product's policy. Only a gateway sends it.
     Assess {
-        /// The applicant's wallet.
         account: AccountId,
-        /// Its history.
         turnover: Turnover,
     },
     /// The lender's decision on a referred application.
     Decide {
-        /// The applicant's wallet.
         account: AccountId,
         /// The limit and its currency. `None` refuses.
         limit: Option<(Amount, ledger::Currency)>,
@@ -54,12 +49,11 @@ pub enum Action {
     },
 }
 
-/// How far an application is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum State {
-    /// Its history has yet to be added up.
+    /// Waiting for a gateway to sum the wallet's history.
     Assessing,
-    /// It waits for the lender.
+    /// Waiting for the lender's decision.
     Referred,
     /// The line was opened. Final.
     Granted,
@@ -92,7 +86,7 @@ pub enum Reason {
     ExposureCap,
     /// Referred: the wallet has no Pay Score.
     NoScore,
-    /// Referred: the history supports less than the least limit.
+    /// Referred: the history supports less than the minimum limit.
     ShortHistory,
     /// Referred: the limit is above what is granted automatically.
     LargeLimit,
@@ -108,24 +102,17 @@ pub enum Reason {
     NotOffered,
 }
 
-/// What the ledger keeps of an application.
+/// The stored state of an application.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Body {
-    /// The applicant's wallet.
     pub account: AccountId,
-    /// The product's name.
     pub product: String,
-    /// The billing day.
     pub bill_day: u8,
-    /// The applicant's age.
     pub age: u64,
     /// The highest limit that the applicant wants.
     pub wanted: Option<Amount>,
-    /// When it was made.
     pub created_at: Time,
-    /// How far it is.
     pub state: State,
-    /// Why.
     pub reasons: Vec<Reason>,
     /// The version of the product's table that assessed it. Zero is the built-in one.
     pub table_version: u64,
@@ -139,7 +126,7 @@ pub struct Body {
     pub decision: String,
 }
 
-/// The id of the application that a key makes. It is in the wallet's slot.
+/// The application id for an idempotency key. It is in the wallet's slot.
 #[must_use]
 pub fn application_id(tenant: TenantId, account: AccountId, key: Key) -> OrderId {
     let digest = Sha256::new()
@@ -152,7 +139,6 @@ pub fn application_id(tenant: TenantId, account: AccountId, key: Key) -> OrderId
     OrderId::of_kind(SubKind::CreditApplication.into(), bits, account.slot())
 }
 
-/// Whether an id is that of an application.
 #[must_use]
 pub fn is_application(id: OrderId) -> bool {
     id.product() == Some(SubKind::CreditApplication.into())
@@ -165,7 +151,6 @@ pub(super) fn encode(content: &impl Encode) -> Vec<u8> {
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -173,13 +158,11 @@ impl Terms {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// Decodes what [`Self::encode`] wrote.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         codec::get_cold(bytes).ok()
@@ -200,7 +183,7 @@ impl Body {
 }
 
 impl Turnover {
-    /// Adds up a wallet's postings. What came back to its sender counts on neither side.
+    /// Sums a wallet's postings. Money that was returned to its sender counts on neither side.
     pub fn of<'a>(postings: impl IntoIterator<Item = &'a Posting>) -> Self {
         let [mut paid, mut repaid, mut earned, mut returned] = [0_u64; 4];
         for posting in postings.into_iter().filter(|it| it.is_with_others()) {

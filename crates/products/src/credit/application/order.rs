@@ -1,4 +1,4 @@
-//! Applications as the ledger sees them.
+//! The rules of credit applications as ledger orders.
 
 use ledger::directory::{LEVEL_3, is_name};
 use ledger::lists::{ListKind, ListState, Listing};
@@ -96,7 +96,7 @@ impl Product for Applications {
         true
     }
 
-    /// It gives the line its id.
+    /// The line that a grant opens.
     fn successor(&self, order: &Order) -> Option<Successor> {
         let Body { account, product, .. } = Body::read(order)?;
         let id = line_id(order.tenant, account, &product);

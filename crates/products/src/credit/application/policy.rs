@@ -16,7 +16,6 @@ const TURNOVER_MONTHS: u64 = 12;
 pub struct Policy {
     /// Whether the product takes applications.
     pub is_open: bool,
-    /// The least age.
     pub age_min: u8,
     /// A score below all of them is refused.
     pub bands: Vec<Band>,
@@ -30,15 +29,13 @@ pub struct Policy {
     pub answer_hours: u16,
 }
 
-/// The first limit from a Pay Score on.
+/// The initial limit for Pay Scores from `score` upwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Band {
-    /// The least score.
     pub score: u16,
     /// The limit, in parts per million of the mean of a month's payments and a month's income.
     pub turnover_ppm: u32,
-    /// The highest limit.
     pub limit_max_minor: u64,
 }
 

@@ -19,7 +19,7 @@ use crate::{BusinessDate, PPM, Rate};
 /// Divides principal × days × an annual rate in ppm.
 pub(super) const YEAR: u64 = 365 * PPM;
 
-/// Principal × the days after one date, up to another.
+/// Principal × the days after `from`, up to and including `until`.
 pub(super) fn lent_days(principal: u64, from: BusinessDate, until: BusinessDate) -> u64 {
     principal.saturating_mul(until.days_since(from).into())
 }

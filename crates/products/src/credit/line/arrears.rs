@@ -27,7 +27,7 @@ impl Bill {
         LADDER.into_iter().find(|day| *day > last)
     }
 
-    /// Makes it overdue without any notice or mark.
+    /// Marks the bill overdue without any notice or credit record entry.
     pub(super) fn skip_ladder(&mut self) {
         self.ladder = LADDER.last().copied();
     }
@@ -53,7 +53,8 @@ impl Line {
         self.debts.sum(|item| self.is_overdue(item.bill))
     }
 
-    /// What ends the arrears today: [`Self::past_due`], and from level 3 the penalties that it has borne.
+    /// The amount that clears the arrears today: [`Self::past_due`], plus their penalties from
+    /// level 3.
     #[must_use]
     pub fn arrears(&self) -> u64 {
         let next = self.current_bill().map_or(self.cycle, |bill| bill.number);

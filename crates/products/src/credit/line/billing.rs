@@ -16,7 +16,7 @@
 //! - A bill without principal starts no arrears beside an overdue one, but joins that. Penalties
 //!   alone never start arrears, and join the open cycle.
 //!
-//! Debt of level 2 must not become dearer. So it keeps its tolerance for ever, and a bill of its
+//! Debt of level 2 must never cost more. So it keeps its tolerance for ever, and a bill of its
 //! charges stays apart, to be paid after the overdue principal. That bill climbs no ladder.
 //!
 //! A cycle with nothing to bill has no bill. To bound the state, a bill beyond [`BILLS_MAX`] merges

@@ -32,18 +32,19 @@ pub struct Bounced<'a> {
     pub after: &'a Line,
 }
 
-/// Where a debt stands. Two courses of one line can number their bills differently, but a month has one due date.
+/// Locates a debt across two projections of a line. They can number their bills differently, but
+/// due dates match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Place {
     Bill(BusinessDate),
     OpenCycle,
-    /// Under a number that is no bill's, such as [`FUTURE`].
+    /// A reserved number that is not a bill, such as [`FUTURE`].
     Apart(u32),
 }
 
 type Placed = BTreeMap<(Place, Kind, Option<u32>), u64>;
 
-/// A line's two courses up to today.
+/// A line's two courses, with and without the repayment, projected to today.
 struct Courses<'a> {
     before: &'a Line,
     unpaid: Line,
@@ -86,7 +87,7 @@ impl Line {
         Ok(next.finish(self))
     }
 
-    /// The line on a later date, if nobody pays.
+    /// The line on a later date, assuming no payments.
     fn left_until(&self, date: BusinessDate) -> Self {
         let mut line = self.clone();
         while line.today < date {
@@ -116,7 +117,7 @@ impl Line {
         }
     }
 
-    /// What it owes beyond another course.
+    /// What this line owes in excess of `other`.
     fn beyond(&self, other: &Self) -> Placed {
         let (mut own, other) = (self.placed(), other.placed());
         own.retain(|key, amount| {
@@ -130,8 +131,8 @@ impl Line {
         self.debts.sum(|item| item.kind == Kind::Penalty)
     }
 
-    /// Removes what only the paid course owes, and returns what comes back. If the line no longer
-    /// owes it, a later payment has paid it, and less comes back.
+    /// Removes what only the paid course owes, and returns the debt to restore. If the line no
+    /// longer owes it, a later payment has paid it, and less is restored.
     fn take_difference(&mut self, Courses { unpaid, paid, .. }: &Courses<'_>) -> Placed {
         let (mut principal, mut charges) = (0_u64, 0_u64);
         for ((place, kind, plan), mut amount) in paid.beyond(unpaid) {
@@ -223,7 +224,7 @@ impl Outcome {
         }
         self.merge_oldest_bills();
         self.climb_ladder();
-        // The record has said that these were cured.
+        // The credit record shows these as cured.
         for bill in
             reopened.into_iter().filter(|bill| self.line.bills.contains(bill)).collect::<Vec<_>>()
         {
@@ -287,7 +288,8 @@ impl Line {
         changed
     }
 
-    /// Makes a place for what comes back of a bill of the unpaid course. Returns the bill if it had to reopen.
+    /// Prepares a bill to take the restored debt of a bill of the unpaid course. Returns the bill
+    /// if it had to be reopened.
     fn restore_bill(&mut self, bill: Bill, courses: &Courses<'_>, back: &Placed) -> Option<Bill> {
         let as_paid = courses.paid.bill_due(bill.due);
         if let Some(open) = self.bills.iter_mut().find(|open| open.due == bill.due) {

@@ -11,14 +11,15 @@ use super::billing::Bill;
 use super::{Autopay, Event, Line, Outcome, sum};
 use crate::BusinessDate;
 
-/// The first such day of a month after a date. It is not later if the calendar ends first.
+/// The first date after `date` with this nominal day. At the end of the calendar it may not be
+/// later.
 pub(super) fn day_after(date: BusinessDate, nominal: u8) -> BusinessDate {
     let (month, nominal) = (date.month(), nominal.clamp(1, 31));
     Some(month.day(nominal)).filter(|day| *day > date).unwrap_or_else(|| month.next().day(nominal))
 }
 
 impl Line {
-    /// The next date on which something happens by itself. It is always after [`Line::today`].
+    /// The date of the next timer. It is always after [`Line::today`].
     #[must_use]
     pub fn next_timer(&self) -> Option<BusinessDate> {
         let of_bill = |bill: &Bill| {

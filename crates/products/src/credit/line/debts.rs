@@ -57,14 +57,12 @@ impl Kind {
 pub struct Receivables {
     /// Principal, billed or not.
     pub principal: u64,
-    /// Posted interest.
     pub interest: u64,
     /// Posted fees and penalties.
     pub fees: u64,
 }
 
 impl Receivables {
-    /// All three together.
     #[must_use]
     pub fn total(self) -> u64 {
         sum([self.principal, self.interest, self.fees])

@@ -32,15 +32,12 @@ const FIRST_PLACE: u32 = FUTURE - DISPUTES_MAX;
 /// A completed purchase. The caller reads it from the line's history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Bought {
-    /// Its activity.
+    /// The id of the purchase's activity.
     pub id: TransferId,
     /// The order from which its refunds come.
     pub refunder: u128,
-    /// Its date.
     pub date: BusinessDate,
-    /// Its price.
     pub price: u64,
-    /// Its plan, if it has one.
     pub plan: Option<u32>,
 }
 
@@ -51,11 +48,9 @@ pub struct Dispute {
     pub purchase: TransferId,
     /// The disputed amount, less refunds since.
     pub amount: u64,
-    /// When it was opened.
     pub opened: BusinessDate,
-    /// When the lender should have decided.
+    /// The lender's deadline.
     pub decide_by: BusinessDate,
-    /// The borrower's words.
     pub reason: String,
     refunder: u128,
     plan: Option<u32>,

@@ -114,7 +114,7 @@ impl Forgiveness {
 
     /// Forgets what no refund or dispute can touch any more.
     pub(super) fn expire(&mut self, today: BusinessDate) {
-        // A refund may be on its way at the end of its last day.
+        // A refund may still be in transit at the end of its last day.
         let is_refundable = |date| today.days_since(date) <= REFUND_DAYS.saturating_add(30);
         let is_disputable = |date| today.days_since(date) <= DISPUTE_DAYS;
         self.returns.retain(|it| {

@@ -18,12 +18,12 @@ use super::{
 use crate::BusinessDate;
 use crate::credit::Period;
 
-/// A loan as its lender's books have it. Amounts are minor units.
+/// A loan as recorded in the lender's books. Amounts are minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RunningLoan {
     /// The amount that was lent.
     pub principal: u64,
-    /// All its periods.
+    /// The total number of periods.
     pub periods: u16,
     /// Its price, listed or agreed.
     pub pricing: Pricing,

@@ -158,7 +158,6 @@ impl Line {
         self.today
     }
 
-    /// What it allows.
     #[must_use]
     pub fn status(&self) -> Status {
         if self.is_closed {

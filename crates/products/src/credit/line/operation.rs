@@ -1,4 +1,4 @@
-//! What can be asked of a line.
+//! The operations on a credit line.
 
 use bincode::{Decode, Encode};
 
@@ -9,9 +9,7 @@ use crate::BusinessDate;
 /// A request. A `u64` is an amount, a `u32` a plan's number and a `u128` a hold's id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Operation {
-    /// Sets the limit.
     SetLimit(Grant),
-    /// Freezes or unfreezes the line.
     SetFrozen(bool),
     /// Chooses what autopay collects.
     SetAutopay(Autopay),
@@ -52,7 +50,6 @@ pub enum Operation {
 /// A lender's decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Grant {
-    /// The limit.
     pub limit: u64,
     /// The sum of [`Line::exposure`] over the person's other lines.
     pub exposure_elsewhere: u64,
@@ -61,7 +58,6 @@ pub struct Grant {
 /// Where a borrower's money comes from or goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Funds {
-    /// The wallet.
     Wallet,
     /// A bound card, once the bank has confirmed.
     Card,
@@ -97,7 +93,6 @@ pub enum Allocation {
 /// What to collect on a due date, together with anything past due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Autopay {
-    /// Nothing at all.
     Off,
     /// The unpaid minimum.
     Minimum,

@@ -17,13 +17,12 @@ const FEE_FLOOR_MAX: u64 = 1_000_000_000;
 /// The terms of a line.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Options {
-    /// When a bill is due.
     pub due: Due,
     /// Days after the due date on which a payment is still on time.
     pub grace_days: u8,
     /// Days before the due date on which to remind.
     pub reminder_days: u8,
-    /// An unpaid rest that still counts as paid.
+    /// An unpaid remainder up to this amount still counts as paid.
     pub tolerance: u64,
     /// The share of ordinary principal in the minimum payment.
     pub minimum_rate: Rate,
@@ -31,13 +30,11 @@ pub struct Options {
     pub minimum_floor: u64,
     /// Interest for one day, at most 0.25 %.
     pub daily_interest: Rate,
-    /// What an overdue bill costs.
     pub late_charge: LateCharge,
     /// Up to eight numbers of periods, each with its flat fee.
     pub instalment_fees: Vec<(u16, Rate)>,
     /// How schedules are rounded.
     pub division: Division,
-    /// What it costs to repay a plan early.
     pub early_settlement: EarlySettlement,
     /// The cap on interest, fees and penalties together, as a simple annual rate.
     pub cost_cap: Option<Rate>,
@@ -50,9 +47,9 @@ pub struct Options {
 /// When a bill is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Due {
-    /// So many days after it.
+    /// This many days after the bill is issued.
     AfterDays(u8),
-    /// On the next such day of a month.
+    /// On the next occurrence of this day of the month.
     OnDay(u8),
 }
 

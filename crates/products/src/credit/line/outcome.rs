@@ -10,11 +10,10 @@ use super::{BillEnd, Line, Mark, Receivables, Record, Status, sum};
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct Outcome {
-    /// The new state.
     pub line: Line,
     /// The journal. In this order, no entry overdraws a receivable.
     pub entries: Vec<Entry>,
-    /// What calls for a notice or an action.
+    /// Events that need a notice or an action.
     pub events: Vec<Event>,
     /// History, which the line does not keep.
     pub records: Vec<Record>,
@@ -29,7 +28,6 @@ pub enum Account {
     Interest,
     /// Its fee and penalty receivable.
     Fees,
-    /// The borrower's wallet.
     Wallet,
     /// The merchant of a purchase or refund.
     Merchant,
@@ -37,9 +35,7 @@ pub enum Account {
     BankInbound,
     /// Clearing of money to a bank.
     BankOutbound,
-    /// Income from interest.
     InterestIncome,
-    /// Income from fees.
     FeeIncome,
     /// Income from penalties and late fees.
     PenaltyIncome,
@@ -50,15 +46,13 @@ pub enum Account {
 /// A debit and its credit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Entry {
-    /// The debited account.
     pub debit: Account,
-    /// The credited account.
     pub credit: Account,
     /// Never zero.
     pub amount: u64,
 }
 
-/// What calls for a notice or an action.
+/// An event that needs a notice or an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Event {
     /// The line has a new status.

@@ -18,9 +18,7 @@ pub enum PartKind {
     Revolving,
     /// A plan's principal.
     Instalment,
-    /// Interest.
     Interest,
-    /// Fees.
     Fee,
     /// Penalties and late fees.
     Penalty,
@@ -29,11 +27,8 @@ pub enum PartKind {
 /// One sum of a bill. A bill's parts add up to what it bills.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BillPart {
-    /// What it is.
     pub kind: PartKind,
-    /// The plan that it belongs to.
     pub plan: Option<u32>,
-    /// The amount.
     pub amount: u64,
 }
 

@@ -17,7 +17,8 @@ impl Line {
         self.is_frozen
     }
 
-    /// A new line in the place of this closed one. Bills and plans go on with its numbers, because they share a history.
+    /// Opens a new line in place of this closed one. Bill and plan numbers continue, because the
+    /// two share a history.
     ///
     /// # Errors
     /// As [`Self::open`].

@@ -33,11 +33,9 @@ pub const PLANS_MAX: usize = 12;
 /// A new plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct PlanRequest {
-    /// Its principal.
     pub financed: Financed,
-    /// Its monthly periods.
+    /// The number of monthly periods.
     pub periods: u16,
-    /// Its cost.
     pub pricing: Pricing,
 }
 

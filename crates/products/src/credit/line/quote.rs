@@ -1,15 +1,15 @@
-//! Everything that a borrower owes, dearest first.
+//! Everything that a borrower owes, most expensive first.
 //!
 //! A debt's cost is the simple annual rate that it bears today; equal rates keep the allocation
-//! order. The amounts add up to the price of settling every plan and repaying the rest. To rank
-//! the debts of several lines, merge their lists by rate.
+//! order. The amounts add up to the price of settling every plan and repaying the rest. To rank the
+//! debts of several lines, merge their lists by rate.
 
 use std::cmp::Reverse;
 
 use super::debts::{FUTURE, Item};
 use super::{Account, Funds, LateCharge, Line, Outcome, sum};
 
-/// Where a debt stands.
+/// The part of the line that holds a debt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Debt {
     /// On the bill with this number.
@@ -18,7 +18,6 @@ pub enum Debt {
     Unbilled,
     /// In this plan: its unbilled principal and the charges for settling it today.
     Plan(u32),
-    /// Written off.
     WrittenOff,
     /// Withheld by an open dispute.
     Disputed,
@@ -27,16 +26,15 @@ pub enum Debt {
 /// The part of a debt that bears one rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Owed {
-    /// Where it stands.
     pub debt: Debt,
-    /// What pays it off today.
+    /// The amount that pays it off today.
     pub amount: u64,
     /// Its simple annual rate, in parts per million.
     pub annual_ppm: u32,
 }
 
 impl Line {
-    /// All debts on the line's date, with accrued charges, dearest first.
+    /// All debts on the line's date, with accrued charges, most expensive first.
     #[must_use]
     pub fn owed(&self) -> Vec<Owed> {
         let mut posted = Outcome::of(self);

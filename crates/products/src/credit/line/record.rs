@@ -9,15 +9,11 @@ use crate::credit::Period;
 /// One fact. A `u32` is the number of a bill or plan, counted from 1.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Record {
-    /// A bill as issued.
     Bill(Statement),
-    /// How a bill ended.
     BillEnded(u32, BillEnd),
     /// A plan's unbilled periods, when it starts or changes.
     Schedule(u32, Vec<Period>),
-    /// How a plan ended.
     PlanEnded(u32, PlanEnd),
-    /// A repayment.
     Repaid(Receipt),
     /// An entry in the credit record.
     Credit(Mark),
@@ -30,11 +26,8 @@ pub enum Record {
 /// A bill as issued 账单.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Statement {
-    /// Its number.
     pub number: u32,
-    /// Its due date.
     pub due: BusinessDate,
-    /// What it bills.
     pub billed: Receivables,
     /// What overdue bills add to that.
     pub past_due: u64,
@@ -55,7 +48,6 @@ pub enum BillEnd {
     Converted,
     /// Not paid in full. What is left is on another bill.
     Merged,
-    /// Written off.
     WrittenOff,
     /// All that was left of it is withheld by a dispute.
     Disputed,
@@ -70,16 +62,13 @@ pub enum PlanEnd {
     SettledEarly,
     /// Returned on its first day.
     Cancelled,
-    /// Written off.
     WrittenOff,
 }
 
 /// Where a repayment went: all that is needed to undo it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Receipt {
-    /// When it was made.
     pub date: BusinessDate,
-    /// Where it came from.
     pub funds: Funds,
     /// The receivables that it paid.
     pub paid: Receivables,
@@ -98,7 +87,7 @@ pub struct Receipt {
 pub enum Mark {
     /// A limit was set.
     Granted(Grant),
-    /// A bill was so many days overdue, with this much unpaid.
+    /// A bill was this many days overdue, with this much unpaid.
     Overdue(u32, u8, u64),
     /// Nothing is past due any more.
     Cured,

@@ -16,31 +16,22 @@ pub enum Refusal {
     /// A timer must run first.
     #[error("the line has work due on {0}; advance it first")]
     Behind(BusinessDate),
-    /// The status forbids it.
     #[error("the line's status, {0:?}, does not allow this")]
     Status(Status),
-    /// It needs more than is available.
     #[error("only {0} of the limit is available")]
     Limit(u64),
-    /// The person would have too much credit.
     #[error("the exposure cap allows a limit of at most {0}")]
     Exposure(u64),
-    /// The plan costs too much.
     #[error("the plan's annual rate is above the product's cap; lower its price")]
     CostCap,
-    /// The product lacks it.
     #[error("the product does not offer {0}")]
     NotOffered(&'static str),
-    /// There is nothing to act on.
     #[error("the line has no {0}")]
     Missing(Missing),
-    /// The hold's id is in use.
     #[error("the hold exists; use another id")]
     HoldExists,
-    /// It has the maximum of plans.
     #[error("the line already has {PLANS_MAX} open plans; finish one first")]
     TooManyPlans,
-    /// It has the maximum of holds.
     #[error("the line already has {HOLDS_MAX} open holds; finish one first")]
     TooManyHolds,
     /// The plan has no schedule.
@@ -51,25 +42,18 @@ pub enum Refusal {
 /// What an operation needs and the line lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Missing {
-    /// An open plan with that number.
     #[error("such plan")]
     Plan,
-    /// A hold with that id.
     #[error("such hold")]
     Hold,
-    /// An overdue bill.
     #[error("overdue bill")]
     OverdueBill,
-    /// Cash to cancel.
     #[error("unpaid draw from today")]
     DrawToday,
-    /// A loan to cancel.
     #[error("such loan from today")]
     LoanToday,
-    /// A repayment that can bounce.
     #[error("such card repayment")]
     CardRepayment,
-    /// This kind of debt.
     #[error("{0}")]
     Debt(&'static str),
 }

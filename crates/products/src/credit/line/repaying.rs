@@ -4,9 +4,10 @@
 //! It never prepays a plan, because that can carry a fee. A refund first reduces its own plan and
 //! the open cycle's purchases, and then acts as a repayment. From level 3 it pays cash debt last.
 //!
-//! The bounce of a repayment of level 2 mirrors its entries; `bounce.rs` has the later rule. Ended bills and plans stay ended, and the debt returns
-//! to the open cycle. Its principal is charged ordinary interest for the days between: from the
-//! repayment if it bore a daily charge then, and otherwise from its due date.
+//! When a level-2 repayment bounces, its entries are reversed; `bounce.rs` has the later rule.
+//! Ended bills and plans stay ended, and the debt returns to the open cycle. Its principal is
+//! charged ordinary interest for the days between: from the repayment if it bore a daily charge
+//! then, and otherwise from its due date.
 
 use std::cmp::Reverse;
 
@@ -40,7 +41,7 @@ impl Outcome {
         Ok(())
     }
 
-    /// Posts a payment of these items and a rest, and writes its receipt.
+    /// Posts a payment of these items plus a remainder, and writes its receipt.
     pub(super) fn receive(&mut self, funds: Funds, taken: &[(Item, u64)], rest: u64) {
         let paid = taken.iter().copied().collect();
         self.post_paid(funds.source(), paid);

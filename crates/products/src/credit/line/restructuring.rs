@@ -20,11 +20,9 @@ const ANSWER_DAYS: u32 = 10;
 pub struct RestructuringRequest {
     /// The periods that the borrower proposes.
     pub periods: u16,
-    /// When it was made.
     pub opened: BusinessDate,
-    /// When the lender should have answered.
+    /// The lender's deadline.
     pub decide_by: BusinessDate,
-    /// The borrower's words.
     pub reason: String,
 }
 

@@ -66,11 +66,11 @@ pub enum CaseKind {
     Rejected(TransferId),
     /// The merchant refunded the disputed amount.
     Refunded(TransferId),
-    /// The borrower asked for restructuring over so many periods.
+    /// The borrower requested restructuring over this many periods.
     Requested(u16),
     /// The lender restructured the debt.
     Granted,
-    /// The lender refused to.
+    /// The lender refused to restructure.
     Refused,
     /// Charges were waived.
     Waived,
@@ -82,7 +82,7 @@ pub enum CaseKind {
     Fraud,
     /// Part of a refund went to the lender, who had forgiven that debt.
     Reclaimed,
-    /// The daily interest was set to so many parts per million.
+    /// The daily interest was set to this rate, in parts per million.
     RateSet(u32),
     /// The billing day was set to this.
     BillDaySet(u8),
@@ -91,11 +91,10 @@ pub enum CaseKind {
 /// One entry of a line's servicing history.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Case {
-    /// What happened.
     pub kind: CaseKind,
     /// The debt concerned, or zero.
     pub amount: u64,
-    /// Why, in the words of the borrower or the lender. Empty if a rule decided.
+    /// The borrower's or lender's reason. Empty if a rule decided.
     pub reason: String,
 }
 

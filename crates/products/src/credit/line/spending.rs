@@ -5,7 +5,7 @@
 //! been frozen or closed. Holds do not expire here: the order that made one ends it.
 //!
 //! A limit can always be lowered, even below the debt. Closing sets it to zero for good, and the
-//! debt goes on accruing and being billed.
+//! debt keeps accruing and being billed.
 
 use ledger::Plant;
 

@@ -1,4 +1,4 @@
-//! What a line shows of itself.
+//! Read-only views of a credit line.
 
 use super::billing::Bill;
 use super::{Autopay, Line, Options, sum};
@@ -8,9 +8,7 @@ use crate::credit::Terms;
 /// A bill that is not paid yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenBill {
-    /// Its number.
     pub number: u32,
-    /// Its due date.
     pub due: BusinessDate,
     /// What is left of its own items.
     pub unpaid: u64,
@@ -20,7 +18,6 @@ pub struct OpenBill {
     pub payable: u64,
     /// The same for its minimum payment. From level 3, that of an overdue bill is all of it.
     pub payable_minimum: u64,
-    /// Whether it is overdue.
     pub is_overdue: bool,
 }
 
@@ -40,7 +37,6 @@ impl Line {
         &self.options
     }
 
-    /// The limit.
     #[must_use]
     pub const fn limit(&self) -> u64 {
         self.limit
@@ -58,13 +54,11 @@ impl Line {
         self.bill_day
     }
 
-    /// The next billing date.
     #[must_use]
     pub const fn next_bill(&self) -> BusinessDate {
         self.next_bill
     }
 
-    /// What autopay collects.
     #[must_use]
     pub const fn autopay(&self) -> Autopay {
         self.autopay
@@ -91,7 +85,6 @@ impl Line {
         }
     }
 
-    /// Its daily rates.
     #[must_use]
     pub fn rates(&self) -> Rates {
         Rates { interest_ppm: self.options.interest_ppm(), penalty_ppm: self.options.penalty_ppm() }

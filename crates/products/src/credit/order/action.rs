@@ -1,4 +1,4 @@
-//! What a command says to a credit line.
+//! The terms and actions that commands send to a credit line.
 
 use bincode::{Decode, Encode};
 use ledger::{AccountId, Amount, Currency, Time, codec};
@@ -28,9 +28,8 @@ pub struct Terms {
 /// The shape of a new plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Instalments {
-    /// Its monthly periods.
+    /// The number of monthly periods.
     pub periods: u16,
-    /// Its cost.
     pub pricing: Pricing,
 }
 
@@ -39,15 +38,14 @@ pub struct Instalments {
 pub struct Purchase {
     /// A charge or a merchant's account, on any shard.
     pub payee: AccountId,
-    /// The amount.
     pub amount: Amount,
     /// The plan, if it is paid in instalments.
     pub plan: Option<Instalments>,
-    /// How it is paid. A payment by code needs the wallet's customer record.
+    /// The payment method. A payment by code needs the wallet's customer record.
     pub way: Way,
     /// Whether the tenant has verified the payer without the password.
     pub is_confirmed: bool,
-    /// When its code expires.
+    /// The expiry of the payer's code.
     pub until: Option<Time>,
 }
 
@@ -58,7 +56,6 @@ pub enum Action {
     Pay(Purchase),
     /// Draws cash, or takes a loan.
     Draw {
-        /// The amount.
         amount: Amount,
         /// The card that is paid.
         card: Option<CardId>,
@@ -71,34 +68,29 @@ pub enum Action {
     CancelLoan(u32),
     /// Repays bills, the open cycle and written-off debt.
     Repay {
-        /// The amount.
         amount: Amount,
         /// The card that pays.
         card: Option<CardId>,
-        /// Which debt comes first.
         allocation: Allocation,
     },
     /// Sets what is collected on each due date.
     SetAutopay {
-        /// How much.
         autopay: Autopay,
         /// The card that pays.
         card: Option<CardId>,
     },
     /// Turns unbilled purchases into a plan.
     ConvertPurchase {
-        /// How much of them.
+        /// The amount of purchases to convert.
         amount: Amount,
         /// The charge whose refunds reduce the plan.
         payee: Option<AccountId>,
-        /// The plan.
         plan: Instalments,
     },
     /// Turns the current bill into a plan.
     ConvertBill(Instalments),
     /// Pays off a plan.
     Settle {
-        /// Its number.
         plan: u32,
         /// The card that pays.
         card: Option<CardId>,
@@ -107,13 +99,12 @@ pub enum Action {
     },
     /// Repays part of a plan early.
     Prepay {
-        /// Its number.
         plan: u32,
         /// The principal. Charges come on top.
         amount: Amount,
         /// The card that pays.
         card: Option<CardId>,
-        /// What becomes of the plan.
+        /// Whether the plan gets shorter, or its payments lower.
         how: Prepayment,
     },
     /// Closes the credit service.
@@ -127,7 +118,6 @@ pub enum Action {
         /// The limit, in minor units.
         limit: u64,
     },
-    /// Freezes or unfreezes the line.
     SetFrozen(bool),
     /// Undoes a card repayment that the bank took back.
     Bounce(ActivityId),
@@ -135,7 +125,6 @@ pub enum Action {
     Restructure {
         /// The most that is waived of the penalties, in minor units.
         waiver: u64,
-        /// The plan.
         plan: Instalments,
     },
     /// Makes the unbilled principal of every plan overdue.
@@ -144,11 +133,10 @@ pub enum Action {
     WriteOff,
     /// Withdraws or corrects a mark of the credit record. From feature level 3.
     AmendMark {
-        /// Its place in the record.
+        /// The mark's position in the record.
         mark: ledger::Sequence,
-        /// The right amount. `None` withdraws the mark.
+        /// The corrected amount. `None` withdraws the mark.
         amount: Option<Amount>,
-        /// Why.
         reason: String,
     },
     /// Pays off, disputes, asks for restructuring, or corrects.
@@ -158,7 +146,6 @@ pub enum Action {
 }
 
 impl Terms {
-    /// As a command carries them.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
@@ -172,13 +159,12 @@ impl Instalments {
 }
 
 impl Action {
-    /// As a command carries it.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         self.encode_in(None)
     }
 
-    /// The same with the currency of its amounts, which must be the line's.
+    /// Encodes the action with the currency of its amounts, which must be the line's.
     #[must_use]
     pub fn encode_in(&self, currency: Option<Currency>) -> Vec<u8> {
         encode(&(self, currency))
@@ -190,7 +176,8 @@ impl Action {
         codec::get_hot(bytes).ok()
     }
 
-    /// What it does to the line, for a quote or preview. A limit and a bounce depend on other records, and have none.
+    /// The matching operation on the line, for a quote or preview. A limit and a bounce depend on
+    /// other records, and have none.
     #[must_use]
     pub fn operation(&self) -> Option<Operation> {
         Some(match *self {
@@ -226,7 +213,7 @@ impl Action {
         })
     }
 
-    /// Whether only the lender may ask for it. Such actions are in the audit log.
+    /// Whether only the lender may request it. Such actions are in the audit log.
     #[must_use]
     pub fn is_lenders(&self) -> bool {
         self.lenders_decision().is_some()

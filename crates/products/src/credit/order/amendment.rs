@@ -19,9 +19,9 @@ const DEFAULT_DAYS_MAX: u32 = 27;
 pub enum Amendment {
     /// The lender withdraws a mark, or corrects its amount. A gateway has checked that the mark exists.
     Mark {
-        /// Its place in the record.
+        /// The mark's position in the record.
         mark: Sequence,
-        /// The right amount, in minor units. `None` withdraws the mark.
+        /// The corrected amount, in minor units. `None` withdraws the mark.
         amount: Option<u64>,
     },
     /// An upheld appeal withdraws the overdue marks of a bill, later ones included.

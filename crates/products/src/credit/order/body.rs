@@ -19,15 +19,12 @@ use crate::tables::CreditProduct;
 use crate::versioned::Version2;
 use crate::{Appended, BusinessDate};
 
-/// What the ledger keeps of a credit line.
+/// The stored state of a credit line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     version: Version2,
-    /// The borrower's wallet.
     pub account: AccountId,
-    /// The product's name.
     pub product: String,
-    /// When it was opened.
     pub opened_at: Time,
     /// The id of the lender's latest decision.
     pub decision: String,
@@ -43,7 +40,7 @@ pub struct Body {
     pub(super) pending: Vec<Pending>,
     /// The charge behind each open plan of a purchase.
     pub(super) plan_payees: BTreeMap<u32, AccountId>,
-    /// The latest bills that the borrower's score has not been told of.
+    /// The latest bill results that have not been sent to the borrower's score.
     pub(super) unscored: Vec<BillResult>,
     /// Whether a repayment or refund has come since the latest bill. A small bill ends as paid even without one.
     pub(super) has_paid: bool,

@@ -1,4 +1,4 @@
-//! A step in the making.
+//! A credit line's step while it is being built.
 //!
 //! A draft collects any number of the line's outcomes. They become one step, so either all their
 //! entries, records and events are committed, or none.

@@ -13,9 +13,9 @@ use crate::credit::line::{Account, Entry, Outcome};
 pub struct Earned {
     /// Interest that was charged and not waived.
     pub interest: i64,
-    /// The same for fees.
+    /// Fees that were charged and not waived.
     pub fees: i64,
-    /// The same for penalties and late fees.
+    /// Penalties and late fees that were charged and not waived.
     pub penalties: i64,
     /// What was written off or given up, less what was recovered.
     pub lost: i64,

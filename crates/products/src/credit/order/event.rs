@@ -19,38 +19,29 @@ pub enum CreditEvent {
     AutopaySet(Autopay),
     /// An activity is done, has failed or has bounced.
     Activity {
-        /// Its name.
         id: ActivityId,
-        /// What it does.
         kind: ActivityKind,
-        /// Its new state.
         state: ActivityState,
-        /// Its amount.
         amount: u64,
         /// The plan that it starts or changes.
         plan: Option<u32>,
     },
-    /// A bill was issued.
     Billed(Statement),
     /// A bill is due soon.
     Reminder {
-        /// Its number.
         bill: u32,
         /// What is left to pay.
         unpaid: u64,
-        /// Its due date.
         due: BusinessDate,
     },
     /// Autopay could not collect all that it should.
     AutopayMissed {
-        /// The bill's number.
         bill: u32,
         /// What was not collected.
         missing: u64,
     },
     /// A bill has reached a step of the arrears ladder.
     Overdue {
-        /// Its number.
         bill: u32,
         /// The step: day 1, 3, 7, 30 or 90.
         day: u8,
@@ -65,9 +56,7 @@ pub enum CreditEvent {
     WrittenOff(u64),
     /// An application for the line has an answer. From feature level 3.
     Application {
-        /// The application.
         id: ledger::OrderId,
-        /// The answer.
         state: crate::credit::application::State,
         /// The limit that was granted or proposed, or zero.
         limit: u64,
@@ -78,7 +67,6 @@ pub enum CreditEvent {
     Case(CaseKind, u64),
     /// Replaces [`Self::Overdue`] from level 3 on.
     PastDue {
-        /// The bill's number.
         bill: u32,
         /// The step: day 1, 3, 7, 30 or 90.
         day: u8,

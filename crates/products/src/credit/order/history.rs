@@ -20,13 +20,13 @@ pub enum History {
     Marks,
     /// Every [`Activity`] that is no longer pending.
     Activities,
-    /// The versions of one of them. The newest says whether it has bounced.
+    /// The versions of one activity. The newest shows whether it has bounced.
     Activity(ActivityId),
     /// A copy of the marks that amend others: [`Dated`].
     Amendments,
     /// Disputes, requests and corrections: [`Dated`].
     Cases,
-    /// How far the dispute of this purchase is: [`crate::credit::line::CaseKind`].
+    /// The state of this purchase's dispute: [`crate::credit::line::CaseKind`].
     Dispute(TransferId),
     /// The parts of the bill with this number: [`Dated`].
     BillParts(u32),
@@ -60,9 +60,7 @@ impl History {
 /// A record with its business date, which is before its log time if the line was catching up.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Dated {
-    /// The date.
     pub date: BusinessDate,
-    /// The record.
     pub record: Record,
     /// The lender's decision id if the record sets a limit, the reason if it amends a mark, or empty.
     pub decision: String,
@@ -113,7 +111,6 @@ impl fmt::Display for ActivityId {
     }
 }
 
-/// What an activity does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ActivityKind {
     /// Pays a merchant.
@@ -132,10 +129,9 @@ pub enum ActivityKind {
     Correction,
 }
 
-/// How far an activity is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum ActivityState {
-    /// It waits for a bank or another shard.
+    /// Waiting for a bank or another shard.
     Pending,
     /// It has changed the debt.
     Done,
@@ -148,11 +144,8 @@ pub enum ActivityState {
 /// One line of a credit statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Activity {
-    /// Its name.
     pub id: ActivityId,
-    /// What it does.
     pub kind: ActivityKind,
-    /// How far it is.
     pub state: ActivityState,
     /// The business date on which it counts.
     pub date: BusinessDate,
@@ -162,7 +155,7 @@ pub struct Activity {
     pub payee: Option<AccountId>,
     /// The card that pays or is paid.
     pub card: Option<CardId>,
-    /// That card's bank, and the order that asks it.
+    /// That card's bank, and the order that calls the bank.
     pub bank: Option<(u16, OrderId)>,
     /// The plan that it starts or changes.
     pub plan: Option<u32>,

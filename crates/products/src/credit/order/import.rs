@@ -36,7 +36,7 @@ impl Import {
 }
 
 impl Terms {
-    /// The line that they would open, without the checks of its wallet and person.
+    /// The line that these terms would open, without the checks of the wallet and the person.
     ///
     /// # Errors
     /// When there is no such product, or it does not allow the billing day.
@@ -51,7 +51,8 @@ impl Terms {
 }
 
 impl From<ImportError> for Rejection {
-    /// The gateway tries a loan first, and describes what is wrong. Here it can only have been overtaken.
+    /// The gateway validates a loan first and reports the details. An error here means that the
+    /// line has changed since.
     fn from(error: ImportError) -> Self {
         if let ImportError::Refused(refusal) = error {
             refusal.into()

@@ -15,7 +15,6 @@ pub enum Message {
         payee: AccountId,
         /// The charge that will make its refunds.
         charge: AccountId,
-        /// The amount.
         amount: Amount,
     },
     /// A bank or another shard has decided a pending activity.
@@ -28,16 +27,11 @@ pub enum Message {
 }
 
 impl Message {
-    /// As it is sent.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encode(self)
     }
 
-    /// Decodes it.
-    ///
-    /// # Errors
-    /// When the bytes are no such message.
     pub fn read(bytes: &[u8]) -> Result<Self, Rejection> {
         codec::get_hot(bytes).map_err(|_| Rejection::InvalidCommand)
     }
@@ -53,7 +47,6 @@ pub struct Collected {
 }
 
 impl Collected {
-    /// Decodes it.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         codec::get_hot(bytes).ok()

@@ -1,11 +1,11 @@
 //! A credit line as an order of the ledger.
 //!
-//! The order lives on its wallet's shard, never holds money and never ends, so its history outlasts
-//! closing. It sleeps between timers. Each step brings the [`Line`](super::line::Line) up to date,
-//! performs the request, and commits one journal with the records and events.
+//! The order is on its wallet's shard, never holds money and never ends, so its history outlasts
+//! closing. It is dormant between timers. Each step brings the [`Line`](super::line::Line) up to
+//! date, performs the request, and commits one journal with the records and events.
 //!
-//! Money whose fate is decided elsewhere, by a bank or another shard, is *pending*. It passes
-//! through the shard's credit clearing account, and changes the debt only once it is confirmed.
+//! A payment that waits for a bank or another shard is *pending*. It passes through the shard's
+//! credit clearing account, and changes the debt only once it is confirmed.
 //!
 //! Start reading at `action.rs`, then `draft.rs` and `timers.rs`.
 

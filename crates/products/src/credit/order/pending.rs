@@ -37,7 +37,7 @@ pub(super) struct Pending {
     pub(super) operation: Operation,
     pub(super) is_confirmed: bool,
     pub(super) hold: Option<u128>,
-    /// The order that asked for a collection, and the payee that it named.
+    /// The order that requested a collection, and the payee that it named.
     pub(super) collector: Option<(OrderId, AccountId)>,
     approved: Approved,
     since: Time,
@@ -56,7 +56,7 @@ impl Pending {
         Self { activity, operation, is_confirmed, hold, collector, approved, since, early_refunds }
     }
 
-    /// Whether it has a card, but no order that asks the bank yet.
+    /// Whether it uses a card, but has no bank order yet.
     pub(super) const fn is_unsent(&self) -> bool {
         self.approved.card.is_some()
     }
@@ -87,7 +87,8 @@ impl Draft<'_> {
         self.body.pending.iter().filter(is_joined).map(|it| it.since).max().unwrap_or(self.now)
     }
 
-    /// Makes the bank's order for the newest activity that lacks one. A step can make only one order.
+    /// Creates the bank order for the newest activity that lacks one. A step can create only one
+    /// order.
     pub(super) fn call_bank(&mut self, present: Present<'_>) -> Result<(), Rejection> {
         let Some(pending) = self.body.pending.iter_mut().rfind(|it| it.is_unsent()) else {
             return Ok(());
@@ -108,7 +109,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Takes in whether a pending activity's money has moved.
+    /// Records whether a pending activity's money has moved.
     pub(super) fn resolve(&mut self, id: ActivityId, has_moved: bool) -> Result<(), Rejection> {
         let place =
             self.body.pending.iter().position(|it| it.activity.id == id && !it.is_confirmed);

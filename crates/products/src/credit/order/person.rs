@@ -25,7 +25,7 @@ pub(super) struct Personal {
 }
 
 impl Body {
-    /// Whether it stops the person's other credit.
+    /// Whether this line blocks the person's other credit.
     pub(crate) fn is_in_arrears(&self) -> bool {
         let owes = self.line.receivables().total() > 0;
         self.line.is_in_arrears() || (self.level_3.personal.is_restructured && owes)
@@ -43,7 +43,7 @@ impl Body {
 }
 
 impl Draft<'_> {
-    /// Checks that the person may borrow, and that a purchase pays somebody else.
+    /// Checks that the person may borrow, and that a purchase does not pay the person's own wallet.
     pub(super) fn check_person(
         &self,
         usage: CreditUse,

@@ -1,4 +1,4 @@
-//! Credit lines as the ledger sees them.
+//! The rules of credit lines as ledger orders.
 
 use bincode::Decode;
 use ledger::directory::{LEVEL_2, LEVEL_3};
@@ -34,7 +34,6 @@ pub const fn list_state(status: Status) -> ListState {
     })
 }
 
-/// Whether an id is that of a credit line.
 #[must_use]
 pub fn is_line(id: OrderId) -> bool {
     id.is_lender()
@@ -69,13 +68,13 @@ impl Product for CreditLines {
                 draft.ask(action, present)?;
             }
             Trigger::Due => _ = draft.advance(),
-            // The ledger says that the wallet was closed.
+            // An empty message from the line to itself means that the wallet was closed.
             Trigger::Received { from, message: [] } if from == order.id => {
                 draft.catch_up();
                 draft.ask(Action::Close, present)?;
             }
             Trigger::Received { from, message } => receive(&mut draft, from, message, present)?,
-            // This trigger cannot post, and a message can.
+            // This trigger cannot post a journal, so it is forwarded as a message.
             Trigger::Spent { note, refused } => {
                 let message =
                     Message::Resolved { note: note.to_vec(), has_moved: refused.is_none() };

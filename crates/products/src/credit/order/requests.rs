@@ -1,4 +1,4 @@
-//! What a line does for a request, once it is up to date.
+//! Request handling for a line that is up to date.
 
 use ledger::directory::LEVEL_3;
 use ledger::{
@@ -286,7 +286,7 @@ impl Draft<'_> {
     }
 
     /// What a card pays beyond the debt tops up the wallet, so it follows the rules of a top-up.
-    /// Level 3 refuses that, because a bounce would turn it into a loan that nobody granted.
+    /// Level 3 refuses that, because a bounce would turn it into an unapproved loan.
     fn collect_by_hand(
         &mut self,
         activity: Activity,
@@ -310,7 +310,7 @@ impl Draft<'_> {
         self.collect(activity, operation, CreditUse::Repayment { card, top_up })
     }
 
-    /// The part of a payment that finds no debt if the pending repayments succeed.
+    /// The part of a payment that exceeds the debt if the pending repayments succeed.
     fn overpayment(&self, minor: u64, operation: Operation) -> u64 {
         let is_plain = matches!(operation, Operation::Repay(..));
         let debts = self.body.line.owed().into_iter();

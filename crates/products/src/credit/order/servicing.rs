@@ -21,20 +21,16 @@ pub enum Servicing {
         /// The quoted price. A higher one is refused.
         quoted: Option<Amount>,
     },
-    /// Disputes a purchase.
     Dispute {
-        /// Its activity.
+        /// The id of the purchase's activity.
         purchase: TransferId,
-        /// How much of it. The default is all that was not refunded.
+        /// The disputed amount. The default is all that was not refunded.
         amount: Option<Amount>,
-        /// Why.
         reason: String,
     },
-    /// Asks for restructuring.
     RequestRestructuring {
         /// The periods that the borrower proposes.
         periods: u16,
-        /// Why.
         reason: String,
     },
     /// A lender's decision, and its reason.

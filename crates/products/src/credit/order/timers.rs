@@ -1,10 +1,10 @@
 //! Bringing a line up to date.
 //!
-//! A deadline runs one timer. A request first runs all timers that are late, within its own step, so
-//! its result never depends on how far the shard has got with a billing day.
+//! A deadline runs one timer. A request first runs all overdue timers within its own step, so its
+//! result never depends on the shard's progress through a billing day.
 //!
-//! A card repayment counts on the day on which it was asked for. The line's date therefore waits for
-//! the bank, for at most [`super::BANK_WAIT_MS`].
+//! A card repayment counts on the day on which it was requested. The line's date therefore waits
+//! for the bank, for at most [`super::BANK_WAIT_MS`].
 
 use ledger::Time;
 

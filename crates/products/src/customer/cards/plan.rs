@@ -14,7 +14,7 @@ use crate::event::EventKind;
 use crate::repayment::Kind;
 use crate::tables::Cards;
 
-/// Entries of a plan: a year of monthly repayments.
+/// Maximum entries of a plan: a year of monthly repayments.
 pub const PLAN_ENTRIES_MAX: usize = 12;
 
 /// How far ahead an entry may be: 400 days, so that such a year can start next month.
@@ -38,7 +38,6 @@ pub struct PlanEntry {
     pub at: Time,
     /// The amount, without any fee.
     pub amount: Amount,
-    /// How far it has come.
     pub state: EntryState,
 }
 
@@ -47,7 +46,6 @@ pub struct PlanEntry {
 pub enum EntryState {
     /// No repayment exists yet.
     Scheduled {
-        /// The next attempt.
         next: Time,
         /// Failed attempts so far.
         tries: u8,
@@ -62,7 +60,7 @@ pub enum EntryState {
     Declined,
 }
 
-/// What a repayment remembers of the entry that created it.
+/// Identifies the plan entry that created a repayment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub(in crate::customer) struct EntryId {
     card: CardId,

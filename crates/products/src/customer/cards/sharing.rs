@@ -26,7 +26,7 @@ impl Body {
         if accounts.len() > SHARED_ACCOUNTS_MAX || !is_set || accounts.contains(&self.account) {
             return Err(Rejection::InvalidCommand);
         }
-        // A new reader learns what the card owes.
+        // A new recipient will see the card's amount due, so this needs the password.
         if accounts.iter().any(|account| self.shared_with(card).all(|known| known != *account)) {
             self.confirm_loosening(present)?;
         }

@@ -12,7 +12,7 @@ use crate::customer::order::bind;
 use crate::customer::{Body, Card, CardId};
 use crate::event::EventKind;
 
-/// The life of a verification: five minutes, as is usual for a code sent by text message.
+/// The lifetime of a verification: five minutes, as is usual for a code sent by text message.
 pub const VERIFICATION_MS: u64 = 5 * 60 * 1_000;
 
 /// Codes that may be tried in one verification: enough for two typing errors.
@@ -30,20 +30,18 @@ pub struct CheckId(pub u128);
 pub enum BankVerdict {
     /// The name or code is right.
     Match,
-    /// It is wrong.
+    /// The name or code is wrong.
     Mismatch,
-    /// The verification is over.
+    /// The verification has expired.
     Expired,
 }
 
 /// A card that waits for its code. An account has at most one.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Verification {
-    /// The card.
     pub card: Card,
-    /// The check of the name, by which the bank knows the verification.
+    /// The id of the name check, which is the bank's reference for the verification.
     pub reference: CheckId,
-    /// When it expires.
     pub expires_at: Time,
     /// Whether the bank has accepted the name and sent the code.
     pub is_code_sent: bool,

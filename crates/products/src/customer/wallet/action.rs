@@ -1,4 +1,4 @@
-//! What an owner asks of the wallet's protection, and the events of that.
+//! The actions and events of wallet protection.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -18,7 +18,7 @@ use crate::tables::Authorizations;
 pub enum Verification {
     /// By the proof of the password.
     Password(Proof),
-    /// By the tenant's word, for any other method.
+    /// Attested by the tenant, for any other method.
     Attested(Method),
 }
 
@@ -29,17 +29,16 @@ pub enum WalletAction {
     Protect,
     /// Switches protection off.
     Unprotect(Proof),
-    /// Authorizes each of some payments once.
+    /// Authorizes each of the listed payments once.
     Authorize {
         /// See [`AuthorizationId::new`].
         nonce: u64,
-        /// How the payer was verified.
         verification: Verification,
         /// The payees and their amounts.
         payments: Vec<(Payee, Amount)>,
         /// The wallet's currency.
         currency: Currency,
-        /// Its life, up to [`AUTHORIZED_MS_MAX`].
+        /// The lifetime, up to [`AUTHORIZED_MS_MAX`].
         ttl_ms: u64,
     },
     /// Creates a standing authorization, in place of any with the same scope.
@@ -48,11 +47,10 @@ pub enum WalletAction {
         nonce: u64,
         /// The proof of the password.
         proof: Proof,
-        /// Its bounds.
         terms: StandingTerms,
         /// The wallet's currency.
         currency: Currency,
-        /// Its life, up to [`STANDING_MS_MAX`].
+        /// The lifetime, up to [`STANDING_MS_MAX`].
         ttl_ms: u64,
     },
     /// Ends an authorization of any kind.
@@ -64,24 +62,18 @@ pub enum WalletAction {
 /// What happened to a wallet's protection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum WalletEvent {
-    /// Protection was switched on.
     Protected,
-    /// Protection was switched off.
     Unprotected,
     /// An authorization was created after this verification.
     Created(AuthorizationId, Method),
     /// A payment used an authorization.
     Used {
-        /// The authorization.
         id: AuthorizationId,
         /// How the payer was verified for this payment. `None` under a standing authorization.
         method: Option<Method>,
-        /// The payee.
         payee: Payee,
-        /// The amount.
         amount: Amount,
     },
-    /// An authorization was revoked.
     Revoked(AuthorizationId),
 }
 

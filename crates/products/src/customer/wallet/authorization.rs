@@ -11,13 +11,13 @@ use crate::customer::CardId;
 /// Authorized payments that can wait in one wallet: enough for the longest multi-leg transfer.
 pub const AUTHORIZED_MAX: usize = ledger::batch::LEGS_MAX;
 
-/// The longest life of a bound authorization: five minutes.
+/// The maximum lifetime of a bound authorization: five minutes.
 pub const AUTHORIZED_MS_MAX: u64 = 5 * 60 * 1_000;
 
 /// Standing authorizations of one wallet, besides its scheduled repayments.
 pub const STANDING_MAX: usize = 16;
 
-/// The longest life of a standing authorization: 366 days.
+/// The maximum lifetime of a standing authorization: 366 days.
 pub const STANDING_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
 
 /// Names an authorization within its wallet. It is not a secret.
@@ -48,13 +48,9 @@ impl fmt::Display for AuthorizationId {
 /// How the payer was verified. The tenant attests all but the password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Method {
-    /// The payment password.
     Password,
-    /// A one-time code.
     OneTimeCode,
-    /// Face recognition.
     Face,
-    /// A fingerprint.
     Fingerprint,
 }
 
@@ -112,11 +108,9 @@ impl Payee {
 /// One unused payment of a bound authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Authorized {
-    /// The authorization.
     pub id: AuthorizationId,
     /// How the payer was verified.
     pub method: Method,
-    /// The payee.
     pub payee: Payee,
     /// The exact amount, without fees.
     pub amount: Amount,
@@ -149,9 +143,7 @@ pub struct StandingTerms {
 /// A standing authorization.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Standing {
-    /// Its name.
     pub id: AuthorizationId,
-    /// Its bounds.
     pub terms: StandingTerms,
     /// The first moment at which it is no longer valid.
     pub expires: Time,

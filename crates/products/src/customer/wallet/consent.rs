@@ -48,7 +48,7 @@ impl Body {
         all.push(Consented { request, expires: now.plus_ms(SHOWN_MS) });
     }
 
-    /// Removes the first valid consent that matches, and says whether there was one.
+    /// Removes the first valid consent that matches, and returns whether there was one.
     fn take_consent(&mut self, now: Time, matches: impl Fn(RequestDigest) -> bool) -> bool {
         let all = self.consents();
         all.retain(|one| now < one.expires);

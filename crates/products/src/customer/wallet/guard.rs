@@ -1,4 +1,4 @@
-//! Approves the debits that the ledger brings, and releases those that come back.
+//! Approves a protected wallet's debits for the ledger, and releases those that are returned.
 
 use bincode::{Decode, Encode};
 use ledger::{
@@ -17,8 +17,8 @@ use crate::customer::{Body, Way};
 use crate::repayment::{self, Kind};
 use crate::tables::Payments;
 
-/// Holds, and cross-shard legs, that a record remembers of each. An older one that comes back stays
-/// counted, which errs on the safe side.
+/// Maximum remembered holds, and likewise cross-shard legs, per record. An older one that is
+/// returned stays counted, which errs on the safe side.
 const REVOCABLE_MAX: usize = 32;
 
 /// How long a debit is remembered past its deadline, because a timer can be late.
@@ -58,8 +58,8 @@ impl Guard for WalletGuard {
         (order.id.kind() == Some(AccountKind::Customer)).then(|| Body::of(order).account)
     }
 
-    /// A card payment passes the bank's money through the wallet, and its refunds the other way.
-    /// A credit line asks the record within its own step.
+    /// A card payment passes the bank's money through the wallet, and its refunds the other way. A
+    /// credit line checks the record within its own step.
     fn has_approved(&self, order: &Order, wallet: AccountId) -> bool {
         if crate::closure::is_closure(order.id) {
             return true;

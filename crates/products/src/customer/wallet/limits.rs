@@ -12,9 +12,7 @@ use crate::tables::{Authorizations, Cards, Payments};
 /// One limit in its current period, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Allowance {
-    /// What is counted.
     pub count: Count,
-    /// The limit.
     pub max: u64,
     /// What this account has used.
     pub used: u64,

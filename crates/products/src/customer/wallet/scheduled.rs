@@ -19,7 +19,7 @@ pub struct Scheduled {
 }
 
 impl Scheduled {
-    /// Its name, which follows from the card's.
+    /// The authorization id, derived from the card's id.
     #[must_use]
     pub const fn id(self) -> AuthorizationId {
         AuthorizationId(if self.is_plan { !self.card.0 } else { self.card.0 })
@@ -47,7 +47,7 @@ impl Body {
         self.autopays.iter().filter_map(autopay).chain(plans).collect()
     }
 
-    /// Stops the schedule with this name, if there is one.
+    /// Stops the schedule with this id, if there is one.
     pub(super) fn unschedule(&mut self, AuthorizationId(id): AuthorizationId) {
         self.remove_autopay(CardId(id));
         self.remove_plan(CardId(!id));

@@ -12,7 +12,7 @@ use crate::customer::{Body, Count, Way};
 /// The part of a customer's record that protects the wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub(in crate::customer) struct Wallet {
-    /// The oldest first.
+    /// Oldest first.
     pub(super) authorized: Vec<Authorized>,
     pub(super) standing: Vec<Standing>,
     pub(super) revocable: Vec<Revocable>,
@@ -25,7 +25,7 @@ pub(in crate::customer) struct Consent {
     pub(in crate::customer) is_verified: bool,
     /// The limit that comes with the authorization.
     pub(in crate::customer) limit: Option<Cap>,
-    /// Says which authorization was used.
+    /// The event that reports which authorization was used.
     pub(in crate::customer) event: Option<Report>,
 }
 

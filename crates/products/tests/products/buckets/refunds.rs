@@ -43,7 +43,7 @@ impl Run {
         children.iter().map(|child| Refund::read(&child.value).unwrap()).collect()
     }
 
-    /// Goes on with a second charge in the same bucket, which has the longest order number.
+    /// Continues with a second charge in the same bucket, which has the longest order number.
     fn second_charge(&mut self, ttl_ms: u64) -> Outcome {
         let order = OrderId::new(AccountKind::Charge, 2 << 16, self.charge.slot());
         let (fee, share_cap) = (Rate::ZERO, Rate::ZERO);
@@ -53,7 +53,7 @@ impl Run {
         self.ask(Command::Make { order, currency: Currency::CNY, terms, seed: [0; 32] })
     }
 
-    /// What the merchant's events say that the account has gained.
+    /// The account's gain according to the merchant's events.
     fn reported(&mut self) -> i128 {
         let events = self.cluster.at(shop().to_u128()).events(shop(), EventPlace::default());
         let net = |(_, event): (_, ledger::Event)| match EventKind::read_whole(&event.what).unwrap()

@@ -88,7 +88,7 @@ fn a_score_lifts_the_limit_once_and_within_the_exposure_cap() {
 }
 
 #[test]
-fn a_score_hears_of_earlier_bills_when_it_opens_and_of_later_ones_at_once() {
+fn a_score_gets_earlier_bills_when_it_opens_and_later_ones_at_once() {
     let mut it = Borrower::with_relays(Layout::SameShard);
     it.buy(20_000);
     it.reach("02-05");

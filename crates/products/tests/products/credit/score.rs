@@ -1,4 +1,4 @@
-//! What a credit line and a Pay Score tell each other.
+//! The messages between a credit line and a Pay Score.
 
 use ledger::Command;
 use products::score::{Action, Body, Inputs, record_id};

@@ -1,4 +1,4 @@
-//! What an account hears of itself: that it was opened, its postings and its holds, in the order in which they happened.
+//! An account's own events: its opening, postings and holds, in the order in which they happened.
 
 use ledger::{HoldChange, HoldId, JournalKind};
 
@@ -49,7 +49,7 @@ impl Run {
 }
 
 #[test]
-fn an_account_hears_what_happens_in_one_entry_in_its_order_and_nothing_of_what_is_refused() {
+fn the_events_of_one_entry_are_in_order_and_rejections_have_none() {
     let mut run = Run::new();
     let post = |units, release_rest| Command::Post {
         hold: hold_id(1),
@@ -99,7 +99,7 @@ fn an_account_hears_what_happens_in_one_entry_in_its_order_and_nothing_of_what_i
 }
 
 #[test]
-fn the_leader_hears_of_a_posting_only_where_an_endpoint_waits_for_it() {
+fn a_posting_wakes_the_leader_only_if_an_endpoint_wants_it() {
     let mut run = Run::new();
     let url = || "https://shop.example/".to_owned();
     let is_heard = |run: &mut Run| {
@@ -128,7 +128,7 @@ fn the_leader_hears_of_a_posting_only_where_an_endpoint_waits_for_it() {
 proptest! {
     #![proptest_config(crate::properties::sampled(48))]
 
-    /// Of an account with many lines and of one with few, in memory and in volumes.
+    /// Covers accounts with many postings and with few, in memory and in volumes.
     #[test]
     fn pages_of_any_size_have_each_line_and_report_once(
         entries in vec((vec(0..24_u8, 1..60), 0..6_u8), 1..8),

@@ -8,7 +8,7 @@ use products::endpoint::DeliveryResult;
 
 use super::*;
 
-/// A leader that acts only when the ledger tells it to, and notes the time of each attempt.
+/// A leader that acts only on the ledger's external calls, and records the time of each attempt.
 struct Leader {
     run: Run,
     attempts: BTreeMap<EventId, Vec<Time>>,

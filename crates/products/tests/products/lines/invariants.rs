@@ -143,7 +143,8 @@ proptest! {
         prop_assert_eq!((books.line.owed(), books.line.next_timer()), (vec![], None));
     }
 
-    /// A line of level 2, in any state, goes on under each level with the same calls, but borrows no more.
+    /// A line of level 2, in any state, continues under each level with the same calls, but borrows
+    /// no more.
     #[test]
     fn raising_the_level_makes_no_debt_dearer(
         mut old in books().prop_filter("level 2", |books| !books.line.is_level_3()),

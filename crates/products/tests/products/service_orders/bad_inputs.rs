@@ -1,4 +1,4 @@
-//! Bounds, damaged requests and money that nobody asked for.
+//! Bounds, damaged requests and unrequested payments.
 
 use ledger::{AccountKind, Command, Currency, Rejection, TenantId};
 use products::service_order::authorization::OPEN_ORDERS_MAX;

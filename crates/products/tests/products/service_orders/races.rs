@@ -17,7 +17,7 @@ use crate::scene::{BANK, LAYOUTS, OPENING};
 type Outcome = Result<(), Rejection>;
 
 impl Shop {
-    /// Applies one entry of messages, and says whether there was one.
+    /// Applies one entry of messages, and returns whether there was one.
     fn deliver_one(&mut self) -> bool {
         self.scene.deliver_to_orders()
             || (0..SHARDS).any(|from| (0..SHARDS).any(|to| self.scene.deliver(from, to)))

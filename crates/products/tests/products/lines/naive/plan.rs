@@ -1,4 +1,4 @@
-//! An instalment plan, as a list of what each coming bill asks for.
+//! An instalment plan, as a list of the amounts on each coming bill.
 
 /// Interest-bearing plans cost 14.4 % a year, which is 3/250 a month.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
