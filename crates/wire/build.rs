@@ -1,4 +1,4 @@
-//! Compiles the protobuf without `protoc`, and makes the catalogue's table.
+//! Compiles the protobuf files without `protoc`, and generates the error catalogue's table.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
@@ -6,7 +6,7 @@ use std::{env, fs, io};
 #[path = "build/catalogue.rs"]
 mod catalogue;
 
-/// The public package, which reflection shows, and what travels inside the cluster, which it does not.
+/// The public package, which reflection exposes, and the cluster's internal one, which it does not.
 const PACKAGES: [(&str, &str); 2] =
     [("proto/paycore/v1", "public.bin"), ("proto/paycore/cluster/v1", "cluster.bin")];
 
@@ -52,9 +52,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         compiler.include_imports(true).include_source_info(true).open_files(roots)?;
         fs::write(out.join(descriptors), compiler.encode_file_descriptor_set())?;
         let mut config = tonic_prost_build::Config::new();
-        // A type's name leads to its descriptor.
+        // Type names let the code look up a message's descriptor.
         config.enable_type_names();
-        // Inside the cluster, records and answers stay where the socket put them.
+        // Internal messages use `Bytes`, so that records and replies are not copied out of the
+        // receive buffer.
         tonic_prost_build::configure()
             .bytes(".paycore.cluster.v1")
             .compile_fds_with_config(compiler.file_descriptor_set(), config)?;
@@ -62,7 +63,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     erase_unary_calls(&out.join("paycore.v1.rs"))?;
 
-    // The same service for gateways, whose sessions have types of their own.
+    // A second copy of the service for gateways, whose sessions use hand-written message types.
     let own = out.join("gateway");
     fs::create_dir_all(&own)?;
     let payments = protox::compile(["paycore/v1/payments.proto"], ["proto"])?;

@@ -1,4 +1,4 @@
-//! `catalogue.toml` → a Rust table.
+//! Generates a Rust table from `catalogue.toml`.
 
 use std::fmt::Write;
 

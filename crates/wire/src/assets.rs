@@ -8,7 +8,8 @@ use ledger::Currency;
 
 use crate::proto::v1;
 
-/// The request header by which a gRPC client says that it reads assets. Its value is ignored.
+/// The request header by which a gRPC client declares that it can read assets. Its value is
+/// ignored.
 pub const HEADER: &str = "paycore-assets";
 
 /// A row of a response.

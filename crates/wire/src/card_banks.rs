@@ -8,12 +8,14 @@ use products::customer::{BankVerdict, Bill, CheckId};
 
 use crate::convert::{CardNumber, HolderSecret};
 
-/// Asks banks about their cards, and reads their callbacks. A bank is named by its number in the ledger.
+/// Queries banks about their cards, and verifies their callbacks. A bank is identified by its
+/// number in the ledger.
 pub trait CardBanks: Debug + Send + Sync {
     /// The bank's token for a card number. The number goes nowhere else, and is not stored.
     fn token(&self, bank: u16, number: CardNumber) -> BoxFuture<'static, BankSaid<String>>;
 
-    /// Has a bank check a holder's name or code. [`BankSaid::NotKnown`] means that it offers no such checks.
+    /// Asks a bank to check a holder's name or code. [`BankSaid::NotKnown`] means that it offers no
+    /// such checks.
     fn check_holder(
         &self,
         bank: u16,
@@ -28,7 +30,7 @@ pub trait CardBanks: Debug + Send + Sync {
     fn hear(&self, bank: u16, news: News<'_>) -> BankSaid<BankNews>;
 }
 
-/// What a bank is asked about a card's holder.
+/// A check of a card's holder by the bank.
 #[derive(Clone, Debug)]
 pub enum HolderCheck {
     /// Whether this is the name of the card's holder. If so, the bank sends the holder a code.
@@ -44,14 +46,12 @@ pub struct News<'a> {
     pub authorization: &'a str,
     /// Its path and query.
     pub target: &'a str,
-    /// Its body.
     pub body: &'a [u8],
 }
 
 /// A verified callback, as an action on an order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BankNews {
-    /// The order.
     pub order: OrderId,
     /// The encoded action.
     pub action: Vec<u8>,
@@ -64,14 +64,12 @@ pub struct BankNews {
 pub struct CardBill {
     /// The amounts and the due date.
     pub bill: Bill,
-    /// Their currency.
     pub currency: Currency,
 }
 
 /// A bank's answer about a card.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BankSaid<T> {
-    /// The answer.
     This(T),
     /// The bank has no such card.
     NotKnown,

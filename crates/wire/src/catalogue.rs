@@ -1,39 +1,39 @@
-//! Every code that leaves paycore, and how each looks from outside.
+//! The error catalogue: every error code, with its gRPC status, HTTP status, exit code and retry
+//! advice.
 //!
-//! Rejections come from the ledger's catalogue, and all other codes from `catalogue.toml`. Each is written down once. Codes are
-//! stable for ever, so entries are added and never renamed.
+//! Rejections come from the ledger's catalogue, and all other codes from `catalogue.toml`. Each is
+//! defined once. Codes are stable for ever, so entries are added and never renamed.
 
-/// Which of the ways of not being done it is.
+/// The class of an error, which determines whether the request may have been applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// The ledger said no: stored under the key, final.
+    /// The ledger rejected the request. The outcome is stored under the idempotency key, and is
+    /// final.
     Rejection,
-    /// No log holds the request.
+    /// The request did not reach any log.
     NotProposed,
-    /// A log may hold the request.
+    /// The request may have reached a log.
     Unknown,
-    /// The request was not understood, or names what is not there; nothing was proposed.
+    /// The request is invalid, or names something that does not exist. Nothing was proposed.
     Refusal,
 }
 
-/// One code.
+/// One error code of the catalogue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The code: UPPER_SNAKE, at most 63 characters, stable for ever.
     pub code: &'static str,
-    /// Which of the ways of not being done it is.
     pub kind: Kind,
     /// The name of the gRPC status code.
     pub grpc: &'static str,
-    /// The HTTP status.
     pub http: u16,
-    /// The command line's exit code.
+    /// The CLI's exit code.
     pub exit: u8,
-    /// Whether a client sends the request again by itself, with the same key.
+    /// Whether a client retries the request automatically, with the same key.
     pub retryable: bool,
-    /// How long it should wait first, in milliseconds.
+    /// The delay before that retry, in milliseconds.
     pub retry_after_ms: Option<u64>,
-    /// What to do about it.
+    /// Advice for the caller.
     pub action: &'static str,
 }
 

@@ -6,14 +6,14 @@ use prost::Message;
 use tonic::codec::{BufferSettings, Codec};
 use tonic_prost::{ProstCodec, ProstDecoder, ProstEncoder};
 
-/// What each of a call's two buffers begins with: room for a transfer. With the usual 8 KiB, a few hundred open calls push everything else
-/// out of the processor's caches.
+/// The initial size of each of a call's two buffers: room for a transfer. With tonic's default of 8
+/// KiB, a few hundred open calls evict everything else from the CPU caches.
 const BUFFER_BYTES: usize = 256;
 
-/// A stream's messages are gathered up to this before they are sent, as usual.
+/// A stream's messages are buffered up to this size before they are sent, as in tonic's default.
 const GATHER_BYTES: usize = 32 << 10;
 
-/// Writes `T` and reads `U` as [`ProstCodec`] does, in buffers that begin small.
+/// A [`ProstCodec`] with small initial buffers. It encodes `T` and decodes `U`.
 #[derive(Debug)]
 pub(crate) struct SmallCodec<T, U>(PhantomData<(T, U)>);
 

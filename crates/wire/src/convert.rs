@@ -1,8 +1,10 @@
-//! The public protobuf's words ↔ the ledger's.
+//! Conversions between the public protobuf messages and the ledger's types.
 //!
-//! Inwards, what does not fit is refused with the name of its field: nothing is rounded, cut, or replaced by a default
-//! that the documentation does not name. Outwards, nothing can go wrong but one thing: a balance of a bank's own
-//! account can outgrow the wire's 64 bits, and is then refused too.
+//! An invalid request is refused with the names of its invalid fields. Nothing is rounded,
+//! truncated, or replaced by an undocumented default.
+//!
+//! Converting a response can fail in only one way: a system account's balance can exceed the API's
+//! 64 bits.
 
 mod annotated;
 mod annotation;

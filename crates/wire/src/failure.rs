@@ -1,73 +1,76 @@
-//! Why an attempt brought no outcome. The ledger did not say no; nobody answered for it.
+//! Failures: attempts that produced no outcome. Unlike a rejection, a failure is not the ledger's
+//! answer.
 //!
-//! A failure is either *not proposed* (no log holds the request) or *outcome unknown* (one may). Nothing is ever in
-//! between: [`Failure::is_unknown`] is what decides whether a caller may forget the request.
+//! A failure is either *not proposed* (no log holds the request) or *outcome unknown* (a log may
+//! hold it). [`Failure::is_unknown`] tells them apart, and so decides whether a caller may safely
+//! abandon the request.
 
 #![warn(
     clippy::wildcard_enum_match_arm,
-    reason = "a new variant must be decided wherever money is"
+    reason = "every match that affects money must handle a new variant"
 )]
 
 use crate::catalogue;
 
-/// Why an attempt brought no outcome. Each variant says what its reader can do about it.
+/// Why an attempt produced no outcome. Only after [`Self::OutcomeUnknown`] may a log hold the
+/// request.
 ///
-/// Travels as a number: variants are only ever added at the end (A10).
+/// It is sent as a number, so variants are only ever added at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, thiserror::Error)]
 pub enum Failure {
-    /// No log holds the request. Try again, here or at the leader.
+    /// Retry, here or at the leader.
     #[error("the shard has no leader, or the request did not reach it")]
     NoLeader,
-    /// No log holds the request. Try again, more slowly.
+    /// Retry with backoff.
     #[error("a queue is full")]
     Overloaded,
-    /// No log holds the request. Operators: give the shard's nodes more room.
+    /// An operator must give the shard's nodes more disk space.
     #[error("the shard's disks are nearly full")]
     DiskFull,
-    /// No log holds the request. Set the clock of whoever makes the keys.
+    /// Correct the clock of the client that generates the keys.
     #[error(
         "the key's time is more than 10 minutes ahead of the cluster's clock; if the cluster's clock is behind, an operator runs `paycore cluster accept-clock`"
     )]
     KeyFromFuture,
-    /// No log holds the request. Operators: compare the digests of the shard's replicas.
+    /// An operator must compare the digests of the shard's replicas.
     #[error("the shard's replicas differ, and it has stopped writing")]
     Diverged,
-    /// No log holds the request. Try again over another connection.
+    /// Retry over another connection.
     #[error("this server is being shut down")]
     Draining,
-    /// No log holds the request. Try again with more time.
+    /// Retry with a longer deadline.
     #[error("the deadline passed before the request was proposed")]
     DeadlinePassed,
-    /// A log may hold the request. Ask again with the same key to learn the outcome.
+    /// A log may hold the request. Resend it with the same key to learn the outcome.
     #[error("the outcome is not known yet")]
     OutcomeUnknown,
-    /// No log holds the request. Operators: the gateway's release is newer than the node's.
+    /// The gateway's release is newer than the node's.
     #[error("the node cannot read the request's record")]
     InvalidRecord,
-    /// No log holds the request. Try again later.
+    /// Retry later.
     #[error("the channel to the payee's shard is full")]
     PeerBehind,
-    /// No log holds the request. Try again, as slowly as was agreed.
+    /// Retry within the tenant's rate limit.
     #[error("the tenant's rate limit is exceeded")]
     RateLimited,
-    /// No log holds the request. Operators: the meta group has no leader, or its messages do not arrive.
+    /// The meta group has no leader, or its messages do not arrive.
     #[error("the shard has not heard from the meta group for an hour")]
     TablesStale,
-    /// No log holds the request. Operators: raise the feature level, once every node's release knows it.
+    /// An operator must raise the feature level, once every node's release supports it.
     #[error(
         "the cluster's feature level is too low for the request; an operator raises it with `paycore cluster raise-level`"
     )]
     LevelTooLow,
-    /// No log holds the request. Try again later: the card's bank has to be asked first.
+    /// Retry later. The request needs an answer from the card's bank before it can be proposed.
     #[error("the card's bank does not answer")]
     BankSilent,
-    /// No log holds the request. Have the payer prove who he is, and send it again with his proof.
+    /// Verify the payer, and resend the request with the proof.
     #[error("the risk engine requires proof of the payer's identity")]
     RiskChallenged,
-    /// No log holds the request. Try again later: somebody has to look at it first.
+    /// Retry later, after the manual review.
     #[error("the risk review is still pending")]
     RiskHeld,
-    /// Try again later: the list would be incomplete.
+    /// Retry later. The list would be incomplete.
     #[error("the data of feature level 1 is still being indexed")]
     ListsNotReady,
 }
@@ -94,7 +97,7 @@ impl Failure {
         Self::ListsNotReady,
     ];
 
-    /// The code by which everybody outside knows it: stable for ever.
+    /// The public error code, which is stable for ever.
     #[must_use]
     pub const fn code(self) -> &'static str {
         match self {
@@ -118,7 +121,8 @@ impl Failure {
         }
     }
 
-    /// Whether a log may hold the request. If not, no log ever will, unless somebody sends it again.
+    /// Whether a log may hold the request. If not, it will never be applied unless it is sent
+    /// again.
     #[must_use]
     pub const fn is_unknown(self) -> bool {
         match self {
@@ -142,16 +146,16 @@ impl Failure {
         }
     }
 
-    /// What the catalogue says about it.
+    /// The catalogue's entry for its code.
     ///
     /// # Panics
-    /// Never: a test compares the two.
+    /// Never: a test checks that every failure has an entry.
     #[must_use]
     pub fn entry(self) -> &'static catalogue::Entry {
         catalogue::find(self.code()).expect("every failure is in the catalogue")
     }
 
-    /// The number by which it travels inside the cluster.
+    /// Its number in the cluster's replies.
     #[must_use]
     pub const fn number(self) -> u8 {
         match self {
@@ -175,7 +179,7 @@ impl Failure {
         }
     }
 
-    /// The failure of a number; `None` when this release knows no such failure.
+    /// The inverse of [`Self::number`]. `None` if this release does not know the number.
     #[must_use]
     pub fn from_number(number: u8) -> Option<Self> {
         Self::ALL.get(usize::from(number)).copied()

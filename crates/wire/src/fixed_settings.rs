@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, btree_map};
 /// Present in the record of a cluster that was restored for a drill.
 const DRILL: &str = "drill";
 
-/// Between the fingerprints of secrets that are accepted side by side.
+/// The separator between the fingerprints of secrets that are accepted side by side.
 const BESIDE: &str = "|";
 
 /// Values by key, such as `banks.sim.number`. A secret appears only as its fingerprint.
@@ -80,7 +80,7 @@ impl FixedSettings {
 }
 
 impl ChangedSetting {
-    /// What the operator does about it.
+    /// Advice for the operator.
     #[must_use]
     pub fn advice(&self) -> String {
         let Self { key, configured, .. } = self;

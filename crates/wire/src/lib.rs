@@ -1,14 +1,16 @@
-//! What travels: the public protobuf, the frames inside the cluster, and the one error catalogue.
+//! The wire formats: the public protobuf API, the frames inside the cluster, and the error
+//! catalogue.
 //!
-//! - [`proto`] is what `proto/*.proto` says, as Rust.
-//! - [`convert`] turns it into the ledger's words and back. Here, at the edge, a value that does not fit is refused,
-//!   never rounded, cut or replaced.
-//! - [`session`] does the same for a session's frames, without a message between where nothing is unusual.
-//! - [`reply`] is the fixed layout in which a shard answers a frame, 24 bytes a record.
-//! - [`catalogue`] knows every code, [`Failure`] is why nobody answered for the ledger, and [`status`] alone knows how
-//!   both look in gRPC, in both directions.
+//! - [`proto`] has the Rust types generated from the `.proto` files.
+//! - [`convert`] converts between those types and the ledger's. An invalid value is refused, never
+//!   rounded, truncated or replaced.
+//! - [`session`] is a fast path for session frames, which skips the generated types for plain
+//!   transfers.
+//! - [`reply`] is the fixed layout of a shard's response to a frame, with 24 bytes for each record.
+//! - [`catalogue`] lists every error code, and [`Failure`] explains an attempt without an outcome.
+//! - [`status`] converts all errors to and from gRPC statuses.
 //!
-//! Nothing here does IO, and nothing here knows who sends.
+//! This crate does no IO, and does not authenticate callers.
 
 pub mod assets;
 pub mod audit_log;

@@ -1,134 +1,120 @@
-//! Why an operation on the cluster itself was not done.
+//! The errors of administrative operations on the cluster.
 //!
-//! Operations move no money and have no idempotency keys: asking for what is so already is harmless. So there is nothing
-//! between *not done* and *not known*, and the latter is [`crate::Failure::OutcomeUnknown`] like everywhere.
+//! These operations move no money and have no idempotency keys, because repeating one is harmless.
+//! An [`Obstacle`] means that the operation was not done. An unknown outcome is
+//! [`crate::Failure::OutcomeUnknown`], as everywhere else.
 
 use crate::catalogue;
 
-/// Why an operation was not done. Nothing has changed.
+/// Why an administrative operation was not done. Nothing has changed. Each variant's comment is the
+/// remedy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Obstacle {
-    /// Ask again when the other change is done.
+    /// Retry when the other change has finished.
     #[error("another change of shard {shard} is under way")]
     ChangeUnderWay {
-        /// The shard.
         shard: u32,
     },
-    /// Ask again when the replica has caught up.
+    /// Retry when the replica has caught up.
     #[error("node {node} lacks {lag} entries of the shard")]
     ReplicaBehind {
-        /// The node.
         node: u64,
-        /// Entries that it lacks.
+        /// The number of entries that it lacks.
         lag: u64,
     },
     /// Start the node, or correct its address.
     #[error("node {node} cannot be reached")]
     NodeUnreachable {
-        /// The node.
         node: u64,
     },
     /// Start nodes that are down, or add others first.
     #[error("only {alive} of {voters} voters would be alive")]
     QuorumAtRisk {
-        /// Voters that are reached.
+        /// The voters that are reachable.
         alive: u64,
-        /// Voters there would be.
+        /// The voters after the change.
         voters: u64,
     },
     /// Undrain the node, or repair its clock.
     #[error("node {node} is drained, or its clock is wrong")]
     NodeMustNotLead {
-        /// The node.
         node: u64,
     },
     /// Start or undrain others first.
     #[error("no other voter can lead shard {shard}")]
     NoHeir {
-        /// The shard.
         shard: u32,
     },
     /// Use a new node id.
     #[error("node {node} is registered with another data directory")]
     DiskMismatch {
-        /// The node.
         node: u64,
     },
     /// Compare topologies and releases.
     #[error("node {node} reports a different node id, cluster or release")]
     NodeMismatch {
-        /// The node.
         node: u64,
     },
-    /// Let another node lead first.
+    /// Move leadership to another node first.
     #[error("node {node} leads the shard")]
     ReplicaLeads {
-        /// The node.
         node: u64,
     },
     /// Make it a learner or a voter first.
     #[error("node {node} does not have the required role in the shard")]
     ReplicaRole {
-        /// The node.
         node: u64,
     },
     /// Add a node first.
     #[error("shard {shard} would have fewer than {wanted} replicas")]
     ReplicationAtRisk {
-        /// The shard.
         shard: u32,
-        /// Replicas that it should have.
+        /// The configured number of replicas.
         wanted: u64,
     },
-    /// Begin the reading again.
+    /// Restart the read.
     #[error("shard {shard} no longer has the snapshot")]
     CutGone {
-        /// The shard.
         shard: u32,
     },
-    /// Make another backup; this one was never finished.
+    /// Take a new backup.
     #[error("the backup is not finished")]
     BackupUnfinished,
-    /// Use another backup, and look at the disk.
+    /// Use another backup, and check the disk.
     #[error("the backup is corrupt")]
     BackupDamaged,
     /// Write a topology with the backup's number of shards.
     #[error("the backup has {shards} shards")]
     BackupMismatch {
-        /// The shards that it has.
         shards: u64,
     },
-    /// Name another directory, or empty this one.
+    /// Use another directory, or empty this one.
     #[error("the directory is not empty")]
     DirectoryNotEmpty,
     /// Remove the node, or stop it for good first.
     #[error("node {node} is alive")]
     NodeAlive {
-        /// The node.
         node: u64,
     },
     /// Use a new node id.
     #[error("node {node} was permanently retired from the cluster")]
     NodeRetired {
-        /// The node.
         node: u64,
     },
-    /// See what keeps the node from starting.
+    /// Find out why the node does not start.
     #[error("node {node} was asked to restart, and has not come back")]
     NodeNotBack {
-        /// The node.
         node: u64,
     },
     /// Restart the node by other means.
     #[error("node {node} has no supervisor to restart it")]
     NodeUnsupervised {
-        /// The node.
         node: u64,
     },
 }
 
 impl Obstacle {
-    /// The code by which everybody outside knows it: stable for ever.
+    /// The public error code, which is stable for ever.
     #[must_use]
     pub const fn code(self) -> &'static str {
         match self {
@@ -155,7 +141,7 @@ impl Obstacle {
         }
     }
 
-    /// What the message says in numbers, by name.
+    /// The numbers in the message, by name, for the status's metadata.
     #[must_use]
     pub fn numbers(self) -> Vec<(&'static str, u64)> {
         match self {
@@ -182,10 +168,10 @@ impl Obstacle {
         }
     }
 
-    /// What the catalogue says about it.
+    /// The catalogue's entry for its code.
     ///
     /// # Panics
-    /// Never: a test compares the two.
+    /// Never: a test checks that every variant has an entry.
     #[must_use]
     pub fn entry(self) -> &'static catalogue::Entry {
         catalogue::find(self.code()).expect("every obstacle is in the catalogue")

@@ -13,12 +13,13 @@ pub mod v1 {
     tonic::include_proto!("paycore.v1");
 }
 
-/// The service of payments as a gateway offers it: a session's messages are [`session`](crate::session)'s.
+/// The gateway's `Payments` server, whose session messages are the types of
+/// [`session`](crate::session).
 pub mod gateway {
     include!(concat!(env!("OUT_DIR"), "/gateway/paycore.v1.rs"));
 }
 
-/// What travels inside a cluster.
+/// The cluster's internal package.
 pub mod cluster {
     tonic::include_proto!("paycore.cluster.v1");
 }

@@ -1,18 +1,25 @@
-//! How a shard answers a frame: one reply of 24 bytes for each record, in the records' order.
+//! The binary format of a shard's replies to a gateway.
 //!
-//! ```text
-//! 0 kind   0 posted · 1 rejected · 2 failure · 3 posted, and an order gave something
-//! 1 flags  bit 0: replayed
-//! 2 a      posted: shard · rejected: number · failure: number      u16
-//! 4 b      posted: position                                        u16
-//! 6        zero; of kind 3 the low half of what it gave            u16
-//! 8 x      posted: log index · rejected: first operand             u64
-//! 16 y     posted: log time in ms · rejected: second operand       u64
-//!          of kind 3 the log time has 48 bits, and above it stands the high half of what it gave
-//! ```
+//! A gateway sends a *frame* of request records. The shard returns one 24-byte reply for each
+//! record, in the same order. Because the size is fixed, a reply's position identifies its request,
+//! and decoding needs no allocation.
 //!
-//! Integers are little-endian; what a kind does not use is zero, and bytes that break this are refused. The layout is
-//! fixed so that an answer's place says whose it is, and costs neither parsing nor allocation.
+//! | Offset | Field | Posted (0) | Rejected (1) | Failed (2) | Posted with a share (3) |
+//! | --- | --- | --- | --- | --- | --- |
+//! | 0 | `kind: u8` | 0 | 1 | 2 | 3 |
+//! | 1 | `flags: u8` | bit 0: replayed | bit 0: replayed | | bit 0: replayed |
+//! | 2 | `a: u16` | shard | rejection number | failure number | shard |
+//! | 4 | `b: u16` | position in the entry | | | position in the entry |
+//! | 6 | `c: u16` | | | | share, low 16 bits |
+//! | 8 | `x: u64` | log index | first operand | | log index |
+//! | 16 | `y: u64` | log time in ms | second operand | | log time in the low 48 bits; share, high 16 bits |
+//!
+//! The shard, the log index and the position form the transfer's id. A *share* is the amount of a
+//! claimed red envelope, and *operands* are the numbers that a rejection carries, such as the
+//! available balance.
+//!
+//! Integers are little-endian. Unused fields must be zero, and a reply that breaks this rule is
+//! refused.
 
 use ledger::{Answer, Posted, Rejection, Time, TransferId};
 
@@ -27,26 +34,25 @@ pub(crate) use rejections::operands;
 /// Bytes of one reply.
 pub const REPLY_BYTES: usize = 24;
 
-/// What a shard says to one request: the ledger's answer, or why there is none.
+/// A shard's reply to one request: the ledger's outcome, or the reason why there is none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// The ledger answered.
     Answer(Answer),
-    /// The ledger posted it, and an order gave something of its own choosing: a share of an envelope.
+    /// A posted claim of a red envelope, with the amount that was drawn.
     Share {
-        /// What the ledger did.
         posted: Posted,
-        /// Whether this is a repetition.
+        /// Whether this is the stored outcome of an earlier request with the same key.
         replayed: bool,
-        /// What was given, in minor units.
+        /// The claimed share, in minor units. Never zero.
         share: u32,
     },
-    /// Nobody answered for the ledger.
+    /// The request has no outcome: it was not proposed, or its outcome is unknown.
     Failure(Failure),
 }
 
 impl Reply {
-    /// The ledger's answer, and what an order gave: 0 when it was nothing.
+    /// The reply for an outcome. `share` is the claimed share of an envelope, or 0 for any other
+    /// request.
     #[must_use]
     pub const fn of(answer: Answer, share: u32) -> Self {
         match answer {
@@ -57,7 +63,7 @@ impl Reply {
         }
     }
 
-    /// What the ledger answered, if it did.
+    /// The ledger's outcome. `None` for a failure.
     #[must_use]
     pub const fn answer(&self) -> Option<Answer> {
         match *self {
@@ -67,25 +73,22 @@ impl Reply {
         }
     }
 
-    /// A failure as a reply.
     #[must_use]
     pub const fn failed(failure: Failure) -> Self {
         Self::Failure(failure)
     }
 }
 
-/// Why bytes are no replies.
+/// Why replies could not be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplyError {
-    /// Not a whole number of replies, or not as many as there were requests.
-    #[error("{bytes} bytes are not {count} replies of {REPLY_BYTES}")]
+    /// The length does not match the number of requests.
+    #[error("expected {count} replies of {REPLY_BYTES} bytes, but got {bytes} bytes")]
     Length {
-        /// How many bytes came.
         bytes: usize,
-        /// How many replies should have come.
         count: usize,
     },
-    /// A reply that this release does not know; its node is newer.
+    /// A malformed reply, or one from a newer release.
     #[error("a reply of a kind that this release does not know")]
     Unknown,
 }
@@ -96,10 +99,10 @@ const FAILED: u8 = 2;
 const SHARED: u8 = 3;
 const REPLAYED: u8 = 1;
 
-/// Bits of the log time in a reply that says what was given: enough for nine thousand years.
+/// The bits of the log time in a reply with a share: enough for almost nine thousand years.
 const TIME_BITS: u32 = 48;
 
-/// One reply's fields as they lie.
+/// The raw fields of one reply, as in the module's table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Words {
     kind: u8,
@@ -121,7 +124,7 @@ pub fn put(reply: &Reply, to: &mut Vec<u8>) {
     to.extend_from_slice(&y.to_le_bytes());
 }
 
-/// Lays out the replies to one frame.
+/// Encodes the replies to one frame.
 #[must_use]
 pub fn encode<'a>(replies: impl ExactSizeIterator<Item = &'a Reply>) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(replies.len().saturating_mul(REPLY_BYTES));
@@ -131,10 +134,10 @@ pub fn encode<'a>(replies: impl ExactSizeIterator<Item = &'a Reply>) -> Vec<u8> 
     bytes
 }
 
-/// Reads one reply.
+/// Decodes one reply.
 ///
 /// # Errors
-/// [`ReplyError::Unknown`].
+/// [`ReplyError::Unknown`] if it is malformed, or from a newer release.
 pub fn get(bytes: &[u8; REPLY_BYTES]) -> Result<Reply, ReplyError> {
     let (head, rest) = bytes.split_first_chunk::<8>().ok_or(ReplyError::Unknown)?;
     let (x, rest) = rest.split_first_chunk::<8>().ok_or(ReplyError::Unknown)?;
@@ -152,10 +155,11 @@ pub fn get(bytes: &[u8; REPLY_BYTES]) -> Result<Reply, ReplyError> {
     words.reply().ok_or(ReplyError::Unknown)
 }
 
-/// Reads the replies to a frame of `count` records.
+/// Decodes the replies to a frame of `count` records.
 ///
 /// # Errors
-/// When there are not exactly `count`, at once; [`ReplyError::Unknown`] for each reply that is none.
+/// [`ReplyError::Length`] unless there are exactly `count` replies. The iterator yields
+/// [`ReplyError::Unknown`] for each reply that cannot be decoded.
 pub fn decode(
     bytes: &[u8],
     count: usize,
@@ -237,13 +241,13 @@ impl Words {
     }
 }
 
-/// Every rejection there is, with operands of 0: what tests of the catalogue go through.
+/// One rejection of each kind, with zero operands.
 pub fn every_rejection() -> impl Iterator<Item = Rejection> {
     rejections::NUMBERS.iter().filter_map(|number| rejections::from_words(*number, 0, 0))
 }
 
-/// The rejection of a code, its operands looked up by name; `None` when this release does not know the code, or an
-/// operand is missing.
+/// Rebuilds a rejection from its code, looking up its operands by name. `None` if this release does
+/// not know the code, or an operand is missing.
 pub fn rejection<'a>(code: &str, operand: impl Fn(&str) -> Option<&'a str>) -> Option<Rejection> {
     let known = every_rejection().find(|known| known.code() == code)?;
     let mut rejection = rejections::with_texts(&known, &operand)?;

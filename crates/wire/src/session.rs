@@ -1,9 +1,9 @@
-//! A session's frames as a gateway reads and writes them.
+//! The gateway's fast path for session frames.
 //!
-//! On the wire they are [`SessionRequest`](crate::proto::v1::SessionRequest) and
-//! [`SessionResponse`](crate::proto::v1::SessionResponse), byte for byte. What differs is what becomes of them here: a plain
-//! transfer goes from the socket's bytes to the ledger's words, and its outcome back, without a message between them. All
-//! else takes the way through the generated types.
+//! On the wire these types are identical to [`SessionRequest`](crate::proto::v1::SessionRequest)
+//! and [`SessionResponse`](crate::proto::v1::SessionResponse). But a plain transfer is decoded
+//! straight from the received bytes into the ledger's types, and its outcome is encoded directly,
+//! without an intermediate message. All other requests use the generated types.
 
 mod frame;
 mod outcomes;

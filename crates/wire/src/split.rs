@@ -58,7 +58,7 @@ impl ReturnedSplit {
 /// What a gateway knows of a multi-leg transfer whose outcome is [`Rejection::Returned`].
 #[derive(Clone, Debug)]
 pub struct SplitOutcome {
-    /// The first refusal that the payer's shard heard.
+    /// The first refusal that the payer's shard received.
     pub why: Refusal,
     /// One bit for each returned leg.
     pub mask: u64,

@@ -1,9 +1,12 @@
-//! The only place that knows gRPC codes: rejections, failures and refusals → `google.rpc.Status`, and back.
+//! Converts rejections, failures and refusals to `google.rpc.Status`, and back. No other module
+//! maps errors to gRPC codes.
 //!
-//! Every status of ours carries exactly one `ErrorInfo` of domain [`DOMAIN`], whose reason is the code; `RetryInfo`
-//! where the catalogue names a delay; `BadRequest` where fields are wrong. A status without our `ErrorInfo` came from
-//! something in between (a proxy, a dying connection), and then nobody knows what became of the request, unless the
-//! connection was never made: [`Said`] keeps these apart.
+//! Every paycore status has exactly one `ErrorInfo` of domain [`DOMAIN`], whose reason is the error
+//! code. It also has `RetryInfo` if the catalogue names a delay, and `BadRequest` if fields are
+//! invalid.
+//!
+//! A status without that `ErrorInfo` comes from a proxy or a broken connection. The request's
+//! outcome is then unknown, unless the connection was never made. [`Said`] tells these cases apart.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,22 +30,22 @@ mod tests;
 
 pub use subject::naming;
 
-/// The domain of our codes.
+/// The `ErrorInfo` domain of paycore's error codes.
 pub const DOMAIN: &str = "paycore";
 
 /// Metadata of `ErrorInfo`: the leader's node id.
 const LEADER_ID: &str = "leader_id";
 /// Metadata of `ErrorInfo`: the leader's address.
 const LEADER_ADDRESS: &str = "leader_address";
-/// Metadata of `ErrorInfo`: `true` when a rejection is a repeated one.
+/// Metadata of `ErrorInfo`: `true` if the rejection is replayed.
 pub const REPLAYED: &str = "replayed";
 /// A gRPC trailer of `GetAlias`: the alias that was not found has been deleted.
 pub const ALIAS_DELETED: &str = "paycore-alias-deleted";
 
-/// The ledger's "no" as a status.
+/// A rejection as a status.
 ///
 /// # Panics
-/// Never: a test finds every rejection in the catalogue.
+/// Never: a test checks that every rejection is in the catalogue.
 #[must_use]
 pub fn rejection(rejection: &Rejection, replayed: bool) -> Status {
     let entry = catalogue::find(rejection.code()).expect("every rejection is in the catalogue");
@@ -67,7 +70,7 @@ pub fn rejected(rejected: crate::proto::v1::Rejected) -> Status {
     coded(entry, rejected.message, metadata, &[])
 }
 
-/// A failure as a status; `leader` is who to ask instead, where that is known.
+/// A failure as a status. `leader` is the node to retry at, if known.
 #[must_use]
 pub fn failure(failure: Failure, leader: Option<&Leader>) -> Status {
     let metadata = leader.map(|leader| {
@@ -79,7 +82,7 @@ pub fn failure(failure: Failure, leader: Option<&Leader>) -> Status {
     coded(failure.entry(), failure.to_string(), metadata.unwrap_or_default(), &[])
 }
 
-/// Too many requests, as a status that says how long to wait.
+/// The status for an exceeded rate limit, with the time to wait.
 #[must_use]
 pub fn rate_limited(wait: Duration) -> Status {
     let failure = Failure::RateLimited;
@@ -88,8 +91,8 @@ pub fn rate_limited(wait: Duration) -> Status {
     Status::with_error_details(grpc_code(failure.entry()), failure.to_string(), details)
 }
 
-/// The edge's own refusal as a status. One that is too large for gRPC's trailers is shortened, and has the whole refusal as its
-/// source for the HTTP API, which has no such limit.
+/// A refusal as a status. One that is too large for gRPC's trailers is shortened, and keeps the
+/// whole refusal as its source for the HTTP API, which has no such limit.
 #[must_use]
 pub fn refusal(refusal: &Refusal) -> Status {
     let mut metadata = HashMap::new();
@@ -105,7 +108,7 @@ pub fn refusal(refusal: &Refusal) -> Status {
     short
 }
 
-/// Why an operation on the cluster was not done, as a status.
+/// An administrative operation's error as a status.
 #[must_use]
 pub fn obstacle(obstacle: Obstacle) -> Status {
     let numbers = obstacle.numbers().into_iter();
@@ -129,7 +132,7 @@ fn coded(
     Status::with_error_details(grpc_code(entry), message, details)
 }
 
-/// The names that the catalogue may use.
+/// The gRPC code for a name that the catalogue may use.
 fn code_of(name: &str) -> Option<Code> {
     match name {
         "INVALID_ARGUMENT" => Some(Code::InvalidArgument),
@@ -146,39 +149,38 @@ fn code_of(name: &str) -> Option<Code> {
 }
 
 fn grpc_code(entry: &Entry) -> Code {
-    code_of(entry.grpc).expect("a test finds every name that the catalogue uses")
+    code_of(entry.grpc).expect("the catalogue uses only known gRPC codes")
 }
 
-/// What a status says, read back.
+/// A decoded status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Said {
-    /// One of our codes.
+    /// A status with one of paycore's error codes.
     Coded {
-        /// What the catalogue says about it.
+        /// The code's entry in the catalogue.
         entry: &'static Entry,
-        /// For a person.
+        /// A human-readable message.
         message: String,
-        /// What the message says in numbers, by name.
+        /// Machine-readable details.
         metadata: Vec<(String, String)>,
-        /// Which fields are wrong.
+        /// The invalid fields.
         violations: Vec<FieldViolation>,
         /// How long to wait before the next attempt.
         retry_after: Option<Duration>,
     },
-    /// The connection was never made: the request did not leave.
+    /// The connection was never made, so the request was not sent.
     NotConnected {
-        /// For a person.
+        /// A human-readable message.
         message: String,
     },
-    /// None of our codes: nobody knows what became of the request.
+    /// A status without a known paycore code. The request's outcome is unknown.
     Foreign {
-        /// The gRPC code's description, and what came with it.
+        /// The gRPC code's description, and the status's message.
         message: String,
     },
 }
 
 impl Said {
-    /// Reads a status.
     #[must_use]
     pub fn read(status: &Status) -> Self {
         let details = status.get_error_details();
@@ -210,7 +212,7 @@ impl Said {
         }
     }
 
-    /// Whether the request may have been carried out. If not, it was not, and will not be unless it is sent again.
+    /// Whether the request may have been applied. If not, it never will be unless it is sent again.
     #[must_use]
     pub fn is_unknown(&self) -> bool {
         match self {
@@ -220,7 +222,7 @@ impl Said {
         }
     }
 
-    /// Who leads the shard, where the status says so.
+    /// The shard's leader, if the status names one.
     #[must_use]
     pub fn leader(&self) -> Option<Leader> {
         let Self::Coded { metadata, .. } = self else { return None };
@@ -229,7 +231,7 @@ impl Said {
         Some(Leader { node_id, address: said(LEADER_ADDRESS)?.clone() })
     }
 
-    /// The failure that it is, if it is one.
+    /// The [`Failure`] with this status's code, if any.
     #[must_use]
     pub fn failure(&self) -> Option<Failure> {
         let Self::Coded { entry, .. } = self else { return None };

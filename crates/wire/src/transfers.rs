@@ -1,7 +1,7 @@
-//! What a gateway asks the shards about transfers.
+//! The queries about transfers that a gateway sends to shards.
 //!
-//! The payer's shard names a transfer, and has its journal and the state of its legs. The payee's
-//! shard knows who owns the payee, and whether the transfer was reversed.
+//! The payer's shard assigns a transfer's id, and has its journal and the state of its legs. The
+//! payee's shard knows who owns the payee, and whether the transfer was reversed.
 
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -11,10 +11,10 @@ use ledger::{
     TransactionRecord, TransactionState, TransferId, codec,
 };
 
-/// Transfers in one question. With 64 legs each, the answer has about 1.3 MB.
+/// Maximum transfers in one query. With 64 legs each, the reply has about 1.3 MB.
 pub const TRANSFERS_ASKED_MAX: usize = 256;
 
-/// A question to one shard. Each row of the answer is encoded by itself.
+/// A query to one shard. Each row of the reply is encoded separately.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum TransferQuestion {
     /// The names in a window of an index. One row: an `Option<Slice<TransferId>>`, which is `None`
@@ -53,7 +53,6 @@ pub enum LegState {
 /// A transfer as the payer's shard knows it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct TransferRecord {
-    /// Its journal.
     pub journal: BookedJournal,
     /// The state of each leg.
     pub states: Vec<LegState>,

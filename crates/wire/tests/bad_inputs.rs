@@ -1,9 +1,9 @@
-//! Whatever bytes come, they are refused with a code, or mean what they say.
+//! Mutated inputs are either decoded correctly or refused with an error code.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic fails the test"
 )]
 
 #[path = "../../ledger/tests/mutants/mod.rs"]
@@ -93,7 +93,7 @@ fn asked() -> Vec<Command> {
     .collect()
 }
 
-/// What is asked of holds, transfers and orders.
+/// Requests for holds, transfers and orders.
 fn asked_of_others() -> [Command; 6] {
     let idempotency_key = KEY.to_owned();
     let hold = HoldId::in_slot(0x0192_1111_2222_7333_8444_0000_0000_0000, Slot::of(3));
@@ -130,7 +130,7 @@ fn asked_of_others() -> [Command; 6] {
     ]
 }
 
-/// A gateway's short way through a frame leads where the long one does.
+/// The fast path decodes a frame exactly as the generated types do.
 #[test]
 fn frames() {
     let wanted = |command| v1::Request { command: Some(command) };
@@ -162,7 +162,7 @@ fn requests() {
     for _ in 0..INPUTS {
         let Ok(request) = v1::Request::decode(&mutants.next()[..]) else { continue };
         match request.to_intent(TenantId(7)) {
-            // What is read can be written for the cluster.
+            // Every accepted request can be encoded as a record.
             Ok(intent) => {
                 read += 1;
                 put_record(&intent.request, &mut Vec::new()).unwrap();
@@ -176,7 +176,7 @@ fn requests() {
     assert!(refused > INPUTS / 20 && read > INPUTS / 20, "{refused} refused, {read} read");
 }
 
-/// A refusal has its code, and says something.
+/// A refusal has a code and a message.
 fn check(refusal: &Refusal) {
     assert!(!refusal.entry().code.is_empty());
     assert!(!refusal.to_string().is_empty());

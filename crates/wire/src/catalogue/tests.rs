@@ -27,7 +27,7 @@ fn the_catalogue_is_as_published() {
 #[test]
 fn codes_are_unique_and_well_formed() {
     let codes: BTreeSet<_> = CATALOGUE.iter().map(|entry| entry.code).collect();
-    assert_eq!(codes.len(), CATALOGUE.len(), "a code stands there twice");
+    assert_eq!(codes.len(), CATALOGUE.len(), "a code is listed twice");
     for entry in CATALOGUE {
         let code = entry.code;
         let shaped =
@@ -37,9 +37,10 @@ fn codes_are_unique_and_well_formed() {
     }
 }
 
-/// The catalogue and the three enums name the same codes, each of the right kind: none is missing, none is left over.
+/// The catalogue has exactly the codes of the four error enums, each with the right
+/// kind.
 #[test]
-fn every_code_is_said_by_somebody() {
+fn every_code_has_an_enum_variant() {
     let mut said = BTreeSet::new();
     for rejection in every_rejection() {
         let entry =
@@ -82,11 +83,11 @@ fn every_code_is_said_by_somebody() {
         said.insert(entry.code);
     }
     for entry in CATALOGUE {
-        assert!(said.contains(entry.code), "nobody says {}", entry.code);
+        assert!(said.contains(entry.code), "no enum variant has {}", entry.code);
     }
 }
 
-/// The rows of the conventions' table, by kind.
+/// Each kind of error uses only its documented statuses and exit codes.
 #[test]
 fn each_kind_looks_the_same_everywhere() {
     for entry in CATALOGUE {
@@ -98,7 +99,7 @@ fn each_kind_looks_the_same_everywhere() {
                     _ => ("UNAVAILABLE", 503),
                 };
                 assert_eq!((grpc, http, exit, retryable), (row, status, 75, true), "{code}");
-                assert!(retry_after_ms.is_some(), "{code} says not how long to wait");
+                assert!(retry_after_ms.is_some(), "{code} has no retry delay");
             }
             Kind::Unknown => {
                 assert_eq!(
@@ -121,8 +122,8 @@ fn each_kind_looks_the_same_everywhere() {
                     ("FAILED_PRECONDITION", 422, 3) => code != "KEY_REUSED",
                     _ => false,
                 };
-                assert!(row, "{code}: {grpc} {http} {exit} is no row of the table");
-                assert!(!retryable && retry_after_ms.is_none(), "{code}: a no stays a no");
+                assert!(row, "{code}: {grpc} {http} {exit} is not an allowed combination");
+                assert!(!retryable && retry_after_ms.is_none(), "{code}: must not be retryable");
             }
         }
     }

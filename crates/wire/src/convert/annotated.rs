@@ -47,7 +47,7 @@ impl Annotations {
         objects.into_iter().flatten()
     }
 
-    /// As a shard's reply carries them.
+    /// Encodes them for a shard's reply.
     #[must_use]
     pub fn encode(&self) -> Vec<Bytes> {
         let encode = |row| {

@@ -1,4 +1,4 @@
-//! Answers: what the ledger, or the lack of it, said → what the caller reads.
+//! Converts the ledger's outcomes, and failures, to the API's responses.
 
 use ledger::{AccountId, AccountKind, Answer, HoldId, Posted, Rejection, Slot, Time};
 use products::customer::CardId;
@@ -15,35 +15,30 @@ use crate::proto::v1;
 use crate::proto::v1::outcome::Result as Said;
 use crate::reply::{self, Reply};
 
-/// What a request made: the caller may have left its name to us.
+/// The resource that a request creates. The response names it, because its id may have been
+/// derived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Made {
-    /// An account.
     Account(AccountId),
-    /// A hold.
     Hold(HoldId),
-    /// An envelope.
     Envelope(EnvelopeId),
-    /// A merchant's service.
     Service(ledger::OrderId),
-    /// An offer.
     Offer(OfferId),
     /// A service order that was created or changed.
     ServiceOrder(ServiceOrderId),
-    /// A repayment.
     Repayment(RepaymentId),
-    /// A repayment that a customer's record has made, in this slot: its id follows from the entry.
+    /// A repayment that a customer record creates in this slot. Its id is derived from the log
+    /// entry.
     RepaymentIn(Slot),
-    /// A charge.
     Charge(ChargeId),
     /// A card that was bound to an account.
     Card(AccountId, CardId),
-    /// A transaction: the one that was posted or voided, or else the one that the request is.
+    /// The transaction that was posted or voided. `None` if the request itself is the transaction.
     Transaction(Option<ledger::TransferId>),
 }
 
 impl Made {
-    /// Its resource name; `by` is what has made it.
+    /// The resource name. `by` is the outcome of the request.
     #[must_use]
     pub fn name(self, by: &Posted) -> String {
         match self {
@@ -62,7 +57,7 @@ impl Made {
     }
 }
 
-/// Log time as the wire writes it.
+/// Converts log time to a protobuf timestamp.
 #[must_use]
 pub fn timestamp(time: Time) -> Timestamp {
     let seconds = i64::try_from(time.0 / 1_000).expect("a thousandth of a u64 fits an i64");
@@ -70,7 +65,7 @@ pub fn timestamp(time: Time) -> Timestamp {
     Timestamp { seconds, nanos: i32::try_from(nanos).expect("below 10^9") }
 }
 
-/// What the ledger did.
+/// The response to a request that the ledger applied.
 #[must_use]
 pub fn posted(posted: &Posted, replayed: bool, made: Option<Made>) -> v1::Posted {
     v1::Posted {
@@ -82,7 +77,7 @@ pub fn posted(posted: &Posted, replayed: bool, made: Option<Made>) -> v1::Posted
     }
 }
 
-/// What became of one request of many.
+/// The outcome of one request of a batch or a frame.
 #[must_use]
 pub fn outcome(reply: &Reply, made: Option<Made>) -> v1::Outcome {
     let result = match reply {

@@ -1,4 +1,4 @@
-//! An audit as its reader sees it.
+//! Converts the shards' parts of a cut to the API's audit response.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,13 +7,13 @@ use ledger::{AccountKind, Currency, Cut, Discrepancy, Funding};
 use super::answers::timestamp;
 use crate::proto::v1;
 
-/// Shows what the parts of a cut come to, and what of them does not add up.
+/// The totals of a cut, and the discrepancies between its parts.
 #[must_use]
 pub fn audit(cut: u64, parts: &BTreeMap<u16, Cut>) -> v1::AuditResponse {
     audited(cut, parts, &[])
 }
 
-/// The same, with what else was found.
+/// As [`audit`], with further discrepancies that the caller found.
 pub(super) fn audited(
     cut: u64,
     parts: &BTreeMap<u16, Cut>,
@@ -96,7 +96,7 @@ fn credit_sum(currency: Currency, parts: &BTreeMap<u16, Cut>) -> Option<v1::Cred
     })
 }
 
-/// A sum for a reader; one beyond 64 bits shows as the greatest there is.
+/// Adds up totals for the API. A sum beyond 64 bits is shown as `i64::MAX`.
 pub(super) fn minor(sums: impl Iterator<Item = i128>) -> i64 {
     i64::try_from(sums.fold(0_i128, i128::saturating_add)).unwrap_or(i64::MAX)
 }

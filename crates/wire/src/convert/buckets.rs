@@ -6,7 +6,7 @@ use super::names::account_name;
 use crate::proto::cluster::PendingBucket;
 use crate::proto::v1;
 
-/// What is pending for a merchant, as its reader sees it.
+/// The API's view of a merchant's unsettled funds.
 #[must_use]
 pub fn pending_balance(
     (merchant, currency): (AccountId, Currency),

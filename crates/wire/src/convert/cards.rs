@@ -37,23 +37,18 @@ impl fmt::Debug for HolderSecret {
 }
 
 impl HolderSecret {
-    /// The text.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
     }
 }
 
-/// What a request of a verification is about.
+/// The key and the card of a verification request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CardCall {
-    /// The idempotency key.
     pub key: Key,
-    /// The caller's tenant.
     pub tenant: TenantId,
-    /// The account.
     pub account: AccountId,
-    /// The card.
     pub card: CardId,
 }
 
@@ -68,10 +63,10 @@ impl CardCall {
     }
 }
 
-/// Reads a request to start a verification: the card, and its holder's name.
+/// Parses a request to start a verification: the card, and its holder's name.
 ///
 /// # Errors
-/// When a field is wrong. Neither number nor name is repeated.
+/// If a field is invalid. The error never contains the number or the name.
 pub fn card_to_verify(
     asked: v1::VerifyCardRequest,
     context: TenantContext<'_>,
@@ -95,10 +90,10 @@ pub fn card_to_verify(
     Ok((card, HolderSecret(name.to_owned())))
 }
 
-/// Reads a request to complete a verification: the card, and the code.
+/// Parses a request to complete a verification: the card, and the code.
 ///
 /// # Errors
-/// When a field is wrong. The code is not repeated.
+/// If a field is invalid. The error never contains the code.
 pub fn card_to_confirm(
     asked: &v1::ConfirmCardRequest,
     context: TenantContext<'_>,

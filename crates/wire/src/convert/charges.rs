@@ -1,4 +1,4 @@
-//! Charges: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
+//! Charges: converts API requests to ledger commands, and stored charges to API responses.
 
 use ledger::{AccountId, Amount, Command, Currency, Key, Order, OrderId, TenantId, Time};
 use products::Rate;
@@ -15,17 +15,17 @@ use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent, whole_ms};
 use crate::proto::v1;
 
-/// What merchants agree to when they make a charge. A charge keeps what applied when it was made.
+/// The rates for a new charge. A charge keeps the rates in force at its creation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChargeTariff {
-    /// The part of a payment that the service takes.
+    /// The operator's fee rate.
     pub fee: Rate,
-    /// The part of it that may be shared at the most, where the merchant shares.
+    /// The cap on profit sharing, if the charge enables it.
     pub share_cap: Rate,
 }
 
 impl ChargeTariff {
-    /// The same, where nothing is shared.
+    /// The same tariff with profit sharing off.
     #[must_use]
     pub const fn unshared(self) -> Self {
         Self { share_cap: Rate::ZERO, ..self }
@@ -33,17 +33,14 @@ impl ChargeTariff {
 }
 
 impl Default for ChargeTariff {
-    /// 0.6 %, and 30 %: what merchants of WeChat Pay are used to.
+    /// WeChat Pay's usual rates: a fee of 0.6 % and a sharing cap of 30 %.
     fn default() -> Self {
         let rate = |ppm| Rate::from_ppm(ppm).expect("below one whole");
         Self { fee: rate(6_000), share_cap: rate(300_000) }
     }
 }
 
-/// Reads a request for a charge.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a request to create a charge.
 pub fn new_charge<'a>(
     asked: &v1::CreateChargeRequest,
     context: impl Into<TenantContext<'a>>,
@@ -83,9 +80,6 @@ fn check_trade_no(fields: &mut Fields<'_>, number: &str) {
 }
 
 /// The charge that a merchant's order number names. Its id is derived, so no index is needed.
-///
-/// # Errors
-/// When a field is wrong.
 pub fn charge_by_number(
     asked: &v1::FindChargeRequest,
     context: TenantContext<'_>,
@@ -96,7 +90,8 @@ pub fn charge_by_number(
     Ok(numbered_charge(context.tenant, fields.done(merchant)?, &asked.out_trade_no).into())
 }
 
-/// Makes a charge, and says which. The merchant's order number may be empty.
+/// The request that creates a charge, and the charge's id. The merchant's order number may be
+/// empty.
 pub(super) fn charged(
     (key, tenant): (Key, TenantId),
     (merchant, number): (AccountId, &str),
@@ -110,7 +105,7 @@ pub(super) fn charged(
         numbered_charge(tenant, merchant, number)
     };
     let terms = Terms { merchant, amount, fee, share_cap }.encode_lasting(number, ttl_ms);
-    // Nothing about a charge is left to chance.
+    // A charge needs no random seed.
     let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     let charge = order.into();
     (Intent { made: Some(Made::Charge(charge)), ..make }, charge)
@@ -142,7 +137,7 @@ impl ToIntent for v1::ReturnShareRequest {
     }
 }
 
-/// Money for a charge. `payee` says what it is for: its payment, or a share that comes back.
+/// A transfer to a charge. `payee` selects its purpose: the payment, or a returned share.
 fn pay<'a>(
     (idempotency_key, name): (&str, &str),
     (field, payer): (&'static str, &str),
@@ -182,7 +177,7 @@ impl ToIntent for v1::ShareChargeRequest {
     }
 }
 
-/// What somebody asks of a charge: `read` reads what else he says.
+/// Parses an action on a charge. `read` parses the action's own fields.
 fn ask<'a>(
     (idempotency_key, name): (&str, &str),
     context: impl Into<TenantContext<'a>>,
@@ -215,10 +210,7 @@ fn read_shares(
     Some(read)
 }
 
-/// Reads the name of a charge that is asked for.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses a charge's resource name.
 pub fn charge_id(field: &'static str, name: &str) -> Result<ChargeId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.charge(field, name);

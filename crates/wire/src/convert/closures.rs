@@ -20,9 +20,7 @@ use crate::proto::v1;
 #[derive(Clone, Debug)]
 pub struct ClosureCall {
     key: ledger::Key,
-    /// The wallet.
     pub wallet: Wallet,
-    /// The action.
     pub action: Action,
 }
 
@@ -51,10 +49,7 @@ impl ClosureCall {
 
 /// A request of the `Closures` service that changes something.
 pub trait ClosureRequest {
-    /// Checks the request.
-    ///
-    /// # Errors
-    /// When the key is missing or a field is invalid.
+    /// Validates the request.
     fn read(&self, context: TenantContext<'_>) -> Result<ClosureCall, Refusal>;
 }
 

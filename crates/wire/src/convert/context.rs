@@ -1,4 +1,4 @@
-//! The tenant for which a request is read, and its aliases.
+//! The tenant for which a request is parsed, and its aliases.
 
 use ledger::directory::{Name, Record};
 use ledger::{AccountId, Directory, IdError, TenantId};
@@ -8,7 +8,6 @@ use super::{Refusal, names};
 /// A caller's tenant, and where its aliases are looked up.
 #[derive(Clone, Copy, Debug)]
 pub struct TenantContext<'a> {
-    /// The tenant.
     pub tenant: TenantId,
     directory: Option<&'a Directory>,
     is_directory_read: bool,
@@ -22,7 +21,7 @@ impl From<TenantId> for TenantContext<'_> {
 }
 
 impl<'a> TenantContext<'a> {
-    /// A tenant whose aliases stand in this directory.
+    /// A tenant whose aliases are in this directory.
     #[must_use]
     pub const fn new(tenant: TenantId, directory: &'a Directory) -> Self {
         Self { tenant, directory: Some(directory), is_directory_read: true }
@@ -42,7 +41,8 @@ impl<'a> TenantContext<'a> {
         if self.is_directory_read { Ok(()) } else { Err(Refusal::DirectoryUnread) }
     }
 
-    /// Reads an account's id, or what an alias stands for: `acc_` and a name that is no 32 hexadecimal digits.
+    /// Parses an account id, or resolves an alias. An alias is `acc_` followed by anything but 32
+    /// hexadecimal digits.
     pub(super) fn account(&self, text: &str) -> Result<AccountId, IdError> {
         names::read_account(text).or_else(|error| self.alias(text).ok_or(error))
     }
@@ -54,8 +54,8 @@ impl<'a> TenantContext<'a> {
     }
 }
 
-/// The alias in a text such as `acc_lin`, with or without its collection in front. `None` when it is none: an account's
-/// own id is never read as one.
+/// The alias in a text such as `acc_lin`, with or without `accounts/`. `None` if there is none. An
+/// account id is never read as an alias.
 #[must_use]
 pub fn read_alias(text: &str) -> Option<&str> {
     let is_alias = names::read_account(text).is_err();

@@ -16,10 +16,10 @@ use super::{
 };
 use crate::proto::v1;
 
-/// The life of a session whose request names none.
+/// The default lifetime of a session.
 const SESSION_MS_DEFAULT: u64 = 30 * 60 * 1_000;
 
-/// The longest life that a merchant key's request can name.
+/// The maximum lifetime of a merchant key that expires.
 const KEY_MS_MAX: u64 = 3_660 * SESSION_MS_MAX;
 
 const CREDENTIALS: &str = "/credentials/";
@@ -27,9 +27,7 @@ const CREDENTIALS: &str = "/credentials/";
 /// A valid request to change an account's credentials or profile.
 #[derive(Clone, Debug)]
 pub struct AccessChange {
-    /// The account.
     pub account: AccountId,
-    /// The change.
     pub action: AccessAction,
     key: Key,
     tenant: TenantId,
@@ -38,23 +36,17 @@ pub struct AccessChange {
 /// What the requests for a session and for a merchant key have in common.
 #[derive(Clone, Copy, Debug)]
 pub struct NewCredential<'a> {
-    /// Which of the two it is.
     pub kind: CredentialKind,
-    /// The request's key, from which the credential's id follows.
+    /// The idempotency key, from which the credential's id is derived.
     pub idempotency_key: &'a str,
     /// The account's name.
     pub account: &'a str,
-    /// Its life.
     pub ttl: Option<&'a Duration>,
-    /// Its label.
     pub label: &'a str,
 }
 
 impl AccessChange {
-    /// Reads a request for a credential, and gives its id.
-    ///
-    /// # Errors
-    /// When a field is wrong or the key is missing.
+    /// Parses a request for a credential, and also returns its id.
     pub fn issue(
         new: NewCredential<'_>,
         context: TenantContext<'_>,
@@ -79,10 +71,7 @@ impl AccessChange {
         Ok((Self { account, action: AccessAction::Issue { id, label, ttl_ms }, key, tenant }, id))
     }
 
-    /// Reads a request to end a credential, and gives its id.
-    ///
-    /// # Errors
-    /// When the name is wrong or the key is missing.
+    /// Parses a request to revoke a credential, and also returns its id.
     pub fn revoke(
         asked: &v1::RevokeCredentialRequest,
         context: TenantContext<'_>,
@@ -91,7 +80,7 @@ impl AccessChange {
         let parts = asked.name.split_once(CREDENTIALS);
         let Some((account, Ok(id))) = parts.map(|(account, id)| (account, id.parse())) else {
             let expected = "accounts/acc_…/credentials/cred_ and 16 hexadecimal digits";
-            // The value is not repeated: a caller may well have sent the secret.
+            // The error omits the value, because a caller may have sent the secret.
             return Err(Refusal::field(
                 "name",
                 format!("is not a credential; expected {expected}"),
@@ -101,10 +90,7 @@ impl AccessChange {
         Ok((Self { account, action: AccessAction::Revoke(id), key, tenant }, id))
     }
 
-    /// Reads a request to change a payee. The caller checks that the address is one.
-    ///
-    /// # Errors
-    /// When a field is wrong or the key is missing.
+    /// Parses a request to change a payee's profile. The caller validates the URL.
     pub fn set_payee(
         asked: &v1::SetPayeeRequest,
         context: TenantContext<'_>,

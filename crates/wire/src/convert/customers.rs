@@ -1,4 +1,5 @@
-//! Customers and their cards: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
+//! Customers and cards: converts API requests to ledger commands, and stored records to API
+//! responses.
 
 use std::fmt;
 
@@ -28,7 +29,7 @@ use crate::proto::v1;
 const NUMBER: &str =
     "missing or not a valid card number; use 12 to 19 digits, and check them for typos";
 
-/// A card's number, on its way to its bank. It is written nowhere: not even [`fmt::Debug`] shows it.
+/// A card number on its way to the bank. It is never stored or logged, and [`fmt::Debug`] hides it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct CardNumber(String);
 
@@ -65,7 +66,7 @@ impl CardNumber {
         counted.sum::<u32>().is_multiple_of(10)
     }
 
-    /// The digits, for the card's bank and its fingerprint alone.
+    /// The digits. Use them only for the bank call and the fingerprint.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -76,7 +77,7 @@ impl CardNumber {
         self.0.get(last..).and_then(|digits| digits.parse().ok()).unwrap_or(0)
     }
 
-    /// Whose network it belongs to, by its first digits (ISO/IEC 7812 as the networks publish their ranges).
+    /// The card network, by the ISO/IEC 7812 prefix ranges that the networks publish.
     fn brand(&self) -> &'static str {
         let first = |digits: usize| {
             self.0.get(..digits).and_then(|digits| digits.parse::<u32>().ok()).unwrap_or(0)
@@ -92,36 +93,31 @@ impl CardNumber {
     }
 }
 
-/// A card that is to be bound, and of which its bank has to be asked first.
+/// A card to bind, before its bank has issued a token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewCard {
-    /// The request's key.
     pub key: Key,
-    /// Whose account it is.
     pub tenant: TenantId,
-    /// To which account.
     pub account: AccountId,
-    /// Its bank.
     pub bank: KnownBank,
-    /// Its number.
     pub number: CardNumber,
     label: String,
     is_others: bool,
 }
 
-/// What a new card takes: its customer's record, which may be there already, and then the card. Both under the same key.
+/// The two requests that bind a card, under the same key. `make` creates the customer record, which
+/// may exist already.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BoundCard {
-    /// Makes the record.
     pub make: Intent,
-    /// Binds the card.
     pub bind: Intent,
 }
 
-/// Reads a request to bind a card.
+/// Parses a request to bind a card.
 ///
 /// # Errors
-/// When a field is wrong, the bank is not known or the key is missing. The number is not repeated.
+/// If a field is invalid, the bank is unknown or the key is missing. The error never contains the
+/// card number.
 pub fn new_card<'a>(
     asked: &v1::BindCardRequest,
     context: impl Into<TenantContext<'a>>,
@@ -169,7 +165,7 @@ impl NewCard {
         Card { id, bank, token, window_ms, brand, last_four, fingerprint, is_others, label }
     }
 
-    /// What the ledger is asked, now that its bank has said what it calls the card. The account is in `currency`.
+    /// The requests that bind the card, given its bank's token. `currency` is the account's.
     #[must_use]
     pub fn bound(self, token: String, fingerprint: Option<u128>, currency: Currency) -> BoundCard {
         let Self { key, tenant, account, .. } = self;
@@ -182,7 +178,7 @@ impl NewCard {
     }
 }
 
-/// Makes the record of an account's customer.
+/// The request that creates an account's customer record.
 #[must_use]
 pub fn customer_intent(
     (key, tenant): (Key, TenantId),
@@ -207,7 +203,7 @@ pub fn owner_intents(
     (customer_intent((key, tenant), account, record.currency), own)
 }
 
-/// A card's name follows from what its bank calls it, so that whoever binds it twice has it once.
+/// A card's id is derived from its bank's token, so binding a card twice gives one card.
 fn card_id(bank: u16, token: &str) -> CardId {
     let hash = Sha256::new()
         .chain_update(b"paycore/card")
@@ -218,7 +214,7 @@ fn card_id(bank: u16, token: &str) -> CardId {
     CardId(u64::try_from(first).expect("half of it is left"))
 }
 
-/// Asks something of the customer to whom a card is bound.
+/// Parses an action on a bound card, for the customer record that has it.
 pub(super) fn ask_card<'a>(
     (idempotency_key, name): (&str, &str),
     context: impl Into<TenantContext<'a>>,
@@ -229,7 +225,7 @@ pub(super) fn ask_card<'a>(
     let key = key(idempotency_key)?;
     let mut fields = Fields::of(context);
     let named = fields.card("name", name);
-    // Whatever else is wrong is said, too, when the name is.
+    // Validate the other fields even if the name is invalid, so that all errors are reported.
     let action = read(&mut fields, named.map_or(CardId(0), |(_, card)| card));
     let ((account, _), action) = fields.done(named.zip(action))?;
     let (order, action) = (customer_of(tenant, account), action.encode());
@@ -314,7 +310,7 @@ fn read_schedule(fields: &mut Fields<'_>, asked: &v1::SetAutopayRequest) -> Opti
     Some(Schedule { day: u8::try_from(day).ok()?, minute, part, or_card })
 }
 
-/// Asks something of an account's customer.
+/// Parses an action on an account's customer record.
 fn ask_customer<'a>(
     (idempotency_key, account): (&str, &str),
     context: impl Into<TenantContext<'a>>,
@@ -363,7 +359,7 @@ impl ToIntent for v1::SetCustomerIdentityRequest {
             if self.owner.is_empty() {
                 return Some(Action::Identify(identity));
             }
-            // Only accounts that live together can be counted together.
+            // Accounts can share limits only if they are in the same slot.
             let account = named_account("account", &self.account, context).ok()?;
             if account.slot() != owner_slot(context.tenant, &self.owner) {
                 fields.wrong(
@@ -385,10 +381,7 @@ impl ToIntent for v1::SetCustomerLimitRequest {
     }
 }
 
-/// Reads the name of a card that is asked for.
-///
-/// # Errors
-/// [`Refusal::InvalidField`], [`Refusal::AliasNotFound`].
+/// Parses a card's resource name.
 pub fn named_card<'a>(
     field: &'static str,
     name: &str,
@@ -399,7 +392,7 @@ pub fn named_card<'a>(
     fields.done(named)
 }
 
-/// A customer as his reader sees him at a log time.
+/// The API's view of a customer at a log time.
 #[must_use]
 pub fn customer(
     (order, now): (&Order, Time),
@@ -445,7 +438,7 @@ pub fn customer(
     }
 }
 
-/// What may be paid out of an account of a class, and over which time that counts.
+/// The limit on payments from the balance for an account class, and its counter.
 fn payable(table: &Payments, class: u8) -> (u64, Count) {
     match table.balance_max(class) {
         (ever, u64::MAX) => (ever, Count::Ever),
@@ -481,7 +474,7 @@ fn shown(autopay: &Autopay, (account, currency): (AccountId, Currency)) -> v1::A
     }
 }
 
-/// The customer of an account of whom nothing is known yet.
+/// The view of an account that has no customer record yet.
 #[must_use]
 pub fn new_customer(account: v1::Account) -> v1::Customer {
     let code = account.posted.map(|money| money.currency_code).unwrap_or_default();
@@ -506,7 +499,7 @@ pub fn new_customer(account: v1::Account) -> v1::Customer {
     }
 }
 
-/// A card's bill as its reader sees it, now that it was fetched.
+/// The API's view of a card's bill, fetched at `now`.
 #[must_use]
 pub fn bill(
     (account, card): (AccountId, CardId),
@@ -529,8 +522,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_read_and_shown_to_nobody() {
-        // Numbers that card schemes give out for tests.
+    fn a_card_number_is_parsed_and_never_shown() {
+        // The card networks' test numbers.
         for (number, brand, last_four) in [
             ("4111 1111 1111 1111", "visa", 1_111),
             ("6200-0000-0000-0005", "unionpay", 5),

@@ -1,7 +1,8 @@
-//! Ids of new things whose maker named none.
+//! Derives the ids of new objects whose request names none.
 //!
-//! A retry must name the same account as the first attempt, so the id is a function of what a retry repeats: the
-//! tenant, the idempotency key, and, for a hold, its debit account. It is the SHA-256 of these, shaped like a UUIDv7:
+//! A retry must name the same account as the first attempt, so the id depends only on what a retry
+//! repeats: the tenant, the idempotency key, and, for a hold, its debit account. It is the SHA-256
+//! of these, shaped like a UUIDv7:
 //!
 //! ```text
 //! 48 bits  the key's time in ms; 0 for a free-form key
@@ -12,8 +13,9 @@
 //! 12 bits  the slot: of the owner if one is named, of the debit account for a hold, else of the hash
 //! ```
 //!
-//! Two different requests get the same id only if 62 bits of their hashes agree in the same slot and millisecond;
-//! then the ledger refuses the second (`ACCOUNT_EXISTS`, `HOLD_EXISTS`), and no money is in danger.
+//! Two different requests get the same id only if 62 bits of their hashes agree in the same slot
+//! and millisecond. The ledger then rejects the second (`ACCOUNT_EXISTS`, `HOLD_EXISTS`), so no
+//! money is at risk.
 
 use ledger::{AccountId, AccountKind, Currency, HoldId, Key, OrderId, Slot, SubKind, TenantId};
 use products::BusinessDate;
@@ -29,8 +31,8 @@ const TIME_SHIFT: u32 = 80;
 /// The bits of a UUIDv7 that are neither time, version nor variant.
 const RANDOM: u128 = (0xfff << 64) | ((1 << 62) - 1);
 
-/// The account that an `OpenAccount` without an id opens. `owner` is what the caller calls its owner, if anything:
-/// accounts of one owner share a slot.
+/// The id of the account for an `OpenAccount` without one. `owner` is the caller's id for the
+/// owner, or empty. Accounts of one owner share a slot.
 #[must_use]
 pub fn derived_account(tenant: TenantId, key: Key, owner: &str) -> AccountId {
     let hash = hash(b"paycore/open", tenant, &key.to_u128().to_be_bytes());
@@ -38,14 +40,14 @@ pub fn derived_account(tenant: TenantId, key: Key, owner: &str) -> AccountId {
     AccountId::in_slot(shaped(hash, key), slot)
 }
 
-/// The hold that a `PlaceHold` without an id makes.
+/// The id of the hold for a `PlaceHold` without one.
 #[must_use]
 pub fn derived_hold(tenant: TenantId, key: Key, debit: AccountId) -> HoldId {
     let scope = [key.to_u128().to_be_bytes(), debit.to_u128().to_be_bytes()].concat();
     HoldId::in_slot(shaped(hash(b"paycore/hold", tenant, &scope), key), debit.slot())
 }
 
-/// The envelope that a `CreateEnvelope` makes. It lives anywhere: many are claimed at once.
+/// The id of a new envelope. Its slot is a hash, which spreads the load of claims over the shards.
 #[must_use]
 pub fn derived_envelope(tenant: TenantId, key: Key, sender: AccountId) -> OrderId {
     let scope = [key.to_u128().to_be_bytes(), sender.to_u128().to_be_bytes()].concat();
@@ -53,7 +55,7 @@ pub fn derived_envelope(tenant: TenantId, key: Key, sender: AccountId) -> OrderI
     OrderId::new(AccountKind::Envelope, hash, Slot::of(hash))
 }
 
-/// The offer that a `CreateOffer` makes. It lives with its receiver.
+/// The id of a new offer, in its receiver's slot.
 #[must_use]
 pub fn derived_offer(
     tenant: TenantId,
@@ -64,14 +66,14 @@ pub fn derived_offer(
     OrderId::new(AccountKind::Offer, hash(b"paycore/offr", tenant, &scope), receiver.slot())
 }
 
-/// The repayment that a `CreateRepayment` makes. It lives with its payer.
+/// The id of a new repayment, in its payer's slot.
 #[must_use]
 pub fn derived_repayment(tenant: TenantId, key: Key, payer: AccountId) -> OrderId {
     let scope = [key.to_u128().to_be_bytes(), payer.to_u128().to_be_bytes()].concat();
     OrderId::new(AccountKind::Repayment, hash(b"paycore/rpay", tenant, &scope), payer.slot())
 }
 
-/// Where a bank's payment is written down that nobody had asked for: once, by the name that the bank gives it.
+/// The order that books an unrequested bank payment. There is one for each bank reference.
 #[must_use]
 pub fn unasked_id(tenant: TenantId, bank: u16, reference: &str) -> OrderId {
     let scope = [&bank.to_be_bytes()[..], reference.as_bytes()].concat();
@@ -79,7 +81,8 @@ pub fn unasked_id(tenant: TenantId, bank: u16, reference: &str) -> OrderId {
     OrderId::new(AccountKind::Repayment, hash, Slot::of(hash))
 }
 
-/// Where a bank's payment is booked that is reported after its repayment has ended: once for each side, beside the repayment.
+/// The order that books a bank payment reported after its repayment has ended. There is one for
+/// each side, in the repayment's slot.
 #[must_use]
 pub fn late_id(repayment: OrderId, side: Bank) -> OrderId {
     let scope =
@@ -91,7 +94,8 @@ pub fn late_id(repayment: OrderId, side: Bank) -> OrderId {
     )
 }
 
-/// The first and the second order that may correct one side of a repayment by its bank's files, beside it.
+/// The two orders that may correct one side of a repayment to match its bank's files. They are in
+/// the repayment's slot.
 #[must_use]
 pub fn correction_ids(repayment: OrderId, side: Bank) -> [OrderId; 2] {
     [0, 1].map(|number| {
@@ -102,14 +106,15 @@ pub fn correction_ids(repayment: OrderId, side: Bank) -> [OrderId; 2] {
     })
 }
 
-/// The one order that clears what another has booked to suspense, beside it.
+/// The one order that clears what another has booked to suspense, in the same slot.
 #[must_use]
 pub fn clearing_id(booked: OrderId) -> OrderId {
     let hash = hash(b"paycore/susp", TenantId(0), &booked.to_u128().to_be_bytes());
     OrderId::new(AccountKind::Repayment, hash, booked.slot())
 }
 
-/// The one order that settles a side of a bank's day in a currency. All live in one slot, so each reserve is one account.
+/// The one order that settles a side of a bank's day in a currency. All are in slot 0, so each
+/// reserve is one account.
 #[must_use]
 pub fn settlement_id((bank, side): (u16, Bank), date: BusinessDate, currency: Currency) -> OrderId {
     let scope = format!("{bank} {} {date} {}", side == Bank::Payers, currency.code());
@@ -117,13 +122,13 @@ pub fn settlement_id((bank, side): (u16, Bank), date: BusinessDate, currency: Cu
     OrderId::new(AccountKind::Repayment, hash, Slot::of(0))
 }
 
-/// Where a tenant's ledger keeps what is known of an account's customer: beside the account.
+/// The id of an account's customer record, in the account's slot.
 #[must_use]
 pub fn customer_of(tenant: TenantId, account: AccountId) -> OrderId {
     products::customer::wallet::record_id(tenant, account)
 }
 
-/// Where a tenant's ledger keeps where an account's events are sent: beside the account.
+/// The id of an account's webhook endpoint, in the account's slot.
 #[must_use]
 pub fn endpoint_of(tenant: TenantId, account: AccountId) -> OrderId {
     let hash = hash(b"paycore/endp", tenant, &account.to_u128().to_be_bytes());
@@ -136,14 +141,14 @@ pub(super) fn derived_bookmark(tenant: TenantId, name: &str) -> OrderId {
     OrderId::of_kind(SubKind::Bookmark.into(), hash, Slot::of(hash))
 }
 
-/// The charge that a `CreateCharge` makes. It lives in a bucket of its merchant.
+/// The id of a new charge, in a bucket of its merchant.
 #[must_use]
 pub fn derived_charge(tenant: TenantId, key: Key, merchant: AccountId) -> OrderId {
     let scope = [key.to_u128().to_be_bytes(), merchant.to_u128().to_be_bytes()].concat();
     charge_of(merchant, hash(b"paycore/chrg", tenant, &scope))
 }
 
-/// The one charge that a merchant has under an order number of his own.
+/// The id of the one charge with this merchant order number.
 pub(super) fn numbered_charge(tenant: TenantId, merchant: AccountId, number: &str) -> OrderId {
     let scope = [&merchant.to_u128().to_be_bytes()[..], number.as_bytes()].concat();
     charge_of(merchant, hash(b"paycore/trno", tenant, &scope))
@@ -153,13 +158,13 @@ fn charge_of(merchant: AccountId, hash: u128) -> OrderId {
     OrderId::new(AccountKind::Charge, hash, merchant.bucket(hash).slot())
 }
 
-/// Where an owner's things live.
+/// The slot of an owner's accounts.
 #[must_use]
 pub fn owner_slot(tenant: TenantId, owner: &str) -> Slot {
     Slot::of(hash(b"paycore/home", tenant, owner.as_bytes()))
 }
 
-/// What the ledger knows an owner by.
+/// The ledger's id for an owner.
 pub(super) fn derived_owner(tenant: TenantId, owner: &str) -> Owner {
     Owner(hash(b"paycore/ownr", tenant, owner.as_bytes()))
 }

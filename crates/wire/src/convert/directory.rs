@@ -1,4 +1,5 @@
-//! The directory: changes that are asked for → what the meta group is asked; what it knows → what the caller sees.
+//! The directory: converts API requests to commands for the meta group, and its records to API
+//! responses.
 
 use ledger::directory::{
     ApiKeyRecord, NAME_BYTES_MAX, Name, Record, TABLE_BYTES_MAX, TenantRecord, is_name,
@@ -21,7 +22,7 @@ const NAME: &str = "1 to 64 letters, digits, `_`, `-` or `.`";
 pub(super) const TIME: &str =
     "missing or not a valid timestamp; give seconds since 1970 and nanos from 0 to 999999999";
 
-/// A change of the directory. Everything but a tenant's own aliases is the operator's.
+/// A change of the directory.
 pub(super) fn direct(key: Key, tenant: TenantId, name: Name, record: Record) -> Intent {
     let command = Command::Direct { books: AccountId::from_u128(0), name, record };
     Intent { request: Request { key, tenant, command }, made: None, payer: None }
@@ -146,10 +147,11 @@ impl ToIntent for v1::RaiseLevelRequest {
     }
 }
 
-/// What asks for a key with this hash: under a key of its own, because a second attempt makes another key.
+/// The request that stores an API key's MAC. It needs a fresh `request_key`, because each attempt
+/// generates a new secret.
 ///
 /// # Errors
-/// [`Refusal::InvalidField`] when the key cannot be one.
+/// [`Refusal::InvalidField`] if the key's settings are invalid.
 pub fn api_key_intent(
     wanted: &v1::ApiKey,
     mac: [u8; 32],
@@ -184,7 +186,7 @@ pub fn api_key_intent(
     Ok(direct(request_key, OPERATOR, Name::ApiKey(name), Record::ApiKey(record)))
 }
 
-/// Scopes as the directory keeps them, a bit for each.
+/// The bits of an API key's scopes, as the directory stores them.
 const READ: u8 = 1;
 const TENANT: u8 = 2;
 const ADMIN: u8 = 4;
@@ -244,10 +246,11 @@ pub fn read_bound(at: &Timestamp) -> Option<Time> {
     Some(read_time(at)?.plus_ms((at.nanos % 1_000_000 != 0).into()))
 }
 
-/// The table of a name that is in force at a time: as far as is published, and else as it is built in.
+/// The table in force at a time: the published version, or else the built-in one.
 ///
 /// # Errors
-/// [`Refusal::InvalidField`] when the time is none, [`Refusal::TableNotFound`] when there is neither.
+/// [`Refusal::InvalidField`] if the name or the time is invalid, and [`Refusal::TableNotFound`] if
+/// there is no such table.
 pub fn table(
     directory: &Directory,
     asked: &v1::GetTableRequest,
@@ -261,12 +264,12 @@ pub fn table(
         None => Some(now),
     };
     let (name, at) = fields.done(name.zip(at))?;
-    // The products pass over a table that they cannot read.
+    // The products ignore a table that they cannot parse.
     let published = directory.table_at(&name, at);
     let published = published.filter(|(_, _, content)| tables::check(&name, content).is_ok());
     let content = published.map(|(_, _, content)| content);
     let applied = tables::applied((&name, content), at, (tariff.fee, tariff.share_cap));
-    // What is shown can be published again, so it has no key that the level does not know.
+    // The result must be publishable, so it omits keys that the feature level does not know.
     let applied = applied.map(|it| tables::at_level(&name, it, directory.level()));
     let content = content.or(applied.as_deref()).ok_or(Refusal::TableNotFound)?.to_owned();
     Ok(v1::Table {
@@ -279,7 +282,7 @@ pub fn table(
     })
 }
 
-/// Everything but the aliases.
+/// The API's view of the directory, without the aliases.
 #[must_use]
 pub fn directory(directory: &Directory) -> v1::GetDirectoryResponse {
     let mut all = v1::GetDirectoryResponse {
@@ -344,7 +347,7 @@ fn show(
             all.tenant_pairs.push(v1::TenantPair { tenant: one.0, other_tenant: other.0 });
         }
         (Name::Alias(..), Record::Alias(_)) => all.aliases = all.aliases.saturating_add(1),
-        // The level stands in front; and what is gone is not shown.
+        // The level has its own field, and deleted records are not shown.
         _ => {}
     }
 }

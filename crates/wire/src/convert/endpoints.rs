@@ -1,4 +1,5 @@
-//! Endpoints: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
+//! Webhook endpoints: converts API requests to ledger commands, and stored endpoints to API
+//! responses.
 
 use ledger::{
     AccountId, Command, Currency, EventFilter, EventId, Key, Order, OrderId, TenantId, Time,
@@ -35,7 +36,7 @@ const RESERVED_HEADERS: [&str; 14] = [
     "webhook-timestamp",
 ];
 
-/// What a new endpoint takes: its record, which may be there already, and then its address. Both under the same key.
+/// A validated request to set an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewEndpoint {
     key: Key,
@@ -48,9 +49,6 @@ pub struct NewEndpoint {
 
 /// Parses a request to set an endpoint. `check` validates the URL, and `encrypt` encrypts the
 /// header's value.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
 pub fn new_endpoint<'a>(
     asked: &v1::SetEndpointRequest,
     context: impl Into<TenantContext<'a>>,
@@ -115,8 +113,8 @@ fn check_header(fields: &mut Fields<'_>, v1::EndpointHeader { name, value }: &v1
 }
 
 impl NewEndpoint {
-    /// What the ledger is asked: to make the record of an account in `currency`, which gets the events after a log index, and to send
-    /// them to the address.
+    /// The two requests, under the same key: create the endpoint if it is missing, and then set it.
+    /// A new endpoint gets the events after log index `index`. `currency` is the account's.
     #[must_use]
     pub fn after(self, currency: Currency, index: u64) -> [Intent; 2] {
         let Self { key, tenant, account, url, without_postings, header } = self;
@@ -134,7 +132,7 @@ impl NewEndpoint {
     }
 }
 
-/// Asks something of an account's endpoint.
+/// Parses an action on an account's endpoint.
 fn ask<'a>(
     (idempotency_key, account): (&str, &str),
     context: impl Into<TenantContext<'a>>,
@@ -171,17 +169,14 @@ impl ToIntent for v1::ReplayEventsRequest {
     }
 }
 
-/// Reads after which event a caller wants to hear more: an empty text is before the first.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses an event id that is used as a cursor. An empty text starts before the first event.
 pub fn event_id(field: &'static str, text: &str) -> Result<EventId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let event = fields.event(field, text);
     fields.done(event)
 }
 
-/// An endpoint as its reader sees it.
+/// The API's view of an endpoint.
 #[must_use]
 pub fn endpoint(order: &Order, position: v1::Position) -> v1::Endpoint {
     let body = Body::of(order);

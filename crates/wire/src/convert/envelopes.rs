@@ -1,4 +1,4 @@
-//! Envelopes: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
+//! Red envelopes: converts API requests to ledger commands, and stored envelopes to API responses.
 
 use ledger::{Command, Currency, Order, Time};
 use products::customer::{Payment, Way};
@@ -18,21 +18,18 @@ use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent, whole_ms};
 use crate::proto::v1;
 
-/// A new envelope or offer takes two requests, in this order and under the same key: it is made where it will live, and then paid.
-/// Both may be repeated, alone or together.
+/// The two requests that create an order and then pay it, in this order and under the same key.
+/// Each is safe to repeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewOrder {
-    /// Makes it; nothing, where the other one does both.
+    /// Creates the order. `None` if `pay` does both.
     pub make: Option<Intent>,
-    /// Pays it; the answer to this one is the answer to both.
+    /// Pays the order. Its outcome is the outcome of the whole call.
     pub pay: Intent,
 }
 
-/// Reads a request for an envelope. `chance` is 32 bytes from the operating system; of a request that is repeated, the first
-/// ones count.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a request to create an envelope. `seed` is 32 random bytes from the operating system. If
+/// the request is retried, the first seed counts.
 pub fn new_envelope<'a>(
     asked: &v1::CreateEnvelopeRequest,
     context: impl Into<TenantContext<'a>>,
@@ -117,7 +114,7 @@ fn read_count(
     })
 }
 
-/// How long it is open, in milliseconds; 0 where nothing is said.
+/// The envelope's lifetime in milliseconds, or 0 if the request sets none.
 fn read_ttl(fields: &mut Fields<'_>, ttl: Option<&Duration>) -> Option<u64> {
     let Some(ttl) = ttl else { return Some(0) };
     whole_ms(ttl).filter(|ms| (1..=OPEN_MS).contains(ms)).or_else(|| {
@@ -140,17 +137,14 @@ impl ToIntent for v1::ClaimEnvelopeRequest {
     }
 }
 
-/// Reads the name of an envelope that is asked for.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses an envelope's resource name.
 pub fn envelope_id(field: &'static str, name: &str) -> Result<EnvelopeId, Refusal> {
     let mut fields = Fields::of(ledger::TenantId(0));
     let id = fields.envelope(field, name);
     fields.done(id)
 }
 
-/// An envelope as its reader sees it at a log time.
+/// The API's view of an envelope at a log time.
 #[must_use]
 pub fn envelope(order: &Order, now: Time, position: v1::Position) -> v1::Envelope {
     let Body { sender, is_paid, envelope, .. } = Body::of(order);

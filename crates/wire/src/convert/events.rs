@@ -1,4 +1,4 @@
-//! Events: how a node writes a page of them, how a gateway reads it, and what their reader sees.
+//! Events: the page that a node sends to a gateway, and the API's view of each event.
 
 use ledger::{
     AccountId, Currency, Deferral, Event, EventId, EventPlace, HoldChange, JournalKind, codec,
@@ -19,9 +19,9 @@ use crate::proto::{cluster, v1};
 /// A page of an account's events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventPage {
-    /// The oldest first.
+    /// Oldest first.
     pub events: Vec<(EventPlace, Event)>,
-    /// The shard in whose log they stand.
+    /// The shard whose log has them.
     pub shard: u16,
     /// The account's currency.
     pub currency: Currency,
@@ -43,7 +43,7 @@ impl From<&EventPage> for cluster::EventsPage {
 }
 
 impl EventPage {
-    /// Reads a shard's page; `None` when it is none.
+    /// Decodes a shard's page. `None` if it is malformed.
     #[must_use]
     pub fn read(page: &cluster::EventsPage) -> Option<Self> {
         let events = page.events.iter().map(|event| codec::get_hot(event).ok());
@@ -55,7 +55,7 @@ impl EventPage {
     }
 }
 
-/// An event of an account in a currency, as its reader sees it.
+/// The API's view of an event. `currency` is the account's.
 #[must_use]
 pub fn event(
     (id, event): (EventId, &Event),
@@ -63,7 +63,7 @@ pub fn event(
 ) -> v1::Event {
     let shown = v1::Event {
         id: id.to_string(),
-        // What a newer release has written, this one can only name.
+        // The generic type, for an event that a newer release wrote.
         r#type: "paycore.event.v1".to_owned(),
         subject: counter_name(event.order.payee()),
         account: account_name(account),

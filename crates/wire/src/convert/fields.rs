@@ -1,4 +1,4 @@
-//! Reading a message field by field, keeping note of everything that is wrong with it.
+//! Validates a request field by field, and collects all violations.
 
 use std::borrow::Cow;
 
@@ -14,22 +14,21 @@ use crate::proto::v1;
 
 const AMOUNT: &str = "1 to 10^15 minor units";
 
-/// Collects what is wrong, so that the caller learns all of it at once.
+/// Collects violations, so that one refusal reports them all.
 #[derive(Debug)]
 pub(super) struct Fields<'a> {
     context: TenantContext<'a>,
     violations: Vec<FieldViolation>,
-    /// The first name of an account that stands for none.
+    /// The first alias that did not resolve.
     unknown: Option<String>,
 }
 
 impl<'a> Fields<'a> {
-    /// Nothing is wrong so far.
     pub(super) fn of(context: impl Into<TenantContext<'a>>) -> Self {
         Self { context: context.into(), violations: Vec::new(), unknown: None }
     }
 
-    /// Notes a field that is wrong.
+    /// Records an invalid field.
     pub(super) fn wrong(
         &mut self,
         field: impl Into<Cow<'static, str>>,
@@ -39,7 +38,7 @@ impl<'a> Fields<'a> {
             .push(FieldViolation { field: field.into(), description: description.into() });
     }
 
-    /// What was read, if all of it was right.
+    /// Returns the parsed value, or the refusal if any field was invalid.
     pub(super) fn done<T>(self, read: Option<T>) -> Result<T, Refusal> {
         match read {
             Some(read) if self.violations.is_empty() && self.unknown.is_none() => Ok(read),
@@ -64,7 +63,7 @@ impl<'a> Fields<'a> {
         self.id(field, text, read)
     }
 
-    /// A card by its account and its own name, with or without their collections in front.
+    /// Parses a card's full name into its account and id.
     pub(super) fn card(&mut self, field: &'static str, text: &str) -> Option<(AccountId, CardId)> {
         let Some((account, card)) = text.rsplit_once("/cards/") else {
             self.wrong(
@@ -77,7 +76,8 @@ impl<'a> Fields<'a> {
         self.account(field, account).zip(card)
     }
 
-    /// A card of an account that was read before, with or without its collections in front: none, when the text is empty.
+    /// Parses an optional card of the account `of`, by its id or its full name. An empty text gives
+    /// `Some(None)`.
     pub(super) fn own_card(
         &mut self,
         field: &'static str,
@@ -121,7 +121,7 @@ impl<'a> Fields<'a> {
         self.id(field, text, names::read_charge(text))
     }
 
-    /// After which event somebody wants to hear more: an empty text is before the first.
+    /// Parses an event id that is used as a cursor. An empty text starts before the first event.
     pub(super) fn event(&mut self, field: &'static str, text: &str) -> Option<EventId> {
         if text.is_empty() {
             return Some(EventId::default());
@@ -196,7 +196,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Reads a currency; the one that nearly every request names costs no look-up.
+/// Parses a currency code, with a fast path for CNY.
 fn read_currency(code: &str) -> Option<Currency> {
     if code == "CNY" {
         return Some(Currency::CNY);

@@ -1,7 +1,9 @@
-//! The wording of validation errors: the value sent, what is wrong with it, and what to send instead.
+//! The wording of validation errors: the value sent, what is wrong with it, and what to send
+//! instead.
 //!
-//! Callers log errors, so a repeated value is shortened, and is withheld if it looks like a card number or a secret that
-//! was put into the wrong field. Fields that are meant to hold such values never pass them to this module.
+//! Callers log errors, so a quoted value is shortened. It is withheld if it looks like a card
+//! number or a secret that was put into the wrong field. Fields that are meant to hold such values
+//! never pass them to this module.
 
 use std::fmt::Display;
 
@@ -10,7 +12,7 @@ use ledger::IdError;
 use super::customers::CardNumber;
 use super::requests::whole_ms;
 
-/// The longest repeated value. A card's full name, the longest valid id, has 73 bytes.
+/// The longest quoted value. A card's full name, the longest valid id, has 73 bytes.
 const EXCERPT_BYTES_MAX: usize = 80;
 /// The lengths of card numbers.
 const CARD_DIGITS_MIN: usize = 12;

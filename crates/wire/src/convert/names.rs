@@ -1,4 +1,4 @@
-//! Names of things as text: keys and resource names.
+//! The text forms of idempotency keys, ids and resource names.
 
 use std::fmt;
 use std::str::FromStr;
@@ -24,11 +24,11 @@ const REPAYMENTS: &str = "repayments/";
 pub(super) const CHARGES: &str = "charges/";
 pub(super) const UNCLAIMED: &str = "unclaimed/";
 
-/// Reads an idempotency key: a UUIDv7 in its usual text form (36 characters, or 32 without hyphens, in either case)
-/// keeps its time; anything else is hashed, and gets none.
+/// Parses an idempotency key. A UUIDv7 (36 characters, or 32 without hyphens, in either case) keeps
+/// its time. Any other text is hashed, and has no time.
 ///
 /// # Errors
-/// [`Refusal::MissingKey`] when empty, [`Refusal::InvalidField`] past 255 bytes.
+/// [`Refusal::MissingKey`] if it is empty, and [`Refusal::InvalidField`] above 255 bytes.
 pub fn key(text: &str) -> Result<Key, Refusal> {
     match text.len() {
         0 => return Err(Refusal::MissingKey),
@@ -75,7 +75,7 @@ pub fn hold_name(id: HoldId) -> String {
     format!("{HOLDS}{id}")
 }
 
-/// Writes the ids of orders as everybody outside knows them: each product's begin with a word of their own.
+/// Defines the public id type of each product's orders, each with its own prefix.
 macro_rules! order_ids {
     ($($(#[$about:meta])* $name:ident $kinds:ident::$kind:ident $prefix:literal;)*) => {$(
         $(#[$about])*
@@ -131,7 +131,7 @@ order_ids! {
 
 fn read_order(text: &str, prefix: &'static str, kind: OrderKind) -> Result<OrderId, IdError> {
     let digits = text.strip_prefix(prefix).ok_or(IdError::Prefix(prefix))?;
-    // The digits are read as those of any order.
+    // Reuse the parser of generic order ids.
     let order: OrderId = format!("ord_{digits}").parse()?;
     if order.product() == Some(kind) { Ok(order) } else { Err(IdError::Digits) }
 }
@@ -172,7 +172,8 @@ pub fn card_name(account: AccountId, card: CardId) -> String {
     format!("{ACCOUNTS}{account}/cards/{card}")
 }
 
-/// What is on the other side of a posting: an account, a product's order, or money that was offered again.
+/// The resource name of a posting's counterparty: an account, a product's order, or unclaimed
+/// funds.
 #[must_use]
 pub fn counter_name(id: AccountId) -> String {
     let Some(order) = OrderId::credited_by(id) else { return account_name(id) };
@@ -198,10 +199,7 @@ pub fn counter_name(id: AccountId) -> String {
     }
 }
 
-/// Reads such a name back.
-///
-/// # Errors
-/// When it is none.
+/// Parses what [`counter_name`] wrote.
 pub fn read_counter(text: &str) -> Result<AccountId, IdError> {
     if let Some(order) = text.strip_prefix(UNCLAIMED) {
         return order.parse().map(OrderId::payee);
@@ -232,7 +230,7 @@ pub fn transfer_name(id: TransferId) -> String {
     name
 }
 
-/// Appends `transfers/tr_…`. Every outcome carries one: without `format!` it costs a tenth.
+/// Appends `transfers/tr_…`. Every outcome has one, and this is ten times as fast as `format!`.
 pub(crate) fn put_transfer_name(id: TransferId, to: &mut String) {
     to.push_str(TRANSFERS);
     to.push_str("tr_");
@@ -243,26 +241,26 @@ pub(crate) fn put_transfer_name(id: TransferId, to: &mut String) {
     to.push_str(itoa::Buffer::new().format(id.position));
 }
 
-/// Bytes of a transfer's name, unless its log index is longer than a trillion.
+/// Capacity for a transfer's name with a log index of up to a trillion.
 const TRANSFER_NAME_BYTES: usize = 40;
 
-/// Reads an account's name, with or without its collection in front.
+/// Parses an account id, with or without `accounts/`.
 pub(super) fn read_account(text: &str) -> Result<AccountId, IdError> {
     plain_account(text.as_bytes()).map_or_else(|| bare_account(text).parse(), Ok)
 }
 
-/// Reads an account's name if it is an id of 32 digits, with or without its collection in front.
+/// The fast path of [`read_account`], for an id of 32 digits.
 pub(crate) fn plain_account(text: &[u8]) -> Option<AccountId> {
     let id = text.strip_prefix(ACCOUNTS.as_bytes()).unwrap_or(text);
     quick(id, b"acc_").map(AccountId::from_u128)
 }
 
-/// An account's name without its collection in front.
+/// Strips `accounts/` from a name.
 pub(super) fn bare_account(text: &str) -> &str {
     text.strip_prefix(ACCOUNTS).unwrap_or(text)
 }
 
-/// Reads a hold's name, with or without its collection in front.
+/// Parses a hold id, with or without `holds/`.
 pub(super) fn read_hold(text: &str) -> Result<HoldId, IdError> {
     let id = text.strip_prefix(HOLDS).unwrap_or(text);
     match quick(id.as_bytes(), b"hold_") {
@@ -271,38 +269,38 @@ pub(super) fn read_hold(text: &str) -> Result<HoldId, IdError> {
     }
 }
 
-/// Reads an envelope's name, with or without its collection in front.
+/// Parses an envelope id, with or without `envelopes/`.
 pub(super) fn read_envelope(text: &str) -> Result<EnvelopeId, IdError> {
     text.strip_prefix(ENVELOPES).unwrap_or(text).parse()
 }
 
-/// Reads a service order's name, with or without its collection in front.
+/// Parses a service order id, with or without `service-orders/`.
 pub(super) fn read_service_order(text: &str) -> Result<ServiceOrderId, IdError> {
     text.strip_prefix(SERVICE_ORDERS).unwrap_or(text).parse()
 }
 
-/// Reads an offer's name, with or without its collection in front.
+/// Parses an offer id, with or without `offers/`.
 pub(super) fn read_offer(text: &str) -> Result<OfferId, IdError> {
     text.strip_prefix(OFFERS).unwrap_or(text).parse()
 }
 
-/// Reads a repayment's name, with or without its collection in front.
+/// Parses a repayment id, with or without `repayments/`.
 pub(super) fn read_repayment(text: &str) -> Result<RepaymentId, IdError> {
     text.strip_prefix(REPAYMENTS).unwrap_or(text).parse()
 }
 
-/// Reads a charge's name, with or without its collection in front.
+/// Parses a charge id, with or without `charges/`.
 pub(super) fn read_charge(text: &str) -> Result<ChargeId, IdError> {
     text.strip_prefix(CHARGES).unwrap_or(text).parse()
 }
 
-/// Reads a transfer's name, with or without its collection in front.
+/// Parses a transfer id, with or without `transfers/`.
 pub(super) fn read_transfer(text: &str) -> Result<TransferId, IdError> {
     text.strip_prefix(TRANSFERS).unwrap_or(text).parse()
 }
 
-/// Reads the 32 digits that nearly every id has, without allocating; the ledger's own reader says what is wrong with
-/// the others.
+/// Parses the usual 32-digit id without allocating. Other text falls back to the ledger's parser,
+/// which reports the error.
 fn quick(id: &[u8], prefix: &[u8]) -> Option<u128> {
     let digits = id.strip_prefix(prefix).filter(|digits| digits.len() == 32)?;
     Uuid::try_parse_ascii(digits).ok().map(|uuid| uuid.as_u128())

@@ -1,4 +1,4 @@
-//! Offers: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
+//! Offers: converts API requests to ledger commands, and stored offers to API responses.
 
 use ledger::{Command, Order, TenantId, Time};
 use products::customer::{Payment, Way};
@@ -15,10 +15,7 @@ use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent, intent};
 use crate::proto::v1;
 
-/// Reads a request for an offer.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a request to create an offer.
 pub fn new_offer<'a>(
     asked: &v1::CreateOfferRequest,
     context: impl Into<TenantContext<'a>>,
@@ -34,7 +31,7 @@ pub fn new_offer<'a>(
 
     let order = derived_offer(tenant, key, (sender, receiver));
     let terms = Terms { sender, receiver, amount }.encode();
-    // Nothing about an offer is left to chance.
+    // An offer needs no random seed.
     let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     let (debit, credit) = (sender, order.payee());
     let pay = if asked.is_within_limits {
@@ -74,17 +71,14 @@ impl ToIntent for v1::ReturnOfferRequest {
     }
 }
 
-/// Reads the name of an offer that is asked for.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses an offer's resource name.
 pub fn offer_id(field: &'static str, name: &str) -> Result<OfferId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.offer(field, name);
     fields.done(id)
 }
 
-/// An offer as its reader sees it at a log time.
+/// The API's view of an offer at a log time.
 #[must_use]
 pub fn offer(order: &Order, now: Time, position: v1::Position) -> v1::Offer {
     let Body { terms, state, expires_at } = Body::of(order);
@@ -92,7 +86,7 @@ pub fn offer(order: &Order, now: Time, position: v1::Position) -> v1::Offer {
     let state = match state {
         State::Accepted => v1::OfferState::Accepted,
         State::Returned => v1::OfferState::Returned,
-        // It is over at its deadline, and not when the ledger gets round to it.
+        // It expires at its deadline, even if the timer is late.
         State::Unpaid | State::Open if expires_at <= now => v1::OfferState::Returned,
         State::Unpaid => v1::OfferState::Unpaid,
         State::Open => v1::OfferState::Open,

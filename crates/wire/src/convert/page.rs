@@ -1,8 +1,8 @@
-//! Page tokens: where a statement goes on, as text that nobody should read.
+//! The opaque page tokens of statements.
 //!
-//! A token is the shard's cursor in hexadecimal behind a checksum over cursor and account, so that a token that was
-//! cut, changed, or taken from another account's statement is refused instead of showing a wrong page. It hides
-//! nothing, and is no permission for anything.
+//! A token is the shard's cursor in hexadecimal, prefixed with a checksum of the cursor and the
+//! account. A token that was truncated, changed, or taken from another account's statement is thus
+//! refused instead of showing a wrong page. It is not secret, and grants no access.
 
 use ledger::AccountId;
 use sha2::{Digest, Sha256};
@@ -11,20 +11,19 @@ use super::refusal::Refusal;
 
 const VERSION: u8 = 1;
 const CHECK_BYTES: usize = 8;
-/// Bytes of a shard's cursor at the most: today's has 11, and what a caller sends must have a bound.
+/// Maximum bytes of a decoded token, to bound a caller's input. A current cursor has 11.
 const CURSOR_BYTES_MAX: usize = 64;
 
 /// Where the next page of one account's statement begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PageToken {
-    /// The account.
     pub account: AccountId,
     /// The shard's cursor; empty for the first page.
     pub cursor: Vec<u8>,
 }
 
 impl PageToken {
-    /// Reads a token that was given out for this account; an empty one begins with the first page.
+    /// Parses a token that was issued for this account. An empty one starts at the first page.
     ///
     /// # Errors
     /// [`Refusal::PageTokenInvalid`].
@@ -69,7 +68,7 @@ fn read_hex(text: &str) -> Option<Vec<u8>> {
 
 fn digit(ascii: u8) -> Option<u8> {
     let digit = char::from(ascii).to_digit(16)?;
-    // One spelling for each token.
+    // Refuse upper case, so that each token has one spelling.
     (!ascii.is_ascii_uppercase()).then_some(u8::try_from(digit).ok()?)
 }
 
@@ -80,5 +79,5 @@ fn check(account: AccountId, cursor: &[u8]) -> [u8; CHECK_BYTES] {
         .chain_update(cursor)
         .finalize();
     let bytes: &[u8; 32] = digest.as_ref();
-    *bytes.first_chunk::<CHECK_BYTES>().expect("32 bytes have 8 in front")
+    *bytes.first_chunk::<CHECK_BYTES>().expect("a digest has at least 8 bytes")
 }

@@ -1,4 +1,4 @@
-//! Payment passwords: what a caller wrote → what the ledger is asked.
+//! Payment passwords: converts API requests to ledger commands.
 
 use std::fmt;
 use std::time::Duration;
@@ -18,7 +18,8 @@ use crate::proto::v1;
 const PASSWORD: &str =
     "missing or not a valid password; use 6 to 64 bytes without control characters";
 
-/// A payment password, on its way to be made into what the ledger compares. It is written nowhere: not even [`fmt::Debug`] shows it.
+/// A payment password, before it is turned into a proof. It is never stored or logged, and
+/// [`fmt::Debug`] hides it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Password(String);
 
@@ -29,48 +30,45 @@ impl fmt::Debug for Password {
 }
 
 impl Password {
-    /// The password as it was written.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
     }
 }
 
-/// Whose password it is, and under which key something is asked about it.
+/// The account and the idempotency key of a password request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PasswordOwner {
-    /// Whose account it is.
     pub tenant: TenantId,
-    /// The account.
     pub account: AccountId,
     pub(super) key: Key,
 }
 
-/// For how long whoever repeats a request about a password hears the same at the least.
+/// The minimum time for which a retried password request replays its outcome.
 const SAME_FOR: Duration = Duration::from_secs(300);
 
-/// A request about a password, whose key changes with time.
+/// A password request, whose ledger key changes every five minutes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PasswordIntent {
-    /// As it is asked now.
+    /// The request with the current key.
     pub now: Intent,
-    /// As it was asked five minutes ago, if that is another key. Where that key is known, this is the one to send: it is a repetition.
+    /// The request with the key of five minutes ago, if that differs. If the ledger knows that key,
+    /// this is a retry, and this one must be sent.
     pub before: Option<Intent>,
 }
 
-/// Another password that somebody wants.
+/// A validated request to set or remove a password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewPassword {
-    /// Who.
     pub owner: PasswordOwner,
-    /// The one so far, if he has shown it.
+    /// The current password, if the caller sent it.
     pub old: Option<Password>,
-    /// The new one; none, when absent.
+    /// The new password. `None` removes it.
     pub new: Option<Password>,
 }
 
 impl PasswordOwner {
-    /// Sets another password, or takes it away. Without the one so far, nobody asks for it.
+    /// Sets or removes the password. Without `old`, the ledger does not check the current one.
     #[must_use]
     pub fn changes(self, old: Option<Proof>, new: Option<Proof>, now: Time) -> PasswordIntent {
         self.asks(&Action::Password { old, new }, now)
@@ -85,16 +83,20 @@ impl PasswordOwner {
         PasswordIntent { now: self.asks_in(action, period), before }
     }
 
-    /// Which five minutes since 1970 a time is in. A key that says when it was made needs none in its own first five: so a repetition that
-    /// overtakes the first attempt has the same key, whatever the clock has passed meanwhile.
+    /// The number of the five-minute period that contains `at`. `None` within five minutes of the
+    /// key's own time, so that a retry that overtakes the first attempt has the same ledger key,
+    /// even across a period boundary.
     fn period(self, at: Duration) -> Option<u64> {
         let made = self.key.time().map(|made| Duration::from_millis(made.0));
         let is_new = made.is_some_and(|made| at.abs_diff(made) <= SAME_FOR);
         at.as_secs().checked_div(SAME_FOR.as_secs()).filter(|_| !is_new)
     }
 
-    /// The key is another one for each guess: else the ledger would say of a known key whether a guess is the same as the one before, and count
-    /// none of them. And it is another one after a while: what was right then may not be any more.
+    /// Derives the ledger key from the caller's key, the guess and the period.
+    ///
+    /// Each guess needs its own key. Otherwise a replay would reveal whether a guess equals the
+    /// previous one, without counting an attempt. The key changes with time because a password that
+    /// was right may have been changed since.
     fn asks_in(self, action: &Action, period: Option<u64>) -> Intent {
         let Self { tenant, account, key } = self;
         let (order, action) = (customer_of(tenant, account), action.encode());
@@ -136,15 +138,15 @@ pub(super) fn password(
     is_one.then(|| Password(text.to_owned()))
 }
 
-/// One that may be left out.
+/// Parses a password that may be omitted.
 fn optional(fields: &mut Fields<'_>, field: &'static str, text: &str) -> Option<Option<Password>> {
     if text.is_empty() { Some(None) } else { password(fields, field, text).map(Some) }
 }
 
-/// Reads a request to set a payment password.
+/// Parses a request to set a payment password.
 ///
 /// # Errors
-/// When a field is wrong or the key is missing. No password is repeated.
+/// If a field is invalid or the key is missing. The error never contains a password.
 pub fn new_password<'a>(
     asked: &v1::SetPasswordRequest,
     context: impl Into<TenantContext<'a>>,
@@ -156,7 +158,7 @@ pub fn new_password<'a>(
     Ok(NewPassword { owner, old, new })
 }
 
-/// Reads a request to check a payment password.
+/// Parses a request to check a payment password.
 ///
 /// # Errors
 /// As [`new_password`].

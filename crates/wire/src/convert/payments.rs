@@ -1,4 +1,4 @@
-//! What customers pay: what a caller wrote → what their records are asked.
+//! Customer payments: converts API requests to actions on the payer's customer record.
 
 use ledger::{AccountId, Amount, Command, Currency, Key, TenantId, Time};
 use products::customer::{Action, Payment, Way};
@@ -17,28 +17,28 @@ use super::refusal::Refusal;
 use super::requests::{Intent, intent};
 use crate::proto::v1;
 
-/// What the text of every code begins with: an app knows by it that it is one of ours.
+/// The prefix of every QR code's text, by which an app recognizes a paycore code.
 pub const CODE: &str = "paycore:";
 
 /// A payment that a customer's record makes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewPayment {
-    /// Who pays: something must be known of him first.
+    /// The paying account, whose customer record must exist first.
     pub payer: AccountId,
-    /// Pays. Where the payer has read a printed code, or shown his own, a charge is made first.
+    /// The payment. For a merchant's static code or a payer's code, a charge is created first.
     pub order: NewOrder,
     pub(super) payment: Payment,
 }
 
-/// Who is to be paid, by what a payer was shown.
+/// The payee that a request names, directly or by a scanned code.
 enum Payee {
-    /// An account or a charge that is there, and how the payer has come to it.
+    /// An existing account or charge, with the payment method.
     There(AccountId, Way),
-    /// A merchant with a printed code.
+    /// A merchant with a static code.
     Merchant(AccountId),
 }
 
-/// Asks a customer's record to pay.
+/// The request that makes a payment through a customer record.
 pub(super) fn pays((key, tenant): (Key, TenantId), account: AccountId, payment: Payment) -> Intent {
     let (order, action) = (customer_of(tenant, account), Action::Pay(payment).encode());
     let pays = intent(key, tenant, Command::Act { order, action });
@@ -46,10 +46,7 @@ pub(super) fn pays((key, tenant): (Key, TenantId), account: AccountId, payment: 
     Intent { made, payer: Some(account), ..pays }
 }
 
-/// Reads a request to pay somebody.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a payment request.
 pub fn new_payment<'a>(
     asked: &v1::PayRequest,
     context: impl Into<TenantContext<'a>>,
@@ -97,10 +94,8 @@ fn read_payee(fields: &mut Fields<'_>, text: &str) -> Option<Payee> {
     Some(merchant.unwrap_or(Payee::There(account, Way::Online)))
 }
 
-/// Reads a request to charge whoever shows a payment code: `payer`, until a log time.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a merchant's request to collect with a payment code. `payer` and `until` are the code's
+/// account and expiry.
 pub fn collected_charge<'a>(
     asked: &v1::CollectChargeRequest,
     context: impl Into<TenantContext<'a>>,
@@ -129,19 +124,20 @@ pub fn collected_charge<'a>(
         from: None,
         until: Some(until),
     };
-    // A code is the key of its payment: so it pays once, whoever reads it.
+    // The payment's key is derived from the code, so a code pays only once, whichever merchant
+    // scans it.
     let code = derived(b"paycore/code", &[payer.to_u128(), until.0.into()]);
     let pay = Intent { made: make.made, ..pays((code, tenant), payer, payment) };
     Ok(NewPayment { payer, payment, order: NewOrder { make: Some(make), pay } })
 }
 
-/// Closes a charge that was made for a payment that is refused. `None` when nothing was made.
+/// Closes the charge that was created for a rejected payment. `None` if none was created.
 #[must_use]
 pub fn given_up(NewOrder { make, .. }: &NewOrder) -> Option<Intent> {
     let made = &make.as_ref()?.request;
     let Command::Make { order, .. } = *made.command.bare() else { return None };
     let action = merchant::Action::Close.encode();
-    // Its merchant may use the key of the charge for other things that he asks of it.
+    // Derive a key, because the merchant may use the original for another action on the charge.
     let key = derived(b"paycore/shut", &[made.key.to_u128()]);
     Some(intent(key, made.tenant, Command::Act { order, action }))
 }

@@ -1,4 +1,5 @@
-//! Payroll: a named batch → its transfers, under keys that are the same at every door and on the command line.
+//! Payroll: converts a named batch to its transfers. Their keys are the same over gRPC, over HTTP
+//! and in the CLI.
 
 use std::collections::BTreeSet;
 
@@ -13,14 +14,15 @@ use super::requests::{Intent, intent};
 use crate::limits::BATCH_REQUESTS_MAX;
 use crate::proto::v1;
 
-/// Bytes of a batch's name and of a row's id at the most: both fit one key.
+/// Maximum bytes of a batch's name and of a row's id, so that both fit one key.
 const NAME_BYTES_MAX: usize = 64;
 const NAME: &str = "1 to 64 bytes without spaces";
 
-/// Reads a payroll: a transfer for each row.
+/// Parses a payroll into one transfer for each row.
 ///
 /// # Errors
-/// When anything is wrong. Only the first wrong row is named: thousands would not fit a status.
+/// If any field is invalid. Only the first invalid row is reported, because thousands would not fit
+/// a gRPC status.
 pub fn new_payroll(
     asked: &v1::SubmitPayrollRequest,
     context: TenantContext<'_>,
@@ -71,10 +73,8 @@ pub fn payroll_key(batch: &str, id: &str) -> String {
     format!("payroll {batch} {id}")
 }
 
-/// Reads a batch's name or a row's id. Without spaces, so that no two pairs of them give the same key.
-///
-/// # Errors
-/// What it should be.
+/// Validates a batch's name or a row's id. Spaces are forbidden, so that different pairs never give
+/// the same key.
 pub fn payroll_name(text: &str) -> Result<String, &'static str> {
     let is_one = (1..=NAME_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_whitespace);
     is_one.then(|| text.to_owned()).ok_or("a name or id must have 1 to 64 bytes and no spaces")

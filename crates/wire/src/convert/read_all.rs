@@ -1,4 +1,4 @@
-//! What a whole cut found, as its reader sees it; and what of it a caller asks for.
+//! Converts a whole cut to the stream of `ReadAll` responses.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,7 @@ use super::refusal::Refusal;
 use crate::proto::v1;
 use crate::proto::v1::read_all_response::Piece;
 
-/// Reads the currency that is asked for; none means all.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses the currency filter. `None` means all currencies.
 pub fn wanted_currency(asked: &v1::ReadAllRequest) -> Result<Option<Currency>, Refusal> {
     match asked.currency_code.as_str() {
         "" => Ok(None),
@@ -24,7 +21,7 @@ pub fn wanted_currency(asked: &v1::ReadAllRequest) -> Result<Option<Currency>, R
     }
 }
 
-/// Shows accounts of one shard's part of a cut.
+/// The piece with accounts from one shard's part of a cut.
 ///
 /// # Errors
 /// [`Refusal::BalanceUnrepresentable`].
@@ -37,7 +34,7 @@ pub fn all_accounts(shard: u16, part: &Cut, accounts: &[LimitedAccount]) -> Resu
     Ok(Piece::Accounts(v1::ReadAllAccounts { shard: shard.into(), accounts }))
 }
 
-/// Shows holds of one shard's part of a cut.
+/// The piece with holds from one shard's part of a cut.
 ///
 /// # Errors
 /// Never in practice: a hold's amounts are within a request's bounds.
@@ -50,10 +47,10 @@ pub fn all_holds(shard: u16, part: &Cut, holds: &[Hold]) -> Result<Piece, Refusa
     Ok(Piece::Holds(v1::ReadAllHolds { shard: shard.into(), holds }))
 }
 
-/// Shows the money that was on its way, in the currencies that are wanted.
+/// The piece with the money in transit, in the wanted currencies.
 #[must_use]
 pub fn all_channels(parts: &BTreeMap<u16, Cut>, is_wanted: impl Fn(Currency) -> bool) -> Piece {
-    // From whom, to whom, in what: what had not arrived, and what was on its way back.
+    // (source, destination, currency) → [not yet credited, being returned].
     let mut channels: BTreeMap<(u16, u16, Currency), [i128; 2]> = BTreeMap::new();
     for (shard, part) in parts {
         for ((from, currency), sum) in &part.arriving {
@@ -76,7 +73,8 @@ pub fn all_channels(parts: &BTreeMap<u16, Cut>, is_wanted: impl Fn(Currency) -> 
     Piece::Channels(v1::ReadAllChannels { channels: channels.collect() })
 }
 
-/// Shows the end: how much was sent, and the audit of the cut, with what a recount of its records found.
+/// The last piece: the record counts, and the audit of the cut with the discrepancies that a
+/// recount found.
 #[must_use]
 pub fn all_summary(
     cut: u64,

@@ -1,4 +1,5 @@
-//! Reads: what is asked for, and what a shard answers → what the caller sees.
+//! Reads: parses their requests, and converts the ledger's accounts, holds and postings to API
+//! responses.
 
 use ledger::{
     Account, AccountId, AccountKind, Authority, Currency, FreezeScope, Hold, HoldId, HoldState,
@@ -18,15 +19,12 @@ use super::refusal::Refusal;
 use crate::limits::{PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX};
 use crate::proto::v1;
 
-/// Reads the name of an account that is asked for.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses an account's resource name, without resolving aliases.
 pub fn account_id(field: &'static str, name: &str) -> Result<AccountId, Refusal> {
     named_account(field, name, TenantId(0))
 }
 
-/// Reads the name of an account that is asked for, its id or one of its tenant's aliases.
+/// Parses an account's resource name, or resolves one of the tenant's aliases.
 ///
 /// # Errors
 /// [`Refusal::InvalidField`], [`Refusal::AliasNotFound`].
@@ -40,20 +38,17 @@ pub fn named_account<'a>(
     fields.done(id)
 }
 
-/// Reads the name of a hold that is asked for.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses a hold's resource name.
 pub fn hold_id(field: &'static str, name: &str) -> Result<HoldId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.hold(field, name);
     fields.done(id)
 }
 
-/// How many postings a page shall have.
+/// Parses a page size. 0 means the default, and a larger size than the maximum is capped.
 ///
 /// # Errors
-/// [`Refusal::InvalidField`] when negative; too many are read as the most.
+/// [`Refusal::InvalidField`] if it is negative.
 pub fn page_size(asked: i32) -> Result<u32, Refusal> {
     match u32::try_from(asked) {
         Ok(0) => Ok(PAGE_SIZE_DEFAULT),
@@ -64,10 +59,7 @@ pub fn page_size(asked: i32) -> Result<u32, Refusal> {
     }
 }
 
-/// Reads a key within its scope, as `LookupOutcome` asks for it.
-///
-/// # Errors
-/// [`Refusal::InvalidField`], [`Refusal::MissingKey`].
+/// Parses the scoped key of a `LookupOutcome` request.
 pub fn scoped_key<'a>(
     asked: &v1::LookupOutcomeRequest,
     context: impl Into<TenantContext<'a>>,
@@ -151,13 +143,13 @@ fn read_operation(operation: i32) -> Option<Operation> {
     }
 }
 
-/// Up to where an answer is true.
+/// The log position that a response reflects.
 #[must_use]
 pub fn position(index: u64, time: Time) -> v1::Position {
     v1::Position { index, log_time: Some(timestamp(time)) }
 }
 
-/// An account as its reader sees it.
+/// The API's view of an account.
 ///
 /// # Errors
 /// [`Refusal::BalanceUnrepresentable`].
@@ -251,7 +243,7 @@ const fn listed_kind(kind: AccountKind) -> v1::AccountKind {
     }
 }
 
-/// A hold as its reader sees it.
+/// The API's view of a hold.
 ///
 /// # Errors
 /// Never in practice: a hold's amounts are within a request's bounds.
@@ -276,7 +268,7 @@ pub fn hold(hold: &Hold, position: v1::Position) -> Result<v1::Hold, Refusal> {
     })
 }
 
-/// A line of a statement as its reader sees it.
+/// The API's view of a posting.
 ///
 /// # Errors
 /// [`Refusal::BalanceUnrepresentable`].

@@ -75,20 +75,14 @@ pub fn refund_name(id: RefundId) -> String {
     format!("{REFUNDS}{id}")
 }
 
-/// Reads the name of a refund.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses a refund's resource name.
 pub fn refund_id(field: &'static str, name: &str) -> Result<RefundId, Refusal> {
     let expected = "the ref_… id that the refund returned";
     name.parse()
         .map_err(|_| Refusal::field(field, invalid::text(name, "is not a refund id", expected)))
 }
 
-/// Reads a request to find a refund.
-///
-/// # Errors
-/// When a field is wrong.
+/// Parses a request to find a refund.
 pub fn refund_number(
     asked: &v1::FindRefundRequest,
     context: TenantContext<'_>,
@@ -111,7 +105,6 @@ fn check_refund_no(fields: &mut Fields<'_>, number: &str) {
 /// A valid request for a refund.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewRefund {
-    /// The charge.
     pub charge: ChargeId,
     key: Key,
     tenant: TenantId,
@@ -122,10 +115,6 @@ pub struct NewRefund {
 }
 
 impl NewRefund {
-    /// Reads a request.
-    ///
-    /// # Errors
-    /// When a field is wrong or the key is missing.
     pub fn read(
         asked: &v1::RefundChargeRequest,
         context: TenantContext<'_>,
@@ -149,7 +138,6 @@ impl NewRefund {
         Ok(Self { charge, key, tenant, amount, out_refund_no, reason, annotation })
     }
 
-    /// Whether it has a refund number.
     #[must_use]
     pub const fn is_numbered(&self) -> bool {
         !self.out_refund_no.is_empty()

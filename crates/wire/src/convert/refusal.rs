@@ -1,4 +1,4 @@
-//! What the edge refuses by itself.
+//! Refusals: the errors that a gateway returns by itself, without proposing anything.
 
 use std::borrow::Cow;
 
@@ -16,19 +16,16 @@ pub struct FieldViolation {
     pub description: Cow<'static, str>,
 }
 
-/// Why the edge refuses. Nothing was proposed, and the same request will be refused again.
+/// Why a gateway refuses a request. Nothing was proposed, and the same request will be refused
+/// again.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// Correct the fields named.
     #[error("{}", describe(.0))]
     InvalidField(Vec<FieldViolation>),
-    /// Give the request an idempotency key.
     #[error("the request needs an idempotency key")]
     MissingKey,
-    /// Send fewer requests at once, or at least one.
     #[error("the batch has {0} requests; send 1 to 8192, of at most 4 MiB in total")]
     BatchTooLarge(usize),
-    /// Use the page token as it came, for the same account.
     #[error("the page token is malformed or belongs to a different list")]
     PageTokenInvalid,
     /// The reader has seen events that the ledger no longer has.
@@ -43,122 +40,89 @@ pub enum Refusal {
         /// The time of the newest event that was read.
         until: Time,
     },
-    /// Nothing was done under this key so far.
     #[error("no outcome is recorded for this idempotency key, operation and subject")]
     OutcomeNotFound,
-    /// Use a name that the tenant has given, or the account's id.
     #[error("`{0}` is neither an account id nor an alias registered by this tenant")]
     AliasNotFound(String),
-    /// Check the table's name, and from when on it is in force.
     #[error("no table with this name is in effect at the requested time")]
     TableNotFound,
-    /// Operators: read the balance another way.
     #[error("a balance does not fit 64 bits")]
     BalanceUnrepresentable,
-    /// Send a valid API key.
     #[error("{0}")]
     Unauthenticated(CredentialFault),
-    /// Use an API key that may do this.
     #[error("{0}")]
     PermissionDenied(Forbidden),
-    /// Give the gateway a key file: its secret is what keys are kept under.
     #[error("this gateway runs without API keys; start it with `--keys FILE`")]
     KeysAbsent,
-    /// Operators: add that part to the topology.
     #[error("this feature is not configured: the cluster's topology has no `{0}`")]
     NotConfigured(&'static str),
-    /// Create a new cluster with a test clock.
     #[error("this cluster runs on the real clock, which cannot be advanced")]
     TestClockAbsent,
-    /// Run the demo.
     #[error("this call exists only in `paycore demo`")]
     DemoOnly,
-    /// Look the path up.
     #[error("no route matches this path; see /openapi.json")]
     RouteNotFound,
-    /// Use another method.
     #[error("this route does not support the method; see the Allow header")]
     MethodNotAllowed,
-    /// Send less at once.
     #[error("the request body exceeds the limit of {0} bytes")]
     BodyTooLarge(usize),
-    /// Send plain JSON.
     #[error("the body must be uncompressed JSON; set Content-Type: application/json")]
     MediaTypeUnsupported,
-    /// Send it again. This is the only refusal that passes; it has the code `NO_LEADER`, which released clients retry.
+    /// The only transient refusal. It has the code `NO_LEADER`, which released clients retry.
     #[error("the gateway has not yet read keys, aliases and tables from the meta group; try again")]
     DirectoryUnread,
 }
 
-/// Why a caller is nobody.
+/// Why a caller could not be authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CredentialFault {
-    /// Send one.
     #[error("no API key: send `authorization: Bearer pk_…`")]
     Missing,
-    /// Send it as it was shown when it was made.
     #[error("the API key is malformed; send `Bearer pk_` and 64 hexadecimal digits")]
     Malformed,
-    /// Ask the operator for one that is known here.
     #[error("the API key is unknown or was revoked")]
     Unknown,
-    /// Ask the operator for a new one.
     #[error("the API key has expired")]
     Expired,
-    /// Send it as it was issued, to a gateway of the cluster that issued it.
     #[error("the session, merchant key or checkout link is malformed, or was not issued here")]
     UnknownToken,
-    /// Sign in again, or ask the tenant for a new key.
     #[error("the session, merchant key or checkout link has expired or was revoked")]
     Ended,
 }
 
-/// Why a caller may not do what he asks for.
+/// Why an authenticated caller may not make a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Forbidden {
-    /// Use a key of scope `tenant`.
     #[error("the API key is read-only; use a key of scope `tenant`")]
     ReadOnly,
-    /// Name no tenant, or the key's own.
     #[error("the API key can act only for its own tenant; omit `paycore-tenant`")]
     OtherTenant,
-    /// Open the account without an opening balance, and have the operator pay into it.
     #[error("an opening balance requires an API key of scope `admin`")]
     OpeningBalance,
-    /// Have the operator do it, to whom courts speak.
     #[error("setting or lifting a judicial freeze requires an API key of scope `admin`")]
     JudicialFreeze,
-    /// Bind the card, and repay it by its name.
     #[error("repaying by bank token requires an API key of scope `admin`; bind the card first")]
     UnboundCard,
-    /// Use a key of scope `admin`.
     #[error("this call requires an API key of scope `admin`")]
     Operators,
-    /// Use a key of scope `lender` or `admin`.
     #[error("a lending decision requires an API key of scope `lender` or `admin`")]
     Lenders,
-    /// Use a key of scope `tenant`.
     #[error("an API key of scope `lender` only makes lending decisions; use one of scope `tenant`")]
     LenderOnly,
-    /// Call the gateway by an allowed name.
     #[error("the `Host` header is not allowed; use localhost, or add the host to --allowed-hosts")]
     Host,
-    /// Serve the page from an allowed host.
     #[error("the `Origin` header is not allowed; add the page's host to --allowed-hosts")]
     Origin,
-    /// Have the tenant's server make the call.
     #[error("this call is closed to the credential that was sent; it needs the tenant's API key")]
     Closed,
-    /// Name the credential's own account, or something of it.
     #[error("`{0}` must name something of the credential's own account")]
     NotOwn(&'static str),
-    /// Leave the field out.
     #[error("only the tenant's API key can send this value of `{0}`")]
     TenantOnly(&'static str),
 }
 
 impl Refusal {
-    /// One field is wrong.
+    /// A refusal for one invalid field.
     #[must_use]
     pub fn field(
         field: impl Into<Cow<'static, str>>,
@@ -168,7 +132,7 @@ impl Refusal {
         Self::InvalidField(vec![violation])
     }
 
-    /// The code by which everybody outside knows it: stable for ever.
+    /// The public error code, which is stable for ever.
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self {
@@ -195,16 +159,15 @@ impl Refusal {
         }
     }
 
-    /// What the catalogue says about it.
+    /// The catalogue's entry for its code.
     ///
     /// # Panics
-    /// Never: a test compares the two.
+    /// Never: a test checks that every refusal has an entry.
     #[must_use]
     pub fn entry(&self) -> &'static catalogue::Entry {
         catalogue::find(self.code()).expect("every refusal is in the catalogue")
     }
 
-    /// Which fields are wrong.
     #[must_use]
     pub fn violations(&self) -> Vec<FieldViolation> {
         match self {
@@ -225,7 +188,7 @@ impl Refusal {
         }
     }
 
-    /// One of each that has a code of its own, for tests of the catalogue.
+    /// One refusal for each code, for tests of the catalogue.
     #[must_use]
     pub fn every() -> [Self; 19] {
         [

@@ -1,4 +1,4 @@
-//! Repayments: what a caller wrote → what the ledger is asked, and what it keeps → what a reader sees.
+//! Repayments: converts API requests to ledger commands, and stored repayments to API responses.
 
 use std::collections::BTreeMap;
 
@@ -22,16 +22,16 @@ use crate::proto::v1;
 
 const CARD: &str = "a bound card's id, card_…, or banks/BANK/cards/TOKEN";
 
-/// The banks whose cards can be repaid, by their names.
+/// The configured banks, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Banks(BTreeMap<String, KnownBank>);
 
-/// What is known of a bank at the edge.
+/// A bank's settings, as a gateway knows them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KnownBank {
-    /// Its number in the ledger, for ever.
+    /// The bank's permanent number in the ledger.
     pub number: u16,
-    /// How long after it was asked it may still pay, in milliseconds.
+    /// How long after a request the bank may still pay, in milliseconds.
     pub window_ms: u32,
 }
 
@@ -42,12 +42,11 @@ impl FromIterator<(String, KnownBank)> for Banks {
 }
 
 impl Banks {
-    /// Their names.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)
     }
 
-    /// Reads a card's name: its bank, and what that calls the card.
+    /// Parses a card's name into its bank and the bank's token.
     fn card(&self, fields: &mut Fields<'_>, name: &str) -> Option<(KnownBank, String)> {
         let plain = name.strip_prefix("banks/").unwrap_or(name);
         let parts = plain.split_once("/cards/").or_else(|| plain.split_once('/'));
@@ -59,7 +58,8 @@ impl Banks {
             fields.wrong("card", invalid::text(name, "does not name a card", CARD));
             return None;
         };
-        // A card number must reach no log. Digits that fail Luhn may be a format-preserving token.
+        // A card number must never reach a log. Digits that fail the Luhn check may be a
+        // format-preserving token.
         if CardNumber::read(card).is_some_and(|number| number.passes_luhn()) {
             fields.wrong("card", "contains a card number; use the card's token, never its number");
             return None;
@@ -67,7 +67,7 @@ impl Banks {
         self.named(fields, "card", bank).map(|known| (known, card.to_owned()))
     }
 
-    /// Reads a bank's name.
+    /// Looks up a bank by the name in a request.
     pub(super) fn named(
         &self,
         fields: &mut Fields<'_>,
@@ -90,13 +90,13 @@ impl Banks {
         known
     }
 
-    /// The number of the bank that callers call so.
+    /// The number of the bank with this name.
     #[must_use]
     pub fn number(&self, name: &str) -> Option<u16> {
         self.0.get(name).map(|known| known.number)
     }
 
-    /// What callers call a bank; its number, where the configuration no longer has it.
+    /// A bank's name, or its number if it is no longer configured.
     #[must_use]
     pub fn name(&self, number: u16) -> String {
         let known = self.0.iter().find(|(_, known)| known.number == number);
@@ -111,16 +111,13 @@ impl Banks {
     }
 }
 
-/// The card, if it is named as one that is bound: `card_…`, with or without its collections in front.
+/// The id of a bound card, given as `card_…` or by its full name.
 fn bound_card(name: &str) -> Option<CardId> {
     name.rsplit('/').next()?.parse().ok().filter(|_| !name.starts_with("banks/"))
 }
 
-/// Reads a request for a repayment.
-///
-/// # Errors
-/// When a field is wrong, the bank is not known or the key is missing. A card that its payer has bound is one of his record, which makes
-/// and pays the repayment in one, and counts it against his limits.
+/// Parses a request to create a repayment. A bound card is repaid through the payer's customer
+/// record, which creates and pays the repayment in one step and counts it against the limits.
 pub fn new_repayment<'a>(
     asked: &v1::CreateRepaymentRequest,
     context: impl Into<TenantContext<'a>>,
@@ -168,7 +165,7 @@ pub fn new_repayment<'a>(
     let to = Some(BankCard { bank, card, window_ms });
     let (kind, fee, from, payee, counted) = (Kind::Repayment, 0, None, None, None);
     let terms = Terms { kind, account: payer, amount, fee, from, to, payee, counted }.encode();
-    // Nothing about a repayment is left to chance.
+    // A repayment needs no random seed.
     let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     let (debit, credit) = (payer, order.payee());
     let pay = intent(key, tenant, Command::Transfer { debit, credit, amount, currency });
@@ -176,7 +173,7 @@ pub fn new_repayment<'a>(
     Ok(NewOrder { make: Some(make), pay: Intent { made, ..pay } })
 }
 
-/// Has a customer's record move money between his account and his cards.
+/// The request that moves money to or from a card through a customer record.
 fn moves(
     (key, tenant): (Key, TenantId),
     account: AccountId,
@@ -190,7 +187,7 @@ fn moves(
     Intent { made: Some(Made::RepaymentIn(account.slot())), payer: Some(account), ..moves }
 }
 
-/// Money between an account and one of its cards.
+/// Parses a top-up or a withdrawal.
 fn own<'a>(
     kind: Kind,
     (idempotency_key, card, amount): (&str, &str, Option<&v1::Money>),
@@ -218,10 +215,7 @@ impl ToIntent for v1::CreateWithdrawalRequest {
     }
 }
 
-/// Reads a request to write down what a bank has moved without being asked.
-///
-/// # Errors
-/// When a field is wrong, the bank is not known or the key is missing.
+/// Parses a request to book an unrequested bank payment to suspense.
 pub fn unasked_payment<'a>(
     asked: &v1::WriteDownPaymentRequest,
     context: impl Into<TenantContext<'a>>,
@@ -240,7 +234,7 @@ pub fn unasked_payment<'a>(
             invalid::text(reference, "is not valid", "1 to 64 visible ASCII characters"),
         );
     }
-    // Its repayment books it, however late: written down as well, it would stand in the books twice.
+    // A repayment books its own payment, however late, so this would book it twice.
     let named = reference.rfind("rep_").and_then(|at| reference.get(at..));
     if named.is_some_and(|name| name.parse::<RepaymentId>().is_ok()) {
         fields.wrong(
@@ -295,17 +289,14 @@ pub fn late_payment(key: Key, ended: &Order, side: Bank) -> Option<Intent> {
     Some(intent(key, ended.tenant, Command::Make { order, currency, terms, seed: [0; 32] }))
 }
 
-/// Reads the name of a repayment that is asked for.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses a repayment's resource name.
 pub fn repayment_id(field: &'static str, name: &str) -> Result<RepaymentId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.repayment(field, name);
     fields.done(id)
 }
 
-/// A repayment as its reader sees it at a log time.
+/// The API's view of a repayment at a log time.
 #[must_use]
 pub fn repayment(
     (order, now): (&Order, Time),
@@ -317,7 +308,7 @@ pub fn repayment(
         None if terms.kind == Kind::Clearing => {
             order.ended_at.map_or(v1::RepaymentState::Unpaid, |_| v1::RepaymentState::Done)
         }
-        // It is over at its deadline, and not when the ledger gets round to it.
+        // These kinds only book a journal, so they are done at once.
         None if matches!(terms.kind, Kind::Unasked | Kind::Unlisted | Kind::Settlement) => {
             v1::RepaymentState::Done
         }
@@ -327,7 +318,7 @@ pub fn repayment(
         Some(State::Done) => v1::RepaymentState::Done,
     };
     let payment = course.and_then(|course| course.payment(course.asked()));
-    // What went back counts on no day.
+    // A refunded repayment has no value date.
     let counts = course.filter(|course| course.state() != State::Refunded);
     let repaying = counts.and_then(|course| course.payment(Bank::Cards));
     let value_date =
@@ -365,7 +356,7 @@ pub fn repayment(
     }
 }
 
-/// How a payer came to an amount; `None` when he has not said.
+/// Converts from the protobuf enum. `None` for `Unspecified`.
 #[must_use]
 pub const fn read_portion(portion: v1::RepaymentPortion) -> Option<Portion> {
     match portion {
@@ -377,7 +368,7 @@ pub const fn read_portion(portion: v1::RepaymentPortion) -> Option<Portion> {
     }
 }
 
-/// The same as it travels.
+/// Converts to the protobuf enum.
 #[must_use]
 pub const fn write_portion(portion: Option<Portion>) -> v1::RepaymentPortion {
     match portion {
@@ -389,7 +380,7 @@ pub const fn write_portion(portion: Option<Portion>) -> v1::RepaymentPortion {
     }
 }
 
-/// What a repayment is, as its reader sees it.
+/// Converts to the protobuf enum.
 #[must_use]
 pub const fn repayment_kind(kind: Kind) -> v1::RepaymentKind {
     match kind {
@@ -437,7 +428,7 @@ mod tests {
         for name in ["banks/sim/cards/tok_1", "sim/tok_1"] {
             assert_eq!(read(name).map(|(bank, card)| (bank.number, card)), Ok((7, "tok_1".into())));
         }
-        // Numbers that card schemes give out for tests.
+        // The card networks' test numbers.
         for number in ["4111111111111111", "4111-1111-1111-1111", "6200000000000005"] {
             let refused = read(&format!("sim/{number}")).unwrap_err();
             assert!(!refused.to_string().contains("1111"), "{refused}");

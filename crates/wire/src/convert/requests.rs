@@ -1,4 +1,4 @@
-//! Requests: what a caller wrote → what the ledger is asked.
+//! Converts the requests of the `Payments` service to ledger commands.
 
 use ledger::batch::{HOLD_MS_MAX, LEGS_MAX};
 use ledger::{AccountId, AccountKind, Buckets, Command, HoldId, Key, Leg, Request, TenantId};
@@ -15,23 +15,23 @@ use crate::limits::TEXT_BYTES_MAX;
 use crate::proto::v1;
 use crate::proto::v1::request::Command as Wanted;
 
-/// A request as the ledger will see it, and what it makes: the caller may have left the name to us.
+/// A validated request, ready to be sent to a shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Intent {
-    /// What goes into the log.
+    /// The request as it goes into the log.
     pub request: Request,
-    /// What it makes, if it makes something.
+    /// The resource that it creates, if any.
     pub made: Option<Made>,
-    /// Whose money it moves, where what goes into the log names only his record.
+    /// The paying account, if the command names only that account's customer record.
     pub payer: Option<AccountId>,
 }
 
-/// A message that asks the ledger to do something.
+/// An API message that converts to a ledger request.
 pub trait ToIntent {
-    /// Reads the message on somebody's behalf.
+    /// Validates the message, and converts it for a tenant.
     ///
     /// # Errors
-    /// When a field is wrong, the key is missing or nothing is wanted. Nothing is rounded.
+    /// If a field is invalid, or the key or the operation is missing. No value is ever rounded.
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal>;
 }
 
@@ -59,7 +59,7 @@ impl ToIntent for v1::Request {
     }
 }
 
-/// A request that makes nothing.
+/// A request that creates no resource.
 pub(crate) fn intent(key: Key, tenant: TenantId, command: Command) -> Intent {
     Intent { request: Request { key, tenant, command }, made: None, payer: None }
 }
@@ -93,7 +93,7 @@ impl ToIntent for v1::MultiTransferRequest {
         if !(1..=LEGS_MAX).contains(&self.legs.len()) {
             fields.wrong("legs", invalid::list(self.legs.len(), LEGS_MAX));
         }
-        // Past the bound nothing more is read: a long list of bad legs would make a longer list of complaints.
+        // Stop at the limit, so that the list of violations is bounded too.
         let mut legs = Vec::with_capacity(self.legs.len().min(LEGS_MAX));
         for (place, leg) in self.legs.iter().take(LEGS_MAX).enumerate() {
             legs.extend(read_leg(&mut fields, place, leg));
@@ -152,7 +152,8 @@ impl ToIntent for v1::PlaceHoldRequest {
     }
 }
 
-/// A hold's own name must lead to its debit account's shard: later requests name the hold alone.
+/// A caller's own hold id must be in the debit account's slot, because later requests are routed by
+/// the hold id alone.
 fn named_hold(fields: &mut Fields<'_>, name: &str, debit: Option<AccountId>) -> Option<HoldId> {
     let hold = fields.hold("hold", name)?;
     if debit.is_some_and(|debit| debit.slot() != hold.slot()) {

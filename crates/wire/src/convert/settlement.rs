@@ -1,4 +1,4 @@
-//! A bank's day is settled: what the operator wrote → what the ledger is asked.
+//! Converts an operator's request to settle a bank's day to a ledger command.
 
 use ledger::{Command, TenantId, Time};
 use products::BusinessDate;
@@ -14,10 +14,12 @@ use super::repayments::Banks;
 use super::requests::{Intent, intent};
 use crate::proto::v1;
 
-/// Reads a request to settle one side of a bank's day. A bank settles for all tenants at once, so the order is the operator's.
+/// Parses a request to settle one side of a bank's day. A bank settles for all tenants at once, so
+/// the order is the operator's.
 ///
 /// # Errors
-/// When a field is wrong, the bank is not known or the key is missing; and when the day is not over `now`, or too long ago.
+/// If a field is invalid, the bank is unknown or the key is missing. The day must have ended, and
+/// be at most [`SETTLE_DAYS_MAX`] days ago.
 pub fn bank_settlement(
     asked: &v1::SettleBankDayRequest,
     banks: &Banks,

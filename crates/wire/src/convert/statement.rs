@@ -1,4 +1,5 @@
-//! Statements inside the cluster: how a node writes a page of one, and how a gateway reads it.
+//! The statement pages that a node sends to a gateway, and the filter that the gateway applies to
+//! them.
 
 use ledger::{AccountId, Currency, JournalKind, Posting, PostingKey, Time, TransferId};
 
@@ -16,26 +17,23 @@ pub struct Page {
     pub postings: Vec<Posting>,
     /// Whether older ones may follow: the next page begins below the last posting.
     pub more: bool,
-    /// The shard in whose log they stand.
+    /// The shard whose log has them.
     pub shard: u16,
     /// The account's currency.
     pub currency: Currency,
 }
 
-/// Which postings of a page a reader wants.
+/// A request's filter on postings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WantedPostings {
     since: Option<Time>,
-    /// Those before this log time; a page that begins elsewhere has no others.
+    /// The exclusive end of the time range. The shard applies it when it finds the first page.
     pub until: Option<Time>,
     kind: Option<v1::JournalKind>,
 }
 
 impl WantedPostings {
-    /// Reads what a request wants.
-    ///
-    /// # Errors
-    /// [`Refusal::InvalidField`].
+    /// Parses the filter of a request.
     pub fn read(asked: &v1::ListPostingsRequest) -> Result<Self, Refusal> {
         let time = |field, at: &Option<Timestamp>| match at {
             None => Ok(None),
@@ -50,7 +48,7 @@ impl WantedPostings {
         Ok(Self { since, until, kind })
     }
 
-    /// Leaves of a page what is wanted. Says whether all that would follow is too old.
+    /// Filters a page. Returns whether all later pages would be too old.
     #[must_use]
     pub fn take_from(&self, page: &mut Page) -> bool {
         let is_too_old = |posting: &Posting| self.since.is_some_and(|since| posting.at < since);
@@ -78,7 +76,7 @@ impl From<&Page> for cluster::StatementPage {
 }
 
 impl Page {
-    /// Reads a shard's page; `None` when it is none.
+    /// Decodes a shard's page. `None` if it is malformed.
     #[must_use]
     pub fn read(page: &cluster::StatementPage, account: AccountId) -> Option<Self> {
         let postings = page.postings.iter().map(|posting| get_posting(posting, account));
@@ -153,20 +151,20 @@ fn put_transfer(transfer: TransferId) -> cluster::TransferRef {
     cluster::TransferRef { shard: shard.into(), index, position: position.into() }
 }
 
-/// Reads a transfer's name, if there is one; `None` when it is none.
+/// Decodes an optional transfer id. The outer `None` means that it is malformed.
 fn get_transfer(name: Option<cluster::TransferRef>) -> Option<Option<TransferId>> {
     let Some(cluster::TransferRef { shard, index, position }) = name else { return Some(None) };
     let (shard, position) = (u16::try_from(shard).ok()?, u16::try_from(position).ok()?);
     Some(Some(TransferId { shard, index, position }))
 }
 
-/// Reads 16 big-endian bytes, as ids travel inside the cluster; `None` when there are not 16.
+/// Decodes an id in the cluster's wire form: exactly 16 big-endian bytes.
 #[must_use]
 pub fn sixteen(bytes: &[u8]) -> Option<u128> {
     Some(u128::from_be_bytes(bytes.try_into().ok()?))
 }
 
-/// A posting's place as a cursor.
+/// Encodes a posting's key as a cursor.
 fn put_cursor(key: &PostingKey) -> Vec<u8> {
     let mut cursor = key.index.to_be_bytes().to_vec();
     cursor.extend_from_slice(&key.position.to_be_bytes());
@@ -174,7 +172,8 @@ fn put_cursor(key: &PostingKey) -> Vec<u8> {
     cursor
 }
 
-/// Reads a cursor; `None` when it is none. An empty one means the newest page, and is the caller's to notice.
+/// Decodes a cursor. `None` if it is malformed or empty, so the caller must first check for the
+/// empty cursor of the newest page.
 #[must_use]
 pub fn get_cursor(account: AccountId, cursor: &[u8]) -> Option<PostingKey> {
     let (index, rest) = cursor.split_first_chunk::<8>()?;

@@ -1,7 +1,7 @@
-//! Many statements at once: whose are asked for, and how long a page of each may be.
+//! Reading many statements at once: the requested accounts, and the page size for each.
 //!
-//! Every account gets the same share of an answer. So its size is bounded before anything is read, and no shard needs to
-//! know what another has found.
+//! Every account gets an equal share of the response. Its size is thus bounded before anything is
+//! read, and no shard needs to know what another has found.
 
 use ledger::AccountId;
 
@@ -12,20 +12,16 @@ use super::refusal::Refusal;
 use crate::limits::{BATCH_ACCOUNTS_MAX, BATCH_POSTINGS_MAX, PAGE_SIZE_MAX};
 use crate::proto::v1;
 
-/// Which statements a reader wants.
+/// A validated request for several statements.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WantedStatements {
-    /// In the order of the request; `None` for a name that the tenant has given to no account.
+    /// In the order of the request. `None` for an unknown alias.
     pub accounts: Vec<Option<AccountId>>,
-    /// Postings of each at the most.
+    /// Maximum postings of each account.
     pub limit: u32,
 }
 
 impl WantedStatements {
-    /// Reads what a request wants.
-    ///
-    /// # Errors
-    /// [`Refusal::InvalidField`].
     pub fn read(
         asked: &v1::BatchListPostingsRequest,
         context: TenantContext<'_>,
@@ -47,7 +43,8 @@ impl WantedStatements {
     }
 }
 
-/// How many postings each page has at the most where so many accounts, no more than may be, are asked for at once.
+/// The page size for each account in a batch of `accounts`, so that the whole response stays
+/// bounded.
 #[must_use]
 pub fn batch_page_size(asked: u32, accounts: usize) -> u32 {
     let share = BATCH_POSTINGS_MAX.checked_div(accounts).and_then(|share| share.try_into().ok());

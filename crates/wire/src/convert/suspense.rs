@@ -1,4 +1,4 @@
-//! Money in suspense: what the operator wrote → where it may be booked, and what the ledger is asked.
+//! Suspense: converts an operator's requests to clear or correct a bank payment to ledger commands.
 
 use ledger::{AccountId, Command, Key, Order, OrderId, Rejection, TenantId, Time};
 use products::repayment::{Action, Bank, Body, clearing, correction};
@@ -13,7 +13,8 @@ use super::repayments::{Banks, repayment_id};
 use super::requests::{Intent, intent};
 use crate::proto::v1;
 
-/// A bank's payment that is to leave suspense, and whose booking has to be found first.
+/// A validated request to clear a bank payment from suspense. The order that booked it has yet to
+/// be found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NewClearing {
     /// The orders that may have booked it.
@@ -26,10 +27,6 @@ pub struct NewClearing {
 }
 
 impl NewClearing {
-    /// Reads a request.
-    ///
-    /// # Errors
-    /// When a field is wrong, the bank is not known or the key is missing.
     pub fn read(
         asked: &v1::ClearSuspenseRequest,
         context: TenantContext<'_>,
@@ -42,13 +39,15 @@ impl NewClearing {
         let (bank, account) = fields.done(bank.zip(account))?;
         let bookings = match repayment_id("reference", &asked.reference) {
             Ok(id) => [(tenant, id.order()), (tenant, late_id(id.order(), Bank::Cards))],
-            // Reconciliation writes down for the operator, whichever tenant's it turns out to be.
+            // Reconciliation books a payment under the operator's tenant, whichever tenant it
+            // belongs to.
             Err(_) => [tenant, TenantId(0)].map(|of| (of, unasked_id(of, bank, &asked.reference))),
         };
         Ok(Self { bookings, key, tenant, bank, account, is_collected: asked.is_collected })
     }
 
-    /// Makes the order that clears it, and moves the money; `None` unless `booked` has put such a payment into suspense.
+    /// The requests that create the clearing order and move the money. `None` unless `booked` put
+    /// such a payment into suspense.
     #[must_use]
     pub fn after(&self, booked: &Order, now: Time) -> Option<[Intent; 2]> {
         let Self { key, tenant, bank, account, is_collected, .. } = *self;
@@ -69,12 +68,12 @@ impl NewClearing {
     }
 }
 
-/// What a bank's files list of a payment, whose booking has to be read first.
+/// A validated request to correct a payment to the amount in its bank's files. The repayment has
+/// yet to be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NewCorrection {
-    /// The repayment.
     pub repayment: OrderId,
-    /// Its first correction, which may be there already.
+    /// The id of its first correction, which may exist already.
     pub first: OrderId,
     second: OrderId,
     key: Key,
@@ -83,10 +82,6 @@ pub struct NewCorrection {
 }
 
 impl NewCorrection {
-    /// Reads a request.
-    ///
-    /// # Errors
-    /// When a field is wrong, the bank is not known or the key is missing.
     pub fn read(
         asked: &v1::CorrectRepaymentRequest,
         context: TenantContext<'_>,
@@ -102,10 +97,11 @@ impl NewCorrection {
         Ok(Self { repayment, first, second, key, bank: (bank, side), listed: asked.listed_minor })
     }
 
-    /// Makes the order that books the difference. Two who have read the same make the same order, so one of them succeeds.
+    /// The request that creates the order that books the difference. Concurrent callers that read
+    /// the same state derive the same order, so only one succeeds.
     ///
     /// # Errors
-    /// When no such payment is booked, or there is no more to book.
+    /// If no such payment is booked, or nothing is left to book.
     pub fn after(&self, booked: &Order, first: Option<&Order>) -> Result<Intent, Rejection> {
         let terms = correction(booked, self.bank, self.listed, first)?;
         let terms = terms.ok_or(Rejection::OrderExists)?.encode();
@@ -116,7 +112,8 @@ impl NewCorrection {
     }
 }
 
-/// A payment in suspense as the operator sees it: by the line that has put it there, and by its order if he may read that.
+/// The API's view of a payment in suspense, from the posting that booked it. `booked` is its order,
+/// if the caller may read that.
 #[must_use]
 pub fn suspense_case(
     id: RepaymentId,
@@ -127,7 +124,7 @@ pub fn suspense_case(
     let terms = booked.map(|order| Body::of(order).terms);
     let card = terms.and_then(|terms| terms.to.or(terms.from));
     let card = card.as_ref();
-    // By its bank's name for it, what was written down can be cleared for any tenant.
+    // Show the bank's reference, by which the payment can be cleared for any tenant.
     let written = card.filter(|card| unasked_id(TenantId(0), card.bank, &card.card) == id.order());
     v1::SuspenseCase {
         reference: written.map_or_else(|| id.to_string(), |card| card.card.clone()),

@@ -70,7 +70,7 @@ fn a_key_is_a_uuid_v7_or_a_hash() {
     assert_eq!(timed.time(), Some(Time(0x0192_3456_789a)));
     assert_eq!(key(&V7.to_uppercase()), Ok(timed));
     assert_eq!(key(&V7.replace('-', "")), Ok(timed));
-    // Version 4, a UUIDv7 in other clothes, and plain text are hashed: no time is believed.
+    // A UUIDv4, a UUIDv7 in braces and plain text are hashed, and have no time.
     for text in ["01923456-789a-4bcd-8123-456789abcdef", &format!("{{{V7}}}"), "order 17", "订单"]
     {
         assert_eq!(key(text).unwrap().time(), None, "{text}");
@@ -159,7 +159,7 @@ fn many_legs_are_bounded_and_each_is_named() {
     let free = v1::TransferLeg { units_minor: 0, ..leg.clone() };
     assert_eq!(wrong(multi(vec![leg, free]).to_intent(TENANT)), ["legs[1].units_minor"]);
     let many = multi(vec![v1::TransferLeg::default(); 10_000]);
-    assert!(wrong(many.to_intent(TENANT)).len() <= 1 + 3 * 64, "complaints have a bound too");
+    assert!(wrong(many.to_intent(TENANT)).len() <= 1 + 3 * 64, "the violations are bounded too");
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn a_hold_without_a_name_gets_one_in_its_debit_accounts_slot() {
         "a retry names the same hold"
     );
 
-    // The key's scope is the debit account: another one must not run into this hold.
+    // A key is scoped to the debit account, so another account gets a different hold id.
     let other = v1::PlaceHoldRequest {
         debit_account: account_name(wang()),
         credit_account: account_name(lin()),
@@ -226,7 +226,8 @@ fn an_account_without_a_name_gets_one_from_its_key() {
             other => panic!("{other:?}"),
         };
     let id = opened(&open(), TENANT);
-    // Golden: an id that changed with a release would open a second account on a retry across the upgrade.
+    // Pinned: if the id changed with a release, a retry across the upgrade would open a second
+    // account.
     assert_eq!(id.to_string(), "acc_01923456789a76ea949180de6668d082");
     let bits = id.to_u128();
     assert_eq!(bits >> 80, 0x0192_3456_789a, "the key's time");
@@ -465,7 +466,7 @@ proptest! {
         let _ = sixteen(&bytes);
     }
 
-    /// A right message with one byte changed: deeper than random bytes get.
+    /// A valid message with one byte changed reaches deeper into the parser than random bytes do.
     #[test]
     fn a_damaged_message_is_read_or_refused(place in 0_usize..200, byte in any::<u8>()) {
         let wanted = v1::request::Command::PlaceHold(place_hold());

@@ -25,18 +25,12 @@ pub fn transaction_name(id: TransferId) -> String {
     format!("transactions/{id}")
 }
 
-/// The transaction that the field `name` means. Its name as a transfer does too.
-///
-/// # Errors
-/// [`Refusal::InvalidField`] if it is no such name.
+/// Parses the field `name`: a transaction's resource name, or its name as a transfer.
 pub fn transaction_id(name: &str) -> Result<TransferId, Refusal> {
     super::transfer_id("name", name.strip_prefix("transactions/").unwrap_or(name))
 }
 
-/// Reads a new transaction.
-///
-/// # Errors
-/// When a field is wrong, or the key is missing.
+/// Parses a request to create a transaction.
 pub fn new_transaction(
     request: &v1::CreateTransactionRequest,
     context: TenantContext<'_>,
@@ -58,10 +52,7 @@ pub fn new_transaction(
         .annotated(&request.memo, &request.metadata)
 }
 
-/// Reads a dry run, and gives the response that it gets if it succeeds.
-///
-/// # Errors
-/// When a field is wrong.
+/// Parses a dry run, and also returns the response that it gets if it succeeds.
 pub fn dry_run(
     request: &v1::CheckTransactionRequest,
     key: Key,
@@ -77,10 +68,7 @@ pub fn dry_run(
     Ok((intent(key, context.tenant, command).dated(&request.value_date)?, response))
 }
 
-/// Reads a request to post or void a held transaction.
-///
-/// # Errors
-/// When the name is wrong, or the key is missing.
+/// Parses a request to post or void a held transaction.
 pub fn end_transaction(
     action: fn(TransferId) -> TransactionAction,
     idempotency_key: &str,

@@ -72,7 +72,8 @@ impl TransferView {
     }
 
     /// The view of a tenant that has no account in the transfer, but owns these of its orders.
-    /// `order` is the one that made the transfer. Its internal bookings are shown only if it paid nobody.
+    /// `order` is the one that made the transfer. Its internal bookings are shown only if it paid
+    /// no account.
     #[must_use]
     pub fn of_orders(
         record: TransferRecord,
@@ -226,10 +227,7 @@ pub fn transfer_state(number: i32) -> Result<Option<LegState>, Refusal> {
     }
 }
 
-/// The transfer that a name means.
-///
-/// # Errors
-/// [`Refusal::InvalidField`] if it is not a transfer's name.
+/// Parses a transfer's resource name.
 pub fn transfer_id(field: &'static str, name: &str) -> Result<TransferId, Refusal> {
     let mut fields = Fields::of(TenantId(0));
     let id = fields.transfer(field, name);

@@ -1,4 +1,5 @@
-//! Unclaimed money: what the operator wrote → what the ledger is asked, and what it keeps → what he sees.
+//! Unclaimed funds: converts an operator's release to a ledger command, and stored orders to API
+//! responses.
 
 use ledger::unclaimed::{Action, receiver};
 use ledger::{Command, IdError, Order, TenantId};
@@ -20,21 +21,18 @@ impl ToIntent for v1::ReleaseUnclaimedRequest {
         let order = unclaimed_id("name", &self.name)?.order();
         let credit = named_account("credit_account", &self.credit_account, context)?;
         let action = Action::Release(credit).encode();
-        // Such orders are the operator's, whichever tenant's aliases he uses.
+        // These orders belong to the operator, whichever tenant's aliases the request uses.
         Ok(intent(key, TenantId(0), Command::Act { order, action }))
     }
 }
 
-/// Reads the name of unclaimed money, with or without its collection in front.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses the id of unclaimed funds, with or without `unclaimed/`.
 pub fn unclaimed_id(field: &'static str, name: &str) -> Result<UnclaimedId, Refusal> {
     let id = name.strip_prefix(UNCLAIMED).unwrap_or(name);
     id.parse().map_err(|why: IdError| Refusal::field(field, invalid::id(name, &why)))
 }
 
-/// Unclaimed money as the operator sees it.
+/// The API's view of unclaimed funds.
 #[must_use]
 pub fn unclaimed(order: &Order) -> v1::Unclaimed {
     v1::Unclaimed {

@@ -1,4 +1,4 @@
-//! Value dates in requests, and the questions and answers of reads by value date.
+//! Value dates in requests, and the shard queries and responses of reads by value date.
 
 use ledger::directory::{Name, Record};
 use ledger::value_dates::StatementCursor;
@@ -14,10 +14,7 @@ use super::refusal::Refusal;
 use super::requests::{Intent, ToIntent};
 use crate::proto::{cluster, v1};
 
-/// Reads a field that must have a date.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses a required date field.
 pub fn value_date(field: &'static str, text: &str) -> Result<ValueDate, Refusal> {
     text.parse().map_err(|why| {
         let form = "YYYY-MM-DD, such as 2026-12-31";
@@ -34,7 +31,7 @@ fn optional_date(field: &'static str, text: &str) -> Result<Option<ValueDate>, R
     (!text.is_empty()).then(|| value_date(field, text)).transpose()
 }
 
-/// A field that may have a date.
+/// Formats an optional date. Empty if there is none.
 #[must_use]
 pub fn value_date_text(date: Option<ValueDate>) -> String {
     date.map(|date| date.to_string()).unwrap_or_default()
@@ -95,10 +92,7 @@ fn question(
 }
 
 impl v1::GetDayBalancesRequest {
-    /// The account, and the question for its shard.
-    ///
-    /// # Errors
-    /// [`Refusal::InvalidField`].
+    /// The account, and the query for its shard.
     pub fn question(
         &self,
         context: TenantContext<'_>,
@@ -129,10 +123,7 @@ impl v1::GetDayBalancesRequest {
 }
 
 impl v1::ListValuePostingsRequest {
-    /// The account, and the question for its shard.
-    ///
-    /// # Errors
-    /// [`Refusal::InvalidField`], [`Refusal::PageTokenInvalid`].
+    /// The account, and the query for its shard.
     pub fn question(
         &self,
         context: TenantContext<'_>,
@@ -156,7 +147,7 @@ impl v1::ListValuePostingsRequest {
     }
 }
 
-/// Adds to a line of a statement what its shard has said about its value date.
+/// Copies the value date and the value balance from a shard's posting to the API's.
 ///
 /// # Errors
 /// [`Refusal::BalanceUnrepresentable`].

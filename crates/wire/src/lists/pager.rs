@@ -21,7 +21,7 @@ pub(super) const ROUNDS_MAX: usize = 4;
 /// A page ends with the row that reaches this size, well below the 4 MiB that gRPC clients accept.
 const PAGE_BYTES: usize = 2 << 20;
 
-/// Rows that a group is asked for beyond its share, so that one round usually fills the page.
+/// Extra rows to request from a group beyond its share, so that one round usually fills the page.
 const SPARE_ROWS: usize = 8;
 
 /// One page of a list.

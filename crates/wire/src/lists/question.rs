@@ -1,4 +1,4 @@
-//! What a gateway asks a shard for, and the rows that it gets back.
+//! The list queries that a gateway sends to a shard, and the rows that it gets back.
 
 use bincode::{Decode, Encode};
 use ledger::lists::{Selection, Slice};
@@ -40,9 +40,7 @@ pub struct ObjectList {
 /// A metadata pair.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct MetadataFilter {
-    /// The key.
     pub key: String,
-    /// The value.
     pub value: String,
     /// The index of the list's objects that have or had the pair.
     pub index: Parent,
@@ -51,7 +49,6 @@ pub struct MetadataFilter {
 /// The filters of a list of events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct EventList {
-    /// The tenant.
     pub tenant: TenantId,
     /// The only account, if any.
     pub account: Option<AccountId>,
@@ -60,7 +57,8 @@ pub struct EventList {
 }
 
 impl List {
-    /// The same list at a time. Days overdue go on counting while a shard is idle and its log time stands still.
+    /// The same list at a given time. Days overdue must keep counting while a shard is idle and its
+    /// log time stands still.
     #[must_use]
     pub const fn at(mut self, now: Time) -> Self {
         if let Self::Portfolio(_, time) | Self::LineWork(_, _, time) = &mut self {

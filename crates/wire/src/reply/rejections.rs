@@ -1,16 +1,16 @@
-//! Rejections as a number and two operands.
+//! Encodes a rejection as a number and up to two operands, for replies and for error metadata.
 
 use ledger::{
     Blockers, LegCause, Limit, Refusal, Rejection, ServiceOrderState, ServiceStage, Time,
     TransactionState, ValueDate,
 };
 
-/// What a rejection says besides its name, as it travels.
+/// A field of a rejection, which a reply carries as one 64-bit word.
 trait Operand: Sized {
     fn to_word(&self) -> u64;
     fn from_word(word: u64) -> Self;
 
-    /// The same in metadata.
+    /// The operand's text in error metadata.
     fn to_text(&self) -> String {
         self.to_word().to_string()
     }
@@ -40,7 +40,7 @@ impl Operand for Time {
     }
 }
 
-/// The first date travels as 0, which every operand must accept.
+/// The first valid date is encoded as 0, because every operand must accept the word 0.
 impl Operand for ValueDate {
     fn to_word(&self) -> u64 {
         self.days().saturating_sub(1).into()
@@ -65,13 +65,14 @@ impl Operand for Refusal {
     }
 
     fn from_word(word: u64) -> Self {
-        // A number that this release does not know is told by not being the same when it is written again.
+        // An unknown number decodes to a placeholder. `from_words` detects that by encoding it
+        // again.
         let known = usize::try_from(word).ok().and_then(|word| Self::ALL.get(word));
         known.copied().unwrap_or(Self::AccountNotFound)
     }
 }
 
-/// An enum that travels as its place in `ALL`, and as its name in metadata.
+/// Implements [`Operand`] for enums: the word is the index in `ALL`, and the text is the name.
 macro_rules! named_operands {
     ($($name:ident),*) => {$(
         impl Operand for $name {
@@ -97,7 +98,7 @@ macro_rules! named_operands {
 
 named_operands!(Limit, ServiceOrderState, ServiceStage, TransactionState);
 
-/// In metadata its code. Its side is a key of its own.
+/// The text is the cause's error code. Its side has a separate metadata key.
 impl Operand for LegCause {
     fn to_word(&self) -> u64 {
         u64::from(self.number) << 1 | u64::from(self.is_credit)
@@ -117,14 +118,14 @@ impl Operand for LegCause {
     }
 }
 
-/// In metadata their names, with commas between.
+/// The text is the blockers' names, separated by commas.
 impl Operand for Blockers {
     fn to_word(&self) -> u64 {
         self.bits().into()
     }
 
     fn from_word(word: u64) -> Self {
-        // As above, a bit that this release does not know is missing when it is written again.
+        // Unknown bits are dropped. `from_words` detects that by encoding the result again.
         let all = Self::each().map(|(one, _)| one);
         all.filter(|one| word & one.to_word() != 0).fold(Self::default(), Self::union)
     }
@@ -141,13 +142,14 @@ impl Operand for Blockers {
     }
 }
 
-/// Writes both directions from the ledger's catalogue, so that they cannot part.
+/// Generates both the encoder and the decoder from the ledger's list of rejections, so that they
+/// cannot disagree.
 macro_rules! numbered {
     ($($_public:tt $number:literal $name:ident $({ $x:ident $(, $y:ident)? })?;)*) => {
         /// Every number in use.
         pub(crate) const NUMBERS: &[u16] = &[$($number),*];
 
-        /// A rejection as (number, first operand, second operand); operands it lacks are 0.
+        /// Encodes a rejection as (number, first operand, second operand). Missing operands are 0.
         #[expect(unused_mut, unused_assignments, reason = "most rejections have no operands")]
         pub(crate) fn to_words(rejection: &Rejection) -> (u16, u64, u64) {
             match rejection {
@@ -159,7 +161,7 @@ macro_rules! numbered {
             }
         }
 
-        /// What a rejection says besides its name: its operands by name.
+        /// A rejection's operands by name, as text.
         pub(crate) fn operands(
             rejection: &Rejection,
         ) -> impl Iterator<Item = (&'static str, String)> {
@@ -180,7 +182,8 @@ macro_rules! numbered {
             said.into_iter().flatten().chain(side)
         }
 
-        /// The same rejection with the operands that are found under their names; `None` when one is missing, or is none.
+        /// A rejection of the same kind, with operands that are looked up by name. `None` if one is
+        /// missing or invalid.
         pub(crate) fn with_texts<'a>(
             rejection: &Rejection,
             said: impl Fn(&str) -> Option<&'a str>,
@@ -193,8 +196,8 @@ macro_rules! numbered {
             })
         }
 
-        /// The rejection of (number, first operand, second operand); `None` for a number that this release does not
-        /// know, and for operands where there are none.
+        /// The inverse of `to_words`. `None` if this release does not know the number, or the
+        /// operands do not fit that rejection.
         pub(crate) fn from_words(number: u16, first: u64, second: u64) -> Option<Rejection> {
             let rejection = match number {
                 $($number => Rejection::$name $({

@@ -17,7 +17,7 @@ fn answer(outcome: ledger::Outcome, replayed: bool) -> Reply {
 }
 
 #[test]
-fn replies_are_written_so_for_ever() {
+fn the_bytes_of_replies_are_pinned() {
     let transfer = TransferId { shard: 0x0102, index: 0x1112_1314_1516_1718, position: 0x0304 };
     let posted = Posted { transfer, at: Time(0x2122_2324_2526_2728) };
     check(answer(Ok(posted), false), "0000 0201 0403 0000 1817161514131211 2827262524232221");
@@ -56,7 +56,7 @@ fn what_a_kind_does_not_use_is_zero() {
     for (bytes, spare) in [(failure, 1..24), (frozen, 4..24)] {
         for place in spare.filter(|place| *place != 2) {
             let mut broken: [u8; REPLY_BYTES] = bytes.clone().try_into().expect("24 bytes");
-            // Bit 0 of the flags means something for a rejection, no other bit does.
+            // Only bit 0 of the flags is defined for a rejection.
             broken[place] |= 0x82;
             assert_eq!(get(&broken), Err(ReplyError::Unknown), "byte {place} of {bytes:?}");
         }
@@ -86,7 +86,7 @@ proptest! {
         }
     }
 
-    // Random bytes seldom have a known kind: these do.
+    // Random bytes seldom have a known kind, so these cases use small values.
     #[test]
     fn nearly_right_bytes_are_read_or_refused(
         kind in 0_u8..5, flags in 0_u8..3, a in 0_u16..40, b in 0_u16..2, x in 0_u64..2, y in 0_u64..2,

@@ -1,4 +1,4 @@
-//! Frames of requests, read.
+//! Decodes a session's frames of requests.
 
 use bytes::{Buf, BufMut};
 use ledger::{AccountId, Amount, Command, Currency, Key};
@@ -12,22 +12,21 @@ use crate::proto::v1;
 /// A `SessionRequest`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Frame {
-    /// All of the message but its requests.
+    /// The message's other fields, without its requests.
     pub head: v1::SessionRequest,
-    /// What is wanted.
     pub requests: Vec<Request>,
 }
 
 /// One request of a frame.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Request {
-    /// A transfer in which nothing had to be looked up and nothing was wrong.
+    /// A valid plain transfer, decoded by the fast path.
     Transfer(Transfer),
-    /// Anything else, as it was sent.
+    /// Any other request, as the generated type.
     Message(Box<v1::Request>),
 }
 
-/// A transfer of yuan between accounts that are called by their ids, under a key that has its time.
+/// A *plain* transfer: in CNY, between accounts given by id, with a UUIDv7 key and no other field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Transfer {
     key: Key,
@@ -56,7 +55,7 @@ impl ToIntent for Request {
     }
 }
 
-/// Field numbers and lengths in front of a plain transfer's parts.
+/// The protobuf tags of a plain transfer's fields.
 mod heads {
     /// `SessionRequest.requests`
     pub(super) const REQUESTS: u32 = 2;
@@ -75,7 +74,8 @@ mod heads {
 }
 
 impl Transfer {
-    /// Takes the next request off a buffer that stands at its length, if it is a plain transfer.
+    /// Consumes the next request if it is a plain transfer. The buffer must be at the request's
+    /// length prefix.
     fn take(buffer: &mut impl Buf) -> Option<Self> {
         let all = buffer.chunk();
         let (length, rest) = short_length(all)?;
@@ -86,7 +86,8 @@ impl Transfer {
         Some(transfer)
     }
 
-    /// Reads a `Request` if it is a plain transfer, its fields in their order and each once, as encoders write them.
+    /// Decodes a `Request` if it is a plain transfer whose fields appear once each and in order, as
+    /// encoders write them.
     fn read(request: &[u8]) -> Option<Self> {
         let transfer = part(request, heads::TRANSFER).and_then(last)?;
         let (key, rest) = part(transfer, heads::KEY)?;
@@ -104,7 +105,7 @@ impl Transfer {
     }
 }
 
-/// A field's bytes and what follows it, if that field comes next.
+/// If the next field has this tag, returns its bytes and the rest.
 fn part(bytes: &[u8], head: u8) -> Option<(&[u8], &[u8])> {
     let (tag, rest) = bytes.split_first()?;
     if *tag != head {
@@ -114,12 +115,13 @@ fn part(bytes: &[u8], head: u8) -> Option<(&[u8], &[u8])> {
     rest.split_at_checked(length)
 }
 
-/// A field that nothing follows.
+/// A field's bytes, if it is the last field.
 fn last<'a>((part, rest): (&'a [u8], &'a [u8])) -> Option<&'a [u8]> {
     rest.is_empty().then_some(part)
 }
 
-/// A length of one or two bytes, and what follows it: no plain transfer takes 16 KiB.
+/// Decodes a varint length of one or two bytes, and returns the rest. A plain transfer is always
+/// below 16 KiB.
 fn short_length(bytes: &[u8]) -> Option<(usize, &[u8])> {
     match bytes {
         [low @ 0..0x80, rest @ ..] => Some((usize::from(*low), rest)),
@@ -163,7 +165,7 @@ impl Message for Frame {
 }
 
 impl Frame {
-    /// The same as a client has it.
+    /// Converts the frame to the generated type.
     fn message(&self) -> v1::SessionRequest {
         let requests = self.requests.iter().map(Request::message).collect();
         v1::SessionRequest { requests, ..self.head.clone() }

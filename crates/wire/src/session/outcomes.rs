@@ -1,4 +1,4 @@
-//! Frames of outcomes, written.
+//! Encodes a session's frames of outcomes.
 
 use std::ops::Range;
 
@@ -13,20 +13,21 @@ use crate::failure::Failure;
 use crate::proto::v1;
 use crate::reply::Reply;
 
-/// Bytes that a plain posting takes, unless its log index is longer than a trillion.
+/// Capacity for one `Posted` outcome with a log index of up to a trillion.
 const POSTED_BYTES: usize = 64;
 
-/// A `SessionResponse`, as it will be sent.
+/// An encoded `SessionResponse`.
 #[derive(Clone, Debug, Default)]
 pub struct Outcomes {
     bytes: Vec<u8>,
-    /// Where each transfer's name is written.
+    /// A reusable buffer for each transfer's name.
     name: String,
-    /// The last failure that was written, and where.
+    /// The last failure that was encoded, and its range in `bytes`.
     failed: Option<(Failure, Range<usize>)>,
 }
 
-/// Field numbers and wire types in front of a plain posting's parts; all of them are shorter than 128 bytes.
+/// The protobuf tags of a `Posted` outcome's fields. Every field is below 128 bytes, so each length
+/// takes one byte.
 mod heads {
     /// `SessionResponse.outcomes`
     pub(super) const OUTCOMES: u8 = 2 << 3 | 2;
@@ -43,7 +44,7 @@ mod heads {
 }
 
 impl Outcomes {
-    /// The answer to the frame of this number, with room for so many outcomes.
+    /// Starts the response to frame `id`, with capacity for `count` outcomes.
     #[must_use]
     pub fn new(id: u64, count: usize) -> Self {
         let mut bytes = Vec::with_capacity(count.saturating_mul(POSTED_BYTES));
@@ -51,7 +52,7 @@ impl Outcomes {
         Self { bytes, ..Self::default() }
     }
 
-    /// Adds what became of the next request, and what it made.
+    /// Appends the next request's outcome, with the resource that it created.
     pub fn push(&mut self, reply: &Reply, made: Option<Made>) {
         match (reply, made) {
             (Reply::Answer(Answer { outcome: Ok(posted), replayed }), None) => {
@@ -60,7 +61,7 @@ impl Outcomes {
             (Reply::Share { posted, replayed, share }, None) => {
                 self.push_posted(posted, *replayed, *share);
             }
-            // What befalls one request of a frame mostly befalls the next as well, and takes as many bytes.
+            // Consecutive requests usually fail alike, so copy the bytes of the last failure.
             (Reply::Failure(failure), None) => match self.failed.clone() {
                 Some((same, bytes)) if same == *failure => self.bytes.extend_from_within(bytes),
                 Some(_) | None => {
@@ -73,7 +74,7 @@ impl Outcomes {
         }
     }
 
-    /// Adds an outcome that is a message already.
+    /// Appends an outcome that is already a generated message.
     pub fn push_message(&mut self, outcome: v1::Outcome) {
         v1::SessionResponse { id: 0, outcomes: vec![outcome] }.encode_raw(&mut self.bytes);
     }
@@ -103,7 +104,7 @@ impl Outcomes {
     }
 }
 
-/// A gateway only writes them; read, they stay the bytes that they are.
+/// A gateway only encodes this type. Decoding just collects the bytes.
 impl Message for Outcomes {
     fn encode_raw(&self, buffer: &mut impl BufMut) {
         buffer.put_slice(&self.bytes);
@@ -120,7 +121,7 @@ impl Message for Outcomes {
         buffer: &mut impl Buf,
         context: DecodeContext,
     ) -> Result<(), DecodeError> {
-        // Protobuf joins messages by joining their bytes.
+        // Concatenating encoded protobuf messages merges them.
         let mut field = v1::SessionResponse::default();
         field.merge_field(tag, wire_type, buffer, context)?;
         field.encode_raw(&mut self.bytes);

@@ -1,4 +1,4 @@
-//! Both ways of a frame, through the generated types and past them, lead to the same.
+//! The fast path and the generated types give the same results.
 
 use ledger::{AccountId, Answer, Posted, Rejection, TenantId, Time, TransferId};
 use proptest::prelude::*;
@@ -30,7 +30,8 @@ fn frame(transfers: impl IntoIterator<Item = v1::TransferRequest>) -> v1::Sessio
     v1::SessionRequest { id: 9, requests, timeout_ms: 250, traceparent }
 }
 
-/// Reads bytes both ways; gives what is known of each request to be a plain transfer.
+/// Decodes the bytes both ways and compares the results. Returns whether each request took the fast
+/// path.
 fn check(bytes: &[u8]) -> Vec<bool> {
     let read = Frame::decode(bytes);
     let message = v1::SessionRequest::decode(bytes);
@@ -42,7 +43,7 @@ fn check(bytes: &[u8]) -> Vec<bool> {
     let meant: Vec<_> = message.requests.iter().map(|wanted| wanted.to_intent(TENANT)).collect();
     assert_eq!(intents(&read.requests), meant);
     assert_eq!(read.head, v1::SessionRequest { requests: Vec::new(), ..message });
-    // Written again, it says the same.
+    // It also survives a round trip.
     let again = Frame::decode(read.encode_to_vec().as_slice()).unwrap();
     assert_eq!((intents(&again.requests), &again.head), (meant, &read.head));
     assert_eq!(read.encoded_len(), read.encode_to_vec().len());
@@ -50,7 +51,7 @@ fn check(bytes: &[u8]) -> Vec<bool> {
 }
 
 #[test]
-fn what_nearly_every_client_sends_is_read_at_once() {
+fn usual_transfers_take_the_fast_path() {
     let bare = |name: String| name.trim_start_matches("accounts/").to_owned();
     let plain = [
         transfer(),
@@ -61,7 +62,7 @@ fn what_nearly_every_client_sends_is_read_at_once() {
 }
 
 #[test]
-fn what_is_unusual_or_wrong_is_read_as_ever() {
+fn unusual_or_invalid_requests_use_the_generated_types() {
     let money =
         |code: &str, units_minor| Some(v1::Money { currency_code: code.to_owned(), units_minor });
     let all = [
@@ -82,7 +83,7 @@ fn what_is_unusual_or_wrong_is_read_as_ever() {
     assert_eq!(check(&empty.encode_to_vec()), [false]);
 }
 
-/// A message's field: its number, and the message in it.
+/// Encodes a message as the field with this number.
 fn field(number: u32, message: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::new();
     prost::encoding::encode_key(number, WireType::LengthDelimited, &mut bytes);
@@ -90,9 +91,10 @@ fn field(number: u32, message: &[u8]) -> Vec<u8> {
     [bytes, message.to_vec()].concat()
 }
 
-/// Protobuf joins what comes twice, and the last of several commands counts: no transfer is taken before its end.
+/// Protobuf merges repeated messages, and the last command of a `oneof` wins. So a transfer that is
+/// followed by anything must not take the fast path.
 #[test]
-fn what_something_follows_is_no_plain_transfer() {
+fn a_transfer_with_trailing_fields_is_not_plain() {
     let money = |minor| v1::Money { currency_code: "CNY".to_owned(), units_minor: minor };
     let body = transfer().encode_to_vec();
     let other = v1::TransferRequest { amount: Some(money(9)), ..Default::default() };
@@ -127,9 +129,9 @@ fn posted() -> impl Strategy<Value = Reply> {
 }
 
 proptest! {
-    /// One byte changed, or some left out: lengths, tags and digits that are wrong.
+    /// Changes one byte or drops a few, which corrupts lengths, tags and digits.
     #[test]
-    fn a_damaged_frame_is_read_as_ever(place in 0_usize..420, byte: u8, left_out in 0_usize..3) {
+    fn a_damaged_frame_decodes_the_same_both_ways(place in 0_usize..420, byte: u8, left_out in 0_usize..3) {
         let mut bytes = frame([transfer(), transfer()]).encode_to_vec();
         let place = place.min(bytes.len().saturating_sub(3));
         if left_out == 0 {
@@ -141,7 +143,7 @@ proptest! {
     }
 
     #[test]
-    fn an_answer_says_what_its_message_would(id: u64, some in proptest::collection::vec(posted(), 0..5)) {
+    fn outcomes_encode_like_the_generated_type(id: u64, some in proptest::collection::vec(posted(), 0..5)) {
         let no = Reply::Answer(Answer { outcome: Err(Rejection::InvalidAmount), replayed: true });
         let account = Made::Account(AccountId::from_u128(5));
         let made = some.iter().map(|reply| (*reply, Some(account)));

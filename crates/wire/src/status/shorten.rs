@@ -28,7 +28,7 @@ pub(super) fn fits(status: &Status) -> bool {
     details.saturating_add(message.sum()) <= ENCODED_BYTES_MAX
 }
 
-/// A status with the start of the message and the first violations, which says how many more there are.
+/// A status with the start of the message, the first violations, and the number of omitted ones.
 pub(super) fn shorten(refusal: &Refusal) -> Status {
     let all = refusal.violations();
     let mut left = VIOLATIONS_BYTES_MAX;

@@ -83,7 +83,7 @@ fn wrong_fields_are_named() {
     assert_eq!(violations[0].field, "amount.units_minor");
 }
 
-/// Something in between spoke: whoever hears it must not believe that nothing happened.
+/// After a status from a proxy or the transport, the request may have been applied.
 #[test]
 fn a_foreign_status_leaves_the_outcome_unknown() {
     let foreign = [

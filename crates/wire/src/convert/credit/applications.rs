@@ -61,10 +61,7 @@ impl fmt::Display for ApplicationId {
     }
 }
 
-/// Reads an application, given the wallet's currency and the cluster's date.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses an application, given the wallet's currency and the cluster's date.
 pub fn new_application(
     asked: &v1::ApplyForCreditRequest,
     context: TenantContext<'_>,
@@ -96,7 +93,8 @@ pub fn new_application(
     Ok((ApplicationId { account, order }, intent(key, context.tenant, make)))
 }
 
-/// The request that has the policy decide. Every gateway that found the same history gives it the same key.
+/// The request that decides an application by the policy. Gateways that found the same history
+/// derive the same key.
 #[must_use]
 pub fn assess(application: &Order, account: AccountId, turnover: Turnover) -> Intent {
     let (order, action) = (application.id, Action::Assess { account, turnover }.encode());

@@ -96,9 +96,6 @@ fn pricing(fields: &mut Fields<'_>, terms: v1::InstalmentTerms) -> Option<Pricin
 }
 
 /// Calculates a schedule from its terms.
-///
-/// # Errors
-/// When a term is invalid.
 pub fn instalment_quote(
     asked: &v1::GetInstalmentQuoteRequest,
     today: BusinessDate,

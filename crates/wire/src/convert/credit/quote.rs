@@ -16,17 +16,16 @@ use crate::proto::v1::{self, QuotedOperation as Kind};
 /// A valid request for a quote.
 #[derive(Clone, Debug)]
 pub struct Quoted {
-    /// The line.
     pub line: LineId,
     operation: Operation,
     currency: Option<Currency>,
 }
 
 impl Quoted {
-    /// Reads a request.
+    /// Parses a request.
     ///
     /// # Errors
-    /// When a field is wrong, or is not one of the operation's.
+    /// If a field is invalid, or does not apply to the operation.
     pub fn read(
         asked: &v1::GetCreditQuoteRequest,
         context: TenantContext<'_>,

@@ -31,10 +31,7 @@ pub fn is_purchase(command: &Command) -> bool {
     is_line(*order) && matches!(Action::read(action), Some((Action::Pay(_), _)))
 }
 
-/// Reads a payment with credit. Its payee is read as that of any other payment.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a payment with credit. Its payee is parsed like that of any other payment.
 pub fn new_purchase(
     asked: &v1::PayWithCreditRequest,
     context: TenantContext<'_>,

@@ -178,10 +178,6 @@ pub struct PurchaseRefund {
 }
 
 impl PurchaseRefund {
-    /// Reads a request.
-    ///
-    /// # Errors
-    /// When a field is wrong or the key is missing.
     pub fn read(
         asked: &v1::RefundCreditPurchaseRequest,
         context: TenantContext<'_>,

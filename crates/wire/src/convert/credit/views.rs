@@ -37,7 +37,6 @@ impl LineView {
         Some(Self { order: order.id, id, currency: order.currency, body })
     }
 
-    /// The line itself.
     pub fn line(&self) -> v1::CreditLine {
         let Body { line, account, .. } = &self.body;
         let (posted, status) = (line.receivables(), line.status());
@@ -123,7 +122,7 @@ impl LineView {
     }
 }
 
-/// The debts of a wallet's lines, dearest first.
+/// The debts of a wallet's lines, most expensive first.
 pub fn debts(lines: &[LineView], currency: Currency) -> v1::CreditDebts {
     let (mut debts, mut total) = (Vec::new(), 0_u64);
     for view in lines {

@@ -18,7 +18,6 @@ use crate::status;
 pub struct LoanImport {
     /// The line that takes it.
     pub line: LineId,
-    /// The loan.
     pub import: Import,
     /// The currency of its amounts.
     pub currency: Currency,
@@ -26,10 +25,6 @@ pub struct LoanImport {
 }
 
 impl LoanImport {
-    /// Reads a request.
-    ///
-    /// # Errors
-    /// When a field is invalid.
     pub fn read(
         asked: &v1::ImportLoanRequest,
         context: TenantContext<'_>,
@@ -92,7 +87,8 @@ impl LoanImport {
         self.line.order(self.tenant)
     }
 
-    /// The bookmark that ties the loan's id to its line. Other lines are on other shards, and cannot be asked.
+    /// The bookmark that ties the loan's id to its line. Other lines may be on other shards, so
+    /// they cannot be checked directly.
     #[must_use]
     pub fn bookmark(&self) -> v1::CreateBookmarkRequest {
         let (name, content) = (format!("credit-import/{}", self.import.id), self.line.to_string());
@@ -144,7 +140,7 @@ impl LoanImport {
         intent(untimed_key(), self.tenant, Command::Act { order: self.order(), action })
     }
 
-    /// The answer.
+    /// The API's response.
     #[must_use]
     pub fn view(&self, loan: ImportedLoan, already_imported: bool) -> v1::ImportedLoan {
         v1::ImportedLoan {

@@ -22,7 +22,7 @@ const APPEAL_MS: u64 = 48 * 60 * 60 * 1_000;
 /// The work that a credit line holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum LineWork {
-    /// A bill that is at least so many days overdue.
+    /// A bill that is at least this many days overdue.
     Overdue(u32),
     /// Open disputes.
     Disputes,

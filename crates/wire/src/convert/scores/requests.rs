@@ -19,7 +19,6 @@ const FRIENDS_MAX: u16 = 10_000;
 /// A request to open a score, with the date against which its birth date is checked.
 #[derive(Clone, Copy, Debug)]
 pub struct NewScore<'a> {
-    /// The request.
     pub asked: &'a v1::OpenScoreRequest,
     /// The cluster's date.
     pub today: BusinessDate,

@@ -1,4 +1,4 @@
-//! The customer's report and history. These are the only messages that have the number.
+//! The customer's report and history. These are the only messages that contain the score itself.
 
 use ledger::{AccountId, Child, Currency, Directory, Time};
 use products::BusinessDate;
@@ -13,7 +13,7 @@ use crate::convert::names::{account_name, counter_name};
 use crate::convert::timestamp;
 use crate::proto::v1::{self, IncidentKind, ScoreChangeReason};
 
-/// What stands between an account's name and an incident's number.
+/// The separator between an account's name and an incident's number.
 pub(super) const INCIDENTS: &str = "/score/incidents/";
 
 pub(super) fn score_name(account: AccountId) -> String {

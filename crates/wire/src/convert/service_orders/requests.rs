@@ -23,20 +23,14 @@ use crate::proto::v1;
 /// What a request needs of the service that it names.
 #[derive(Clone, Copy, Debug)]
 pub struct KnownService {
-    /// Its record.
+    /// The service's record.
     pub id: OrderId,
-    /// Its merchant.
     pub merchant: AccountId,
-    /// Its mode.
     pub mode: Mode,
-    /// Its currency.
     pub currency: Currency,
 }
 
-/// Reads a request for a service order.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a request to create a service order.
 pub fn new_service_order(
     asked: &v1::CreateServiceOrderRequest,
     context: TenantContext<'_>,
@@ -81,18 +75,12 @@ pub fn new_service_order(
     Ok((Intent { made, ..intent(key, context.tenant, make) }, terms))
 }
 
-/// Reads a service order's name.
-///
-/// # Errors
-/// [`Refusal::InvalidField`].
+/// Parses a service order's resource name.
 pub fn service_order_id(field: &'static str, name: &str) -> Result<ServiceOrderId, Refusal> {
     read_service_order(name).map_err(|error| Refusal::field(field, invalid::id(name, &error)))
 }
 
-/// The service order that a merchant's number names.
-///
-/// # Errors
-/// When a field is wrong.
+/// The service order that a merchant's order number names.
 pub fn service_order_by_number(
     asked: &v1::FindServiceOrderRequest,
     context: TenantContext<'_>,
@@ -154,10 +142,7 @@ fn act<R>(
     Ok(Intent { made: Some(Made::ServiceOrder(id)), ..intent(key, context.tenant, command) })
 }
 
-/// Reads a request to authorize a service.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a request to authorize a service.
 pub fn authorize_service(
     asked: &v1::AuthorizeServiceRequest,
     context: TenantContext<'_>,

@@ -161,7 +161,7 @@ fn convert(amount: Amount, from: Currency, rate: u128, to: Currency) -> Option<A
     Amount::from_minor(u64::try_from(minor).ok()?).ok()
 }
 
-/// A decimal above 0 with at most so many places, in units of the last of them.
+/// Parses a positive decimal with at most `places` decimal places, in units of the last place.
 fn read_decimal(text: &str, places: u32) -> Option<u128> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
     let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|it| it.is_ascii_digit());

@@ -40,10 +40,7 @@ impl From<v1::CreateTransferReversalRequest> for v1::ReverseTransactionRequest {
 }
 
 impl ReversalRequest {
-    /// Reads the key and the name.
-    ///
-    /// # Errors
-    /// When one of them is wrong.
+    /// Parses the key and the name.
     pub fn read(request: v1::ReverseTransactionRequest) -> Result<Self, Refusal> {
         let key = key(&request.idempotency_key)?;
         Ok(Self { original: transaction_id(&request.name)?, key, request })

@@ -36,10 +36,6 @@ pub struct NewAuthorization {
 }
 
 impl NewAuthorization {
-    /// Reads a request.
-    ///
-    /// # Errors
-    /// When a field is wrong or the key is missing.
     pub fn read(
         asked: &v1::CreateAuthorizationRequest,
         context: TenantContext<'_>,
@@ -136,7 +132,6 @@ fn verification(
 pub struct NewStanding {
     /// The payer.
     pub owner: PasswordOwner,
-    /// The password.
     pub password: Password,
     terms: StandingTerms,
     currency: Currency,
@@ -144,10 +139,6 @@ pub struct NewStanding {
 }
 
 impl NewStanding {
-    /// Reads a request.
-    ///
-    /// # Errors
-    /// When a field is wrong or the key is missing.
     pub fn read(
         asked: &v1::CreateStandingAuthorizationRequest,
         context: TenantContext<'_>,
@@ -217,7 +208,7 @@ fn terms(
     Some((StandingTerms { scope: scope?, payment_max, day_max }, currency))
 }
 
-/// The longest life is also the default.
+/// Parses a lifetime. The maximum is also the default.
 pub(in crate::convert) fn ttl(
     fields: &mut Fields<'_>,
     ttl: Option<&Duration>,
@@ -247,10 +238,7 @@ fn act(PasswordOwner { tenant, account, key }: PasswordOwner, action: WalletActi
     intent(key, tenant, Command::Act { order, action })
 }
 
-/// Reads a request to switch protection off.
-///
-/// # Errors
-/// When a field is wrong or the key is missing.
+/// Parses a request to switch protection off.
 pub fn unprotect_wallet(
     asked: &v1::UnprotectWalletRequest,
     context: TenantContext<'_>,
