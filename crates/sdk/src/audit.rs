@@ -72,7 +72,7 @@ impl Client {
 }
 
 impl Audit {
-    /// Reads an answer; `None` when it makes no sense.
+    /// Converts the API's response. `None` if it is malformed.
     #[must_use]
     pub fn read(answer: &v1::AuditResponse) -> Option<Self> {
         let sum = |sum: &v1::AuditSum| {

@@ -35,7 +35,7 @@ pub struct Bucket {
 }
 
 impl PendingBalance {
-    /// Reads an answer; `None` when it makes no sense.
+    /// Converts the API's response. `None` if it is malformed.
     fn read(answer: &v1::PendingBalance) -> Option<Self> {
         let (pending, currency) = money(answer.pending.as_ref())?;
         let read = |bucket: &v1::Bucket| {

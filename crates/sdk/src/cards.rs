@@ -41,7 +41,8 @@ impl fmt::Debug for CardRequest {
 }
 
 impl CardRequest {
-    /// Has the bank check the holder's name and send a one-time code. The card is in [`Posted::card`].
+    /// Asks the bank to check the holder's name and send a one-time code. The card is in
+    /// [`Posted::card`].
     #[must_use]
     pub fn verify(card: NewCard, holder_name: impl Into<String>) -> Self {
         let v1::BindCardRequest { idempotency_key, account, bank, number, label, is_others } =

@@ -279,7 +279,7 @@ pub struct Charge {
 }
 
 impl Charge {
-    /// Reads an answer; `None` when it makes no sense.
+    /// Converts the API's response. `None` if it is malformed.
     fn read(charge: &v1::Charge) -> Option<Self> {
         let (amount, currency) = money(charge.amount.as_ref())?;
         let minor = |sum: &Option<v1::Money>| money(sum.as_ref()).map(|(minor, _)| minor);
@@ -313,7 +313,7 @@ impl Charge {
 pub struct ChargeDetails {
     /// Its terms and its state.
     pub charge: Charge,
-    /// When it was created, in log time. A gateway of the first release does not say.
+    /// When it was created, in log time. `None` from an older gateway that does not report it.
     pub created_at: Option<Time>,
     /// When it was paid, in log time. `None` if it is unpaid, or was paid at feature level 1.
     pub paid_at: Option<Time>,

@@ -1,4 +1,4 @@
-//! The client: one connection, and what can be sent over it.
+//! The client: one connection to a gateway, and the calls that send requests over it.
 
 use std::time::Duration;
 
@@ -33,15 +33,15 @@ use crate::retry::Attempts;
 use crate::session::Session;
 use crate::tls::Tls;
 
-/// How long making a connection may take.
+/// The connect timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 
-/// How often a silent server is asked for a sign of life, and how long it may take: a dead one is noticed within a
-/// call's usual deadline.
+/// The HTTP/2 keep-alive interval and timeout. Together they detect a dead server within a call's
+/// default timeout.
 const PING_EVERY: Duration = Duration::from_secs(3);
 const PING_MAX: Duration = Duration::from_secs(3);
 
-/// Bytes that may be on their way to us unread: a few full answers.
+/// The HTTP/2 receive window: room for a few responses of the maximum size.
 const WINDOW_BYTES: u32 = 8 << 20;
 
 /// A connection to a gateway. Clones share it; calls may overlap.
@@ -170,7 +170,7 @@ impl Client {
         self.insist(|left| self.attempt(request, left)).await
     }
 
-    /// Attempts something that has a key, until its outcome is known or time is up.
+    /// Retries an idempotent call until its outcome is known or the timeout passes.
     pub(crate) async fn insist<F>(&self, attempt: impl Fn(Duration) -> F) -> Result<Posted, Error>
     where
         F: Future<Output = Result<Response<v1::Posted>, Status>>,
@@ -224,7 +224,8 @@ impl Client {
         self.insist_on_each(requests.len(), attempt).await
     }
 
-    /// Attempts so many things that have keys, and again those at the places whose outcome is not known, until time is up.
+    /// Sends `count` idempotent requests, and resends those with a retryable error until the
+    /// timeout passes. `attempt` gets the indexes of the requests to send.
     pub(crate) async fn insist_on_each<F>(
         &self,
         count: usize,
@@ -349,7 +350,7 @@ impl Client {
     }
 }
 
-/// One result for each of so many requests, whatever has come back.
+/// One result for each of `count` requests, even if the call failed or the response is malformed.
 pub(crate) fn each_of(
     count: usize,
     answer: Result<Vec<v1::Outcome>, Status>,
@@ -359,7 +360,7 @@ pub(crate) fn each_of(
             outcomes.iter().map(Posted::of_outcome).collect()
         }
         Ok(_) => {
-            let message = "the answer has another number of outcomes".to_owned();
+            let message = "the response has the wrong number of outcomes".to_owned();
             vec![Err(Error::Unknown { message }); count]
         }
         Err(status) => vec![Err(Error::of_status(&status)); count],
@@ -370,12 +371,12 @@ fn batch<'a>(requests: impl Iterator<Item = &'a Request>) -> v1::SubmitBatchRequ
     v1::SubmitBatchRequest { requests: requests.map(Request::message).collect() }
 }
 
-/// Whether a gateway takes so many requests of so many bytes in one message.
+/// Checks that a batch is within the gateway's limits on requests and bytes.
 ///
 /// # Errors
-/// [`Error::Refused`], as the gateway would say it.
+/// The same [`Error::Refused`] that the gateway would return.
 pub(crate) fn check_size(requests: usize, bytes: usize) -> Result<(), Error> {
-    // A frame's number and time-out come on top.
+    // Leave room for a frame's id and timeout.
     let fits = bytes.saturating_add(64) <= MESSAGE_BYTES_MAX;
     if fits && (1..=BATCH_REQUESTS_MAX).contains(&requests) {
         return Ok(());
@@ -383,14 +384,15 @@ pub(crate) fn check_size(requests: usize, bytes: usize) -> Result<(), Error> {
     Err(Error::of_status(&status::refusal(&Refusal::BatchTooLarge(requests))))
 }
 
-/// A request that says how long its caller waits.
+/// A request with a gRPC deadline.
 pub(crate) fn timed<T>(message: T, left: Duration) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(left);
     request
 }
 
-/// What a result means after the one before it.
+/// Combines a retry's result with the previous one. An unknown outcome stays unknown until the
+/// ledger answers.
 fn after(
     before: Option<&Result<Posted, Error>>,
     now: Result<Posted, Error>,
@@ -401,7 +403,7 @@ fn after(
     }
 }
 
-/// The places whose request has not been sent yet, or is to be sent again.
+/// The indexes of the requests that are unsent, or that need a retry.
 fn places_to_send(results: &[Option<Result<Posted, Error>>]) -> Vec<usize> {
     let open = |result: &Option<Result<Posted, Error>>| match result {
         None => true,
@@ -412,7 +414,7 @@ fn places_to_send(results: &[Option<Result<Posted, Error>>]) -> Vec<usize> {
     places.map(|(place, _)| place).collect()
 }
 
-/// The failure, among those worth another attempt, that asks for the shortest pause.
+/// The retryable error with the shortest requested delay.
 fn first_retryable(results: &[Option<Result<Posted, Error>>]) -> Option<Error> {
     let errors = results.iter().filter_map(|result| result.as_ref()?.as_ref().err());
     errors.filter(|error| error.is_retryable()).min_by_key(|error| error.retry_after()).cloned()
@@ -430,7 +432,7 @@ fn to(endpoint: String) -> Result<Endpoint, Error> {
         .initial_connection_window_size(WINDOW_BYTES))
 }
 
-/// An endpoint that trusts the system's authorities if it is an `https` one.
+/// An endpoint that trusts the system's certificate authorities if its scheme is `https`.
 fn by_scheme(endpoint: String) -> Result<Endpoint, Error> {
     let endpoint = to(endpoint)?;
     if endpoint.uri().scheme_str() != Some("https") {

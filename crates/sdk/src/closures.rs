@@ -21,7 +21,7 @@ pub enum ClosureRequest {
     SweepToUnclaimed,
     /// Pays unclaimed money to a card.
     Claim(CardId, Money),
-    /// Gives notice after so many idle days, or never.
+    /// Sets the idle days after which notice of closure is given. `None` turns that off.
     SetDormancy(Option<u32>),
     /// Freezes the wallet for risk, and gives notice. Operators only.
     Force,
@@ -97,7 +97,7 @@ impl Client {
         .await
     }
 
-    /// Reads how far the closing of a wallet has come, and its unclaimed money.
+    /// Reads the state of a wallet's closure, and its unclaimed money.
     ///
     /// # Errors
     /// `ACCOUNT_NOT_FOUND`, or another [`Error`] if the call fails.

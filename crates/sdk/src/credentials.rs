@@ -1,4 +1,5 @@
-//! Who the client is: an API key, shown with every call, and the tenant that it acts for.
+//! The client's credentials: an API key that is sent with every call, and the tenant that it acts
+//! for.
 
 use ledger::TenantId;
 use tonic::metadata::{AsciiMetadataValue, MetadataValue};
@@ -19,7 +20,8 @@ pub(crate) type Transport = InterceptedService<Channel, Credentials>;
 /// The client of the `Payments` service.
 pub(crate) type PaymentsApi = PaymentsClient<Transport>;
 
-/// What a client shows with every call. The key is marked as sensitive: nothing writes it into a log.
+/// The headers that a client sends with every call. The key is marked as sensitive, so it is never
+/// logged.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Credentials {
     authorization: Option<AsciiMetadataValue>,
@@ -52,7 +54,7 @@ impl Credentials {
         Ok(())
     }
 
-    /// The `Payments` service at the other end of a connection.
+    /// A `Payments` client that sends these credentials over a channel.
     pub(crate) fn over(&self, channel: Channel) -> PaymentsApi {
         PaymentsClient::with_interceptor(channel, self.clone())
             .max_decoding_message_size(MESSAGE_BYTES_MAX)

@@ -1,6 +1,6 @@
-//! How a session reaches a gateway: what it needs of a network, and nothing else.
+//! The transport through which a session reaches a gateway.
 //!
-//! In production the network is tonic's; a simulation has one of its own.
+//! Production uses tonic, and the simulator supplies its own network.
 
 use futures::Stream;
 use tokio::sync::mpsc;

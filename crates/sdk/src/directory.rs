@@ -1,7 +1,7 @@
-//! The cluster's directory: tenants, API keys, aliases, tables, the feature level.
+//! The cluster's directory: tenants, API keys, aliases, tables and the feature level.
 //!
-//! A change carries an idempotency key of its own, made by whoever asks, and is sent again while that makes sense.
-//! Messages are the wire's own: they are read by people and tools, not by programs that move money.
+//! The caller supplies each change's idempotency key, and retryable failures are retried. These
+//! administrative calls use the protobuf messages directly.
 
 use ledger::AccountId;
 use tonic::Response;
@@ -12,18 +12,18 @@ use crate::client::{Client, timed};
 use crate::error::Error;
 use crate::posted::Posted;
 
-/// What the cluster knows of one of the tenant's aliases.
+/// The state of one of the tenant's aliases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AliasState {
     /// It names this account.
     Account(AccountId),
     /// It has been deleted. Gateways before 0.3.0 report this as [`Self::Unknown`].
     Deleted,
-    /// The tenant has never had it.
+    /// It has never existed.
     Unknown,
 }
 
-/// Asks for a change of the directory, again while that makes sense.
+/// Defines a method that changes the directory, with retries.
 macro_rules! change {
     ($(#[$doc:meta])* $name:ident($request:ty)) => {
         $(#[$doc])*

@@ -1,4 +1,4 @@
-//! Red envelopes: made and paid, read; a share is claimed by [`crate::Request::claim_envelope`].
+//! Creating, funding and reading red envelopes. [`crate::Request::claim_envelope`] claims a share.
 
 use std::time::Duration;
 
@@ -159,7 +159,7 @@ pub struct Envelope {
 }
 
 impl Envelope {
-    /// Reads an answer; `None` when it makes no sense.
+    /// Converts the API's response. `None` if it is malformed.
     pub(crate) fn read(envelope: &v1::Envelope) -> Option<Self> {
         let (amount, currency) = money(envelope.amount.as_ref())?;
         let state = match envelope.state() {

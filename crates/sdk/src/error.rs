@@ -10,13 +10,13 @@ use wire::proto::v1;
 use wire::split::ReturnedSplit;
 use wire::status::Said;
 
-/// The command line's exit code when nobody knows the outcome.
+/// The CLI's exit code for an unknown outcome.
 const EXIT_UNKNOWN: u8 = 76;
-/// The command line's exit code for what may be tried again.
+/// The CLI's exit code for a retryable failure.
 const EXIT_TEMPORARY: u8 = 75;
-/// The command line's exit code for a code that this release does not know.
+/// The CLI's exit code for an error code that this release does not know.
 const EXIT_REJECTED: u8 = 3;
-/// The command line's exit code for an answer that cannot be.
+/// The CLI's exit code for a malformed response.
 const EXIT_PROTOCOL: u8 = 76;
 
 /// Why a call did not succeed. The variant tells whether the request may have been applied, and whether to retry.
@@ -124,7 +124,8 @@ impl Error {
         }
     }
 
-    /// The typed rejection, if the first release had it. For a later one, use [`Self::code`] and the metadata.
+    /// The typed rejection, if [`Rejection`] has a variant for it. For newer codes, use
+    /// [`Self::code`] and the metadata.
     #[must_use]
     pub fn rejection(&self) -> Option<Rejection> {
         let Self::Rejected { code, metadata, .. } = self else { return None };
@@ -157,8 +158,9 @@ impl Error {
         }
     }
 
-    /// What it means after an attempt whose outcome is unknown: that the last attempt did nothing says nothing about
-    /// the first. Nor does a refusal: a key may be revoked, and a clock put right, between the two.
+    /// Reinterprets the error of a retry that follows an attempt with an unknown outcome. That the
+    /// retry was not applied proves nothing about the earlier attempt. Neither does a refusal: an
+    /// API key may be revoked, or a clock corrected, between the two.
     pub(crate) fn after_unknown(self) -> Self {
         match self {
             Self::NotConnected { message } => Self::Unknown { message },
@@ -235,9 +237,9 @@ mod tests {
         Posted::of_outcome(&outcome(&reply, None)).unwrap_err()
     }
 
-    /// A status and an outcome of a batch say the same thing.
+    /// A gRPC status and a batch outcome convert to the same error.
     #[test]
-    fn both_apis_say_the_same() {
+    fn single_and_batch_calls_give_the_same_error() {
         for failure in Failure::ALL {
             let one = Error::of_status(&status::failure(failure, None));
             assert_eq!(one.is_unknown(), failure.is_unknown(), "{failure:?}");
@@ -279,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_happened_is_not_believed_after_an_unknown_attempt() {
+    fn an_unknown_outcome_stays_unknown_after_a_failed_retry() {
         for failure in Failure::ALL {
             let error = Error::of_status(&status::failure(failure, None)).after_unknown();
             assert!(error.is_unknown(), "{failure:?}");

@@ -1,4 +1,4 @@
-//! Money as a caller writes it.
+//! An amount with its currency, and its parsing from decimal text.
 
 use std::fmt;
 
@@ -49,7 +49,7 @@ impl From<Money> for v1::Money {
     }
 }
 
-/// An amount as the wire writes it.
+/// An amount in minor units, as the API's signed integer.
 pub(crate) fn units(amount: Amount) -> i64 {
     i64::try_from(amount.minor()).expect("an amount is at most 10^15")
 }

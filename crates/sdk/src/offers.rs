@@ -81,7 +81,7 @@ pub struct Offer {
 }
 
 impl Offer {
-    /// Reads an answer; `None` when it makes no sense.
+    /// Converts the API's response. `None` if it is malformed.
     fn read(offer: &v1::Offer) -> Option<Self> {
         let (amount, currency) = money(offer.amount.as_ref())?;
         let state = match offer.state() {

@@ -40,7 +40,8 @@ impl Payroll {
         self
     }
 
-    /// Only the rows at these places. While that is all of them, the total stays the caller's: it is there to be compared.
+    /// The request for the rows at these indexes. A subset gets its own total. The full set keeps
+    /// the caller's total, so that the gateway can check it.
     fn part(&self, places: &[usize]) -> v1::SubmitPayrollRequest {
         let mut part = self.message.clone();
         if places.len() < part.rows.len() {
@@ -92,6 +93,6 @@ mod tests {
             .fold(payroll, |payroll, (id, minor)| payroll.with_row(id, anybody, fen(minor)));
         let total = |places: &[usize]| payroll.part(places).amount.unwrap().units_minor;
         assert_eq!(total(&[0, 2]), 301);
-        assert_eq!(total(&[0, 1, 2]), 999, "a wrong total is not put right");
+        assert_eq!(total(&[0, 1, 2]), 999, "a wrong total is not corrected");
     }
 }

@@ -1,4 +1,4 @@
-//! What the ledger did, read back.
+//! The result of a request that the ledger applied.
 
 use ledger::{AccountId, Amount, HoldId, TenantId, Time, TransferId};
 use prost_types::Timestamp;
@@ -39,7 +39,8 @@ pub struct Posted {
 }
 
 impl Posted {
-    /// Reads an answer. One that cannot be read leaves the outcome unknown: something was done, nobody can say what.
+    /// Converts the API's response. A malformed one becomes [`Error::Unknown`], because the request
+    /// may have been applied.
     pub(crate) fn read(posted: &v1::Posted) -> Result<Self, Error> {
         let read = || {
             Some(Self {
@@ -63,7 +64,7 @@ impl Posted {
         })
     }
 
-    /// Reads one outcome of many.
+    /// Converts one outcome of a batch or a frame.
     pub(crate) fn of_outcome(outcome: &v1::Outcome) -> Result<Self, Error> {
         match &outcome.result {
             Some(Said::Posted(posted)) => Self::read(posted),
@@ -74,12 +75,12 @@ impl Posted {
     }
 }
 
-/// Reads a transfer's name.
+/// Parses a transfer's resource name.
 pub(crate) fn transfer_id(name: &str) -> Option<TransferId> {
     name.strip_prefix("transfers/").unwrap_or(name).parse().ok()
 }
 
-/// Reads a time; `None` before 1970, or when there is none.
+/// Converts a timestamp. `None` if it is absent or before 1970.
 pub(crate) fn time(timestamp: Option<&Timestamp>) -> Option<Time> {
     let Timestamp { seconds, nanos } = timestamp?;
     let whole = u64::try_from(*seconds).ok()?.checked_mul(1_000)?;

@@ -80,7 +80,7 @@ impl Client {
     }
 }
 
-/// The next piece, and the rest of the stream; nothing comes after the summary or an error.
+/// The next piece, and the rest of the stream. The stream ends after the summary or an error.
 async fn next(
     pieces: Option<Streaming<v1::ReadAllResponse>>,
 ) -> Option<(Result<Piece, Error>, Option<Streaming<v1::ReadAllResponse>>)> {
@@ -98,7 +98,7 @@ async fn next(
 }
 
 impl Piece {
-    /// Reads a message; `None` when it makes no sense.
+    /// Converts a message of the stream. `None` if it is malformed.
     fn read(message: &v1::ReadAllResponse) -> Option<Self> {
         use v1::read_all_response::Piece as Said;
         match message.piece.as_ref()? {

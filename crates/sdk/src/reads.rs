@@ -1,4 +1,4 @@
-//! Reads: accounts, holds, statements, and what became of a request.
+//! Reading accounts, holds, statements and the outcomes of requests.
 
 use futures::{Stream, TryStreamExt, stream};
 use ledger::{AccountId, HoldId, ReleasedOperation as Operation};
@@ -225,7 +225,8 @@ impl Client {
         self.read(request, ask).await
     }
 
-    /// Asks until there is an answer or time is up: a read may always be repeated.
+    /// Retries a read until it succeeds, fails for good, or times out. A read is always safe to
+    /// repeat.
     pub(crate) async fn read<Q: Clone, A, F>(
         &self,
         question: Q,
@@ -261,7 +262,7 @@ const fn asked(operation: Operation) -> v1::Operation {
         Operation::Void => v1::Operation::VoidHold,
         Operation::Reverse => v1::Operation::ReverseTransfer,
         Operation::Act => v1::Operation::ClaimEnvelope,
-        // Housekeeping has no public name; the server will refuse to look it up.
+        // Internal operations have no public name, so the server refuses the lookup.
         Operation::ForgetKeys
         | Operation::Deliver
         | Operation::Cut

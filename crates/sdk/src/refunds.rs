@@ -66,7 +66,7 @@ impl Refund {
     }
 }
 
-/// What a `charge.refunded` event says of its refund.
+/// The refund details of a `charge.refunded` event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RefundSummary {

@@ -1,4 +1,4 @@
-//! Credit-card repayments, as their payers see them.
+//! Credit-card repayments and other bank payments, and the operator's calls that resolve them.
 
 use ledger::{AccountId, Currency, EventId, Time};
 use wire::convert::{
@@ -172,7 +172,7 @@ pub struct Repayment {
 }
 
 impl Repayment {
-    /// Reads an answer; `None` when it makes no sense.
+    /// Converts the API's response. `None` if it is malformed.
     fn read(repayment: &v1::Repayment) -> Option<Self> {
         let (amount, currency) = money(repayment.amount.as_ref())?;
         let kind = RepaymentKind::read(repayment.kind())?;
@@ -208,7 +208,7 @@ impl Repayment {
 /// A page of repayments. It can be empty even if more follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RepaymentPage {
-    /// The oldest first.
+    /// The repayments, oldest first.
     pub repayments: Vec<Repayment>,
     /// Pass this as `after` to get the next page. `None` on the last page.
     pub next: Option<EventId>,

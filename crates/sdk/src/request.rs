@@ -1,4 +1,4 @@
-//! Requests: what a caller wants, once.
+//! Ledger requests, each with its idempotency key.
 
 use std::time::Duration;
 
@@ -208,8 +208,8 @@ impl Request {
         self
     }
 
-    /// Says whether a new account is a protected wallet, in place of the tenant's default. Has no effect on other
-    /// requests.
+    /// Sets whether a new account is a protected wallet, in place of the tenant's default. Has no
+    /// effect on other requests.
     #[must_use]
     pub const fn with_protection(mut self, is_protected: bool) -> Self {
         if let Command::OpenAccount(open) = &mut self.command {
@@ -356,12 +356,12 @@ impl Request {
         Self { command }.with_key(crate::new_key())
     }
 
-    /// What is sent by itself.
+    /// The message for a single call.
     pub(crate) fn command(&self) -> Command {
         self.command.clone()
     }
 
-    /// What is sent among others.
+    /// The message for a batch or a session frame.
     pub(crate) fn message(&self) -> v1::Request {
         v1::Request { command: Some(self.command.clone()) }
     }
@@ -397,7 +397,7 @@ mod tests {
         assert_eq!(request.with_key("order 17").key(), "order 17");
     }
 
-    /// Whatever this makes, the gateway understands; and it says what was asked for.
+    /// The gateway decodes every request into the intended command.
     #[test]
     fn every_request_is_read_as_it_was_meant() {
         let (lin, wang) = (AccountId::from_u128(0x1000), AccountId::from_u128(0x2000));

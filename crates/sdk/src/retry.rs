@@ -1,4 +1,4 @@
-//! Attempts: how often, how soon, and until when.
+//! The retry policy: the number of attempts, the backoff and the deadline.
 
 use std::time::Duration;
 
@@ -6,15 +6,16 @@ use runtime::{Instant, random_between, sleep};
 
 use crate::error::Error;
 
-/// The first pause and the longest, before chance. The gateway tries again by itself, so that what comes back has been tried.
+/// The first and the longest backoff, before jitter. The gateway also retries, so an error that
+/// reaches the client has already been retried there.
 const PAUSE_FIRST: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// Attempts after the first at the most.
+/// Maximum retries after the first attempt.
 const RETRIES_MAX: usize = 20;
 
-/// Pauses between attempts, each about twice as long as the one before. Up to half of each is chance, so that clients do
-/// not knock in step.
+/// Exponential backoff. Each pause is drawn between a base and twice that base, so that clients do
+/// not retry in step.
 #[derive(Debug)]
 pub(crate) struct Pauses {
     least: Duration,
@@ -27,7 +28,7 @@ impl Default for Pauses {
 }
 
 impl Pauses {
-    /// The next one.
+    /// Draws the next pause, and doubles the base.
     pub(crate) fn draw(&mut self) -> Duration {
         let least = self.least;
         let twice = least.saturating_mul(2);
@@ -51,12 +52,12 @@ impl Attempts {
         Self { deadline, retries: RETRIES_MAX, pauses: Pauses::default() }
     }
 
-    /// How much time is left.
+    /// The time until the deadline.
     pub(crate) fn left(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
-    /// Waits before the next attempt; `false` when there should be none, and then at once.
+    /// Waits before the next attempt. Returns `false` at once if there should be none.
     pub(crate) async fn again(&mut self, after: &Error) -> bool {
         if !after.is_retryable() {
             return false;

@@ -79,7 +79,7 @@ pub struct IncidentId {
 /// The result of a review, with the id of a person's decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict<'a> {
-    /// The customer is right.
+    /// The appeal succeeds, and the incident is struck out.
     Upheld(&'a str),
     /// The incident stands.
     Rejected(&'a str),

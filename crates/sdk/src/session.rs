@@ -1,9 +1,11 @@
-//! Sessions: one stream, many frames of requests under way.
+//! Sessions: one stream with many frames of requests in flight.
 //!
-//! A task owns the stream and every frame that is not answered. When the stream ends (a gateway restarts, a connection
-//! breaks) the task opens another and sends the unanswered frames again, with the same keys; only when a frame's time is
-//! up does its caller hear that the outcome is unknown. Of a frame that was sent again only the ledger's own answer counts:
-//! that the last sending did nothing says nothing about the first.
+//! A background task owns the stream and every unanswered frame. When the stream ends, for example
+//! because a gateway restarts, the task opens another and resends those frames with the same
+//! idempotency keys. The caller gets an unknown outcome if the frame times out.
+//!
+//! For a resent frame, only the ledger's own answer is definite. If the resend was not applied, the
+//! first send still may have been.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -26,13 +28,13 @@ use crate::posted::Posted;
 use crate::request::Request;
 use crate::retry::Pauses;
 
-/// Requests that one session may have under way: as many as a gateway reads from one.
+/// Maximum requests in flight in one session. A gateway reads no more than this from a session.
 const REQUESTS_MAX: usize = 32_768;
 
-/// Frames that may wait to go out; past that [`Session::send`] waits.
+/// Maximum frames that wait to be sent. Beyond it, [`Session::send`] waits.
 const FRAMES_WAITING_MAX: usize = 64;
 
-/// How long opening a stream may take.
+/// The timeout for opening a stream.
 const OPEN_MAX: Duration = Duration::from_secs(5);
 
 type Results = Vec<Result<Posted, Error>>;
@@ -53,15 +55,16 @@ pub struct Pending {
     requests: usize,
 }
 
-/// A frame whose caller waits.
+/// An unanswered frame, with the channel to its caller.
 #[derive(Debug)]
 struct Frame {
     message: SessionRequest,
     deadline: Instant,
     results: oneshot::Sender<Results>,
-    /// Whether it has gone out on some stream: then a log may hold its requests.
+    /// Whether it was sent on any stream, so that its requests may be in a log.
     is_sent: bool,
-    /// Whether a stream broke on which it had gone out: then what is said of a later sending is not all that matters.
+    /// Whether it was sent on a stream that broke. A later failure then does not prove that it was
+    /// not applied.
     was_lost: bool,
     _room: OwnedSemaphorePermit,
 }
@@ -110,7 +113,7 @@ impl Session {
             timeout_ms: 0,
             traceparent,
         };
-        // A frame that the gateway cannot take would end the stream, and everybody else's frames with it.
+        // An oversized frame would end the stream for all other frames too.
         check_size(count, message.encoded_len())?;
         let stopped =
             || Error::NotConnected { message: "the session's task was stopped".to_owned() };
@@ -146,21 +149,21 @@ fn unknown(requests: usize, why: &str) -> Results {
     vec![Err(Error::Unknown { message: why.to_owned() }); requests]
 }
 
-/// Owns every frame that is not answered.
+/// The background task, which owns every unanswered frame.
 struct Driver {
     incoming: mpsc::Receiver<Frame>,
     /// Whether more frames may come.
     is_open: bool,
-    /// Every frame that is not answered, in the order in which they were sent.
+    /// The unanswered frames by id, which is the order in which they were sent.
     unanswered: BTreeMap<u64, Frame>,
     next_id: u64,
 }
 
-/// What a stream ended with.
+/// Why a stream ended.
 enum Ended {
-    /// Nobody will send anything, and everything is answered.
+    /// All handles were dropped, and every frame is answered.
     Done,
-    /// It broke.
+    /// The stream broke.
     Broken,
 }
 
@@ -168,7 +171,7 @@ impl Driver {
     async fn run(mut self, mut dial: impl Dial) {
         let mut pauses = Pauses::default();
         loop {
-            // A stream is opened when there is something to send.
+            // Open a stream only when there is a frame to send.
             if self.unanswered.is_empty() {
                 let Some(frame) = self.incoming.recv().await else { return };
                 self.take(frame);
@@ -190,7 +193,8 @@ impl Driver {
         }
     }
 
-    /// Waits for something without a stream. Whoever's time is up meanwhile hears so.
+    /// Awaits a future while no stream is open. It keeps accepting new frames and timing out old
+    /// ones.
     async fn meanwhile<T>(&mut self, something: impl Future<Output = T>) -> T {
         tokio::pin!(something);
         loop {
@@ -206,7 +210,8 @@ impl Driver {
         }
     }
 
-    /// The gateway takes no session of this caller's: nobody waits for what it will refuse again.
+    /// Fails all unanswered frames after the gateway has refused the session, because a retry would
+    /// be refused too.
     fn give_up(&mut self, refused: &Error) {
         for frame in std::mem::take(&mut self.unanswered).into_values() {
             let error = if frame.is_sent {
@@ -218,7 +223,7 @@ impl Driver {
         }
     }
 
-    /// Sends what is unanswered, then what comes, until the stream ends.
+    /// Sends the unanswered frames and then new ones, until the stream ends.
     async fn ride(
         &mut self,
         frames: mpsc::Sender<SessionRequest>,
@@ -250,7 +255,7 @@ impl Driver {
         }
     }
 
-    /// Takes what came from the callers; without a frame, they are gone.
+    /// Accepts a frame from a caller. `None` means that all handles were dropped.
     fn hear(&mut self, frame: Option<Frame>) -> Option<u64> {
         self.is_open = frame.is_some();
         frame.map(|frame| self.take(frame))
@@ -264,10 +269,10 @@ impl Driver {
         id
     }
 
-    /// A frame as it goes out now, with the time that is left.
+    /// Marks a frame as sent, and returns its message with the remaining timeout.
     fn message(&mut self, id: u64) -> Option<SessionRequest> {
         let frame = self.unanswered.get_mut(&id)?;
-        // On one stream it goes out once.
+        // A frame is sent once per stream, so an earlier send means that a stream broke.
         frame.was_lost |= frame.is_sent;
         frame.is_sent = true;
         let left = frame.deadline.saturating_duration_since(Instant::now()).as_millis();
@@ -276,7 +281,7 @@ impl Driver {
     }
 
     fn answer(&mut self, answer: &SessionResponse) {
-        // Whose time was up has heard so, and listens no more.
+        // The frame may have timed out already.
         let Some(frame) = self.unanswered.remove(&answer.id) else { return };
         let requests = frame.message.requests.len();
         let results = if answer.outcomes.len() == requests {
@@ -285,12 +290,12 @@ impl Driver {
             let meaning = |error: Error| if doubts { error.after_unknown() } else { error };
             results.map(|result| result.map_err(meaning)).collect()
         } else {
-            unknown(requests, "the answer has another number of outcomes")
+            unknown(requests, "the response has the wrong number of outcomes")
         };
         drop(frame.results.send(results));
     }
 
-    /// When the first frame's time is up. All have the same time-out, so the oldest is the first.
+    /// The earliest deadline. All frames have the same timeout, so it is the oldest frame's.
     fn earliest(&self) -> Option<Instant> {
         self.unanswered.first_key_value().map(|(_, frame)| frame.deadline)
     }
@@ -305,7 +310,7 @@ impl Driver {
     }
 }
 
-/// Opens a stream: where frames go in, and where answers come out.
+/// Opens a stream. Returns the sender of frames and the stream of responses.
 async fn open<D: Dial>(dial: &mut D) -> Result<(mpsc::Sender<SessionRequest>, D::Answers), Error> {
     let (frames, outgoing) = mpsc::channel(FRAMES_WAITING_MAX);
     let late = |_| Error::NotConnected { message: "no stream was opened in time".to_owned() };

@@ -14,7 +14,7 @@ use crate::money::Money;
 use crate::posted::{time, transfer_id};
 use crate::views::{JournalKind, money, read_kind};
 
-/// A transfer and what became of it.
+/// A transfer and its current state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Transfer {

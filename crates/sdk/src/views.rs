@@ -1,6 +1,6 @@
-//! Accounts, holds and postings as a reader sees them.
+//! The accounts, holds and postings that reads return.
 //!
-//! Balances are `i64` minor units: a bank's own account may be below zero.
+//! Balances are `i64` minor units, because some accounts can be negative.
 
 use ledger::{
     AccountId, Amount, Authority, Currency, FreezeScope, HoldId, HoldState,
@@ -121,7 +121,7 @@ impl Position {
 }
 
 impl Account {
-    /// Reads an answer; `None` when it makes no sense.
+    /// Converts the API's response. `None` if it is malformed.
     pub(crate) fn read(account: &v1::Account) -> Option<Self> {
         let (posted, currency) = money(account.posted.as_ref())?;
         let id = account_id("name", &account.name).ok()?;
@@ -170,7 +170,7 @@ impl Account {
 }
 
 impl Hold {
-    /// Reads an answer; `None` when it makes no sense.
+    /// Converts the API's response. `None` if it is malformed.
     pub(crate) fn read(hold: &v1::Hold) -> Option<Self> {
         let (amount, currency) = money(hold.amount.as_ref())?;
         let state = match hold.state() {
@@ -196,7 +196,7 @@ impl Hold {
 }
 
 impl Posting {
-    /// Reads a line; `None` when it makes no sense.
+    /// Converts the API's posting. `None` if it is malformed.
     pub(crate) fn read(posting: &v1::Posting) -> Option<Self> {
         let (amount, currency) = money(posting.amount.as_ref())?;
         let (side, kind) = (read_side(posting.side())?, read_kind(posting.kind())?);

@@ -1,4 +1,4 @@
-//! What the client does with what a gateway says.
+//! How the client retries and reports each kind of response from a gateway.
 
 #![allow(
     clippy::arithmetic_side_effects,
@@ -50,7 +50,7 @@ async fn what_was_not_proposed_is_sent_again_with_the_same_key() {
 }
 
 #[tokio::test]
-async fn a_no_is_final() {
+async fn a_rejection_is_final() {
     let no = Rejection::Insufficient { available: 1, requested: 2 };
     let (script, client) = play([Say::Rejected(no.into())], PATIENT).await;
     let error = client.send(&request()).await.unwrap_err();
@@ -72,7 +72,8 @@ async fn a_wait_longer_than_the_time_left_is_not_begun() {
     assert!(begun.elapsed() < PATIENT / 2);
 }
 
-/// An attempt that may have worked is not forgotten because the next one certainly did not.
+/// An attempt that may have been applied keeps the outcome unknown, even if the retries were not
+/// applied.
 #[tokio::test]
 async fn an_unknown_attempt_makes_the_whole_call_unknown() {
     for first in [Say::Foreign, Say::Failed(Failure::OutcomeUnknown)] {
@@ -125,7 +126,7 @@ async fn of_a_batch_only_what_failed_is_sent_again() {
 }
 
 #[tokio::test]
-async fn a_batch_that_was_lost_once_is_not_said_to_be_undone() {
+async fn a_batch_that_was_lost_once_stays_unknown() {
     let mut says = vec![Say::Foreign];
     says.extend(vec![Say::Failed(Failure::Overloaded); 100]);
     let (_, client) = play(says, HASTY).await;
@@ -156,7 +157,7 @@ async fn a_session_carries_many_frames_at_once() {
 }
 
 #[tokio::test]
-async fn a_broken_session_goes_on_with_the_same_keys() {
+async fn a_broken_session_resumes_with_the_same_keys() {
     let (script, client) = play([Say::Posted, Say::Cut, Say::Cut], PATIENT).await;
     let session = client.session();
     let first = session.send(&requests(1)).await.unwrap();
@@ -169,9 +170,10 @@ async fn a_broken_session_goes_on_with_the_same_keys() {
     drop(session);
 }
 
-/// What was on its way when a stream broke is not forgotten because its next sending certainly did nothing.
+/// A frame that was in flight when a stream broke stays unknown, even if its resend was not
+/// applied.
 #[tokio::test]
-async fn a_frame_that_was_lost_once_is_not_said_to_be_undone() {
+async fn a_frame_that_was_lost_once_stays_unknown() {
     for failure in Failure::ALL {
         let says = [Say::Cut, Say::Failed(failure)];
         let (script, client) = play(says, PATIENT).await;
@@ -199,7 +201,7 @@ async fn a_sessions_frame_is_unknown_when_its_time_is_up() {
     assert!(begun.elapsed() < PATIENT / 2, "{:?}", begun.elapsed());
 }
 
-/// A network on which nobody answers.
+/// A transport that never opens a stream.
 struct Silence;
 
 impl Dial for Silence {
@@ -214,7 +216,7 @@ impl Dial for Silence {
 }
 
 #[tokio::test]
-async fn whose_time_is_up_does_not_wait_for_a_stream() {
+async fn a_frame_times_out_while_no_stream_is_open() {
     let (begun, session) = (Instant::now(), Session::over(Silence, HASTY));
     let first = session.send(&requests(1)).await.unwrap();
     let second = session.send(&requests(1)).await.unwrap();

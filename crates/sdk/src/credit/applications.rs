@@ -39,7 +39,7 @@ impl NewApplication {
         Self(v1::ApplyForCreditRequest { bill_day: Some(day.into()), ..self.0 })
     }
 
-    /// Asks for no more than this limit.
+    /// Sets the highest limit that the applicant wants.
     pub fn with_limit(self, limit: Money) -> Self {
         Self(v1::ApplyForCreditRequest { requested_limit: Some(limit.into()), ..self.0 })
     }

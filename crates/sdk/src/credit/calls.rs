@@ -110,7 +110,7 @@ impl Client {
         read!(self.get_credit_line(v1::GetCreditLineRequest { name })).await
     }
 
-    /// Quotes everything that a wallet owes, dearest first.
+    /// Quotes everything that a wallet owes, most expensive first.
     pub async fn credit_debts(&self, account: AccountId) -> Result<v1::CreditDebts, Error> {
         let account = account_name(account);
         read!(self.get_credit_debts(v1::GetCreditDebtsRequest { account })).await

@@ -100,7 +100,7 @@ impl NewAuthorization {
         Self { message }
     }
 
-    /// Shortens its life.
+    /// Shortens its lifetime.
     pub fn expiring_in(mut self, ttl: Duration) -> Self {
         self.message.ttl = Some(duration(ttl));
         self
@@ -148,7 +148,7 @@ impl NewStandingAuthorization {
         self
     }
 
-    /// Shortens its life.
+    /// Shortens its lifetime.
     pub fn expiring_in(mut self, ttl: Duration) -> Self {
         self.message.ttl = Some(duration(ttl));
         self

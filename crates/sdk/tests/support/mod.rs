@@ -1,4 +1,4 @@
-//! A gateway that says what a test tells it to say.
+//! A mock gateway with scripted responses.
 
 #![allow(dead_code, unreachable_pub, reason = "each test file uses its part of it")]
 
@@ -16,31 +16,32 @@ use wire::proto::v1;
 use wire::proto::v1::payments_server::{Payments, PaymentsServer};
 use wire::{Failure, Reply, convert, status};
 
-/// What the gateway says to one call, or to each request of one batch or frame in turn.
+/// The response to one call, or to the next request of a batch or frame.
 #[derive(Clone, Debug)]
 pub enum Say {
     Posted,
     Rejected(Rejection),
     Failed(Failure),
-    /// Something in between speaks.
+    /// A status without an error code, as from a proxy.
     Foreign,
     /// The session's stream ends.
     Cut,
-    /// Nothing, ever.
+    /// The gateway never responds.
     Nothing,
 }
 
 #[derive(Clone, Default)]
 pub struct Script {
     says: Arc<Mutex<VecDeque<Say>>>,
-    /// The keys that came, in order.
+    /// The idempotency keys received, in order.
     pub keys: Arc<Mutex<Vec<String>>>,
     /// How many streams were opened.
     pub sessions: Arc<Mutex<usize>>,
 }
 
 impl Script {
-    /// Starts a gateway that says this, and POSTED ever after; gives its endpoint.
+    /// Starts a gateway that gives these responses, and then `Posted` for ever. Also returns its
+    /// endpoint.
     pub async fn play(says: impl IntoIterator<Item = Say>) -> (Self, String) {
         let script = Self::default();
         script.says.lock().unwrap().extend(says);
@@ -60,7 +61,7 @@ impl Script {
     fn outcomes(&self, requests: &[v1::Request]) -> Option<Vec<v1::Outcome>> {
         let outcome = |request: &v1::Request| {
             let Some(v1::request::Command::Transfer(transfer)) = &request.command else {
-                panic!("only transfers are played");
+                panic!("the mock takes only transfers");
             };
             let reply = match self.next(&transfer.idempotency_key) {
                 Say::Posted => Reply::Answer(Answer { outcome: Ok(posted()), replayed: false }),
@@ -79,7 +80,7 @@ pub fn posted() -> Posted {
 }
 
 fn foreign() -> Status {
-    Status::unavailable("something in between gave up")
+    Status::unavailable("a proxy gave up")
 }
 
 type Answers = Pin<Box<dyn Stream<Item = Result<v1::SessionResponse, Status>> + Send>>;
@@ -243,5 +244,5 @@ impl Payments for Script {
 }
 
 fn unplayed() -> Status {
-    Status::unimplemented("this is not played")
+    Status::unimplemented("the mock lacks this method")
 }
