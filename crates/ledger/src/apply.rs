@@ -1,8 +1,13 @@
-//! The one door: money moves in [`Ledger::apply`] and nowhere else (A2).
+//! Applying a log entry. Money moves in [`Ledger::apply`] and nowhere else (A2).
 //!
-//! Each request passes three questions. *Has its key an outcome?* Then that is the answer, for ever (A4). *What falls
-//! due first?* The records it names are brought up to log time. *What does the command do?* Everything is checked,
-//! then everything is changed; a "no" changes nothing (but how often somebody has guessed) and is remembered like a "yes".
+//! Each request takes three steps:
+//!
+//! 1. If its idempotency key already has an outcome, that outcome is replayed (A4).
+//! 2. Whatever the command names is brought up to log time, so that overdue holds expire first.
+//! 3. The command checks everything, then changes everything.
+//!
+//! A rejection is stored under the key like a success. It changes nothing else, except counters of
+//! failed attempts such as wrong passwords.
 
 use std::collections::BTreeSet;
 
@@ -27,16 +32,17 @@ use crate::orders::product::Input;
 use crate::plant::Plant;
 use crate::snapshot::cuts::Extent;
 
-/// Due records that one batch touches although nobody asked for them: a bounded piece of work beside the requests.
+/// Bounds the timer work that one batch does in addition to its requests.
 pub const TIMERS_PER_BATCH_MAX: usize = 256;
 
-/// Requests whose keys and accounts are prefetched before the first of them is applied: as many as a processor's nearer caches hold.
+/// The number of requests whose keys and accounts are prefetched together. It is sized to fit the
+/// CPU's inner caches.
 pub(crate) const PREFETCHED: usize = 128;
 
-/// With fewer requests there is too little to wait for at once.
+/// Prefetching does not pay off for fewer requests.
 pub(crate) const PREFETCHED_MIN: usize = 4;
 
-/// What the start of a step leaves for its end.
+/// The state that `begin_step` passes to `end_step`.
 pub(crate) struct OpenStep {
     requests: usize,
     funding: Vec<(Currency, Funding)>,
@@ -55,15 +61,17 @@ impl Ledger {
             .expect("the log has only levels that this build knows")
     }
 
-    /// Applies one committed batch: one answer per request, in order, and the outcomes that earlier ones waited for.
+    /// Applies one committed batch. Returns one answer per request, in order, and the final
+    /// outcomes of earlier pending requests.
     ///
     /// # Errors
-    /// When a request raises the feature level above what this release knows. Nothing after that
-    /// request is applied, now or later: the replica must stop.
+    /// If a request raises the feature level above what this release knows. Nothing after that
+    /// request is applied, now or later, and the replica must stop.
     ///
     /// # Panics
-    /// When the log itself is wrong: an index that does not grow, or records fetched for another state. A replica that
-    /// sees that must stop, not answer. So must one on which a control account has something else than its open orders (I7).
+    /// If the index does not increase, if `fetched` was read for another state, or if a control
+    /// account differs from the sum of its open orders (I5). The replica must stop instead of
+    /// answering.
     pub fn try_apply(
         &mut self,
         index: u64,
@@ -84,7 +92,7 @@ impl Ledger {
         Ok(Decided { answers, ..decided })
     }
 
-    /// Moves log time, and does what comes before the requests.
+    /// Advances log time, and does the work that precedes the requests.
     pub(crate) fn begin_step(
         &mut self,
         index: u64,
@@ -101,7 +109,7 @@ impl Ledger {
         let orders_digest = self.orders.digest();
         let wake_budget = self.wake_budget(batch);
         let last_step_at = self.now;
-        // A stamp is a proposal: a new leader may stamp below an entry it has not applied yet (A7).
+        // A new leader may stamp a time before that of an entry it has not applied yet (A7).
         self.now = self.now.max(batch.at());
         #[cfg(feature = "planted")]
         if Plant::WallClock.is_on() {
@@ -126,7 +134,8 @@ impl Ledger {
         })
     }
 
-    /// Does what comes after the requests, which have taken so many positions. The result has no answers.
+    /// Does the work that follows the requests, which have used `positions` positions. The caller
+    /// fills in the answers.
     pub(crate) fn end_step(
         &mut self,
         step: OpenStep,
@@ -156,14 +165,15 @@ impl Ledger {
         std::mem::take(&mut self.output).into_decided(sent_to, settled)
     }
 
-    /// Calls `ask` for every record that the batch names and memory lacks. The caller looks them up in the volumes and
-    /// puts what it finds into [`Self::begin_fetch`]'s value; what it does not find does not exist.
+    /// Calls `ask` for every record that the batch needs and that is not in memory. The caller
+    /// looks them up in the volumes and adds those it finds to the value from
+    /// [`Self::begin_fetch`]. Any other record is treated as nonexistent.
     pub fn missing(&self, batch: &Batch, ask: impl FnMut(ColdName)) {
         self.missing_among(batch, |_| true, ask);
     }
 
-    /// As [`Self::missing`], for a caller who knows at a glance of most keys that no volume has them: memory is not searched for
-    /// those. `may_be_cold` must be true of every key that a volume has, or its request is executed again.
+    /// Like [`Self::missing`], but skips the keys for which `may_be_cold` is false. It must be true
+    /// for every key that is in a volume, or that request is executed again.
     pub fn missing_among(
         &self,
         batch: &Batch,
@@ -241,7 +251,7 @@ impl Ledger {
         }
     }
 
-    /// Brings the keys and accounts that requests name into the processor's cache, before they are needed one by one.
+    /// Loads the requests' keys and accounts into the CPU cache ahead of their use.
     pub(crate) fn prefetch<'a>(&self, requests: impl ExactSizeIterator<Item = &'a Request>) {
         if requests.len() < PREFETCHED_MIN {
             return;
@@ -267,7 +277,7 @@ impl Ledger {
                     accounts.push(Place::of(credit));
                 }
             } else if let Command::Open { account, .. } = command {
-                // That it is not there yet is looked up as well.
+                // Opening looks the account up too, to check that it does not exist.
                 accounts.push(Place::of(account));
             } else if let Command::Transaction { action, .. } = command {
                 let named = action.legs().iter().flat_map(|leg| [&leg.debit, &leg.credit]);
@@ -279,8 +289,8 @@ impl Ledger {
         self.accounts.prefetch(&accounts);
     }
 
-    /// Executes a request the first time it is seen, and repeats its outcome ever after.
-    /// A `neighbour` is the payee's ledger, if it may be paid directly.
+    /// Executes a request the first time its key is seen, and replays the outcome afterwards.
+    /// `neighbour` is the payee's ledger, if it may be paid directly.
     pub(crate) fn apply_once(
         &mut self,
         position: u16,
@@ -359,7 +369,8 @@ impl Ledger {
         }
     }
 
-    /// A key that says it was made before the cut-off may have been used and forgotten.
+    /// Rejects a key whose timestamp is before the retention cut-off, because its outcome may have
+    /// been deleted.
     fn check_key(&self, key: Key) -> Result<(), Rejection> {
         let cut_off = self.retention.cut_off();
         let too_old = |made| cut_off > Time(0) && made < cut_off.plus_ms(KEY_SKEW_MS);
@@ -386,7 +397,7 @@ impl Ledger {
         executed
     }
 
-    /// What a command does. Money that leaves the shard is given back, to be dispatched.
+    /// Runs a command. Returns its payments to other shards, if any, for the caller to dispatch.
     fn execute(
         &mut self,
         position: u16,
@@ -459,7 +470,7 @@ impl Ledger {
                 self.extend_hold(*tenant, (*hold, *timeout_ms), fetched)?;
             }
             Command::Deliver { .. } | Command::Report { .. } => {
-                unreachable!("taken in before keys are asked for")
+                unreachable!("handled before the key lookup")
             }
         }
         Ok(None)
@@ -498,7 +509,7 @@ impl Ledger {
     }
 
     pub(crate) fn touch_account(&mut self, id: AccountId) {
-        // Nearly always nobody's hold is due, and whose it would be need not be asked.
+        // Usually no hold is overdue, which saves the lookup by account.
         if self.holds.first_due(self.now).is_none() || Plant::DeadlineByTimer.is_on() {
             return;
         }
@@ -516,7 +527,8 @@ impl Ledger {
         }
     }
 
-    /// Expires what nobody asked for, a bounded number: a late timer delays a notice, never a decision.
+    /// Expires a bounded number of overdue holds that no request named. A late timer delays an
+    /// event but never changes a decision.
     fn expire_due(&mut self) {
         for _ in 0..TIMERS_PER_BATCH_MAX {
             let first = self.holds.first_due(self.now).map(|hold| hold.id);

@@ -1,4 +1,5 @@
-//! What must always hold. Tests and the simulator check it after every batch, a node whenever it loads a generation.
+//! Checks of the ledger's invariants. Tests and the simulator run them after every batch, and a
+//! node runs them when it loads a checkpoint.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +11,12 @@ use crate::model::amount::Currency;
 use crate::model::id::AccountId;
 use crate::orders::receivables::Receivables;
 
-/// An invariant that does not hold. The node that finds it stops.
+/// A broken invariant. The node that finds it stops.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Violation {
     /// I2: the shard's debits and credits differ.
     #[error("I2: the trial balance in {currency} is off by {by} minor units")]
     TrialBalance {
-        /// In which currency.
         currency: Currency,
         /// Debit balances less credit balances.
         by: i128,
@@ -24,76 +24,62 @@ pub enum Violation {
     /// The running totals differ from the accounts.
     #[error("the running total of {kind:?} in {currency} is {total}, its accounts have {sum}")]
     Total {
-        /// In which currency.
         currency: Currency,
-        /// Of which kind.
         kind: AccountKind,
-        /// What the running total says.
+        /// The running total.
         total: i128,
-        /// What the accounts say.
+        /// The sum of the accounts' balances.
         sum: i128,
     },
-    /// I4: an account is below its limit or has more than it may, or a closed one has anything.
+    /// I4: an account's balance is out of bounds, or a closed account is not empty.
     #[error("I4: {account} has {posted}, {held} of it held")]
     Bound {
-        /// Which account.
         account: AccountId,
-        /// Its balance.
         posted: i128,
-        /// What is held of it.
         held: u64,
     },
     /// I4: an account and its holds differ.
-    #[error("I4: {account} holds {held} in {holds} holds, its holds say otherwise")]
+    #[error("I4: {account} holds {held} in {holds} holds, which differs from its active holds")]
     Held {
-        /// Which account.
         account: AccountId,
-        /// What the account says is held.
         held: u64,
-        /// In how many holds.
         holds: u32,
     },
-    /// A hold's parts do not add up, or it should not be among the active ones.
+    /// A hold's amounts do not add up, or an ended hold is among the active ones.
     #[error("a hold of {account} does not add up")]
     Hold {
-        /// Whose hold.
         account: AccountId,
     },
     /// A control or receivable account differs from the sum over its orders.
     #[error("{kind:?} has {total} minor units of {currency}, its orders have {orders}")]
     Orders {
-        /// Which one.
         kind: AccountKind,
-        /// In which currency.
         currency: Currency,
-        /// What the control account has.
+        /// The control account's balance.
         total: i128,
-        /// What the orders have.
+        /// The sum over the orders.
         orders: i128,
     },
-    /// Active holds, or orders, are not in the order in which they fall due.
-    #[error("the deadlines are not those of the holds and orders")]
+    /// A deadline index does not match the active holds or orders.
+    #[error("the deadline indexes do not match the holds and orders")]
     Deadlines,
-    /// The accounts that orders wait for are not those that were counted.
-    #[error("other accounts are counted than those that orders wait for")]
+    /// The counts of open orders per account do not match the orders.
+    #[error("the counts of open orders per account do not match the orders")]
     Awaited,
-    /// A channel's cursors, its payments and the requests that wait for them do not agree.
+    /// A channel's cursors, its payments and the pending requests do not agree.
     #[error("channels and pending requests do not agree")]
     Channels,
     /// The directory's index and its records do not agree.
-    #[error("the directory does not agree with itself")]
+    #[error("the directory's index does not match its records")]
     Directory,
-    /// I15: the digest kept along the way differs from the records.
+    /// I15: the incremental digest differs from one computed from the records.
     #[error("I15: the digest does not match the records")]
     Digest,
 }
 
 impl Ledger {
-    /// Checks the books against themselves: every account, every hold, the totals, the digest. Takes time in
-    /// proportion to their number.
-    ///
-    /// # Errors
-    /// The first invariant that does not hold.
+    /// Checks every account and hold, the totals and the digest, in linear time. Returns the first
+    /// violation.
     pub fn audit(&self) -> Result<(), Violation> {
         self.audit_accounts()?;
         self.audit_holds()?;
@@ -103,10 +89,8 @@ impl Ledger {
         self.audit_digest()
     }
 
-    /// Checks that debits equal credits in every currency, by the running totals. Takes no time to speak of.
-    ///
-    /// # Errors
-    /// [`Violation::TrialBalance`].
+    /// Checks that debits equal credits in every currency. It reads only the running totals, so it
+    /// is cheap.
     pub fn trial_balance(&self) -> Result<(), Violation> {
         match self.imbalances().into_iter().find(|(_, by)| *by != 0) {
             Some((currency, by)) => Err(Violation::TrialBalance { currency, by }),
@@ -114,7 +98,8 @@ impl Ledger {
         }
     }
 
-    /// Debit balances less credit balances of every currency, by the running totals: zero, each of them (I2).
+    /// Debit balances less credit balances for each currency, from the running totals. Each must be
+    /// zero (I2).
     #[must_use]
     pub fn imbalances(&self) -> BTreeMap<Currency, i128> {
         let mut balances: BTreeMap<Currency, i128> = BTreeMap::new();
@@ -206,8 +191,8 @@ impl Ledger {
         self.audit_controls()
     }
 
-    /// Checks that each control account has what its open orders have (I7), by running sums. It is done after every step that changes
-    /// either.
+    /// Checks that each control account equals the sum of its open orders (I5), using running sums.
+    /// Runs after every step that changes either.
     pub(crate) fn audit_controls(&self) -> Result<(), Violation> {
         self.compare_controls(self.orders.balances())
     }

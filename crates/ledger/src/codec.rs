@@ -1,8 +1,9 @@
-//! How everything stored or replicated is written: one codec, two densities.
+//! The binary encoding of everything that is stored or replicated, in two variants.
 //!
-//! Hot records (requests on their way, the log) use integers of fixed size: cheap to write, cheap to peek into. Cold
-//! records (volumes, checkpoints) use variable-size integers: they are written once and kept for years. A version
-//! byte stands in front of every whole that is stored by itself; [`FORMAT`] is the newest.
+//! *Hot* records (requests and log entries) use fixed-size integers, which are cheap to write and
+//! to peek into. *Cold* records (volumes and checkpoints) use variable-size integers, because they
+//! are written once and kept for years. Each separately stored unit starts with a version byte, of
+//! which [`FORMAT`] is the newest.
 
 use bincode::config::{Configuration, Fixint, Limit, LittleEndian, Varint};
 use bincode::enc::write::Writer;
@@ -13,14 +14,14 @@ mod short;
 
 pub(crate) use self::short::Short;
 
-/// The version byte of this release. A reader refuses what is newer than itself.
+/// The version byte that this release writes. A reader refuses newer versions.
 pub const FORMAT: u8 = 1;
 
-/// The most one hot record may claim in memory: eight times what a record of 8 kB can fill, so that no length in
-/// strange bytes makes a reader set aside much more than it was sent.
+/// The allocation limit for decoding one hot record: eight times the size of an 8 kB record. It
+/// keeps a corrupt length from causing a large allocation.
 const HOT_BYTES_MAX: usize = 64 << 10;
 
-/// The most one cold record may claim in memory: a page of 128 accounts fits sixty times.
+/// The allocation limit for decoding one cold record: sixty times a page of 128 accounts.
 const COLD_BYTES_MAX: usize = 1 << 20;
 
 type Hot = Configuration<LittleEndian, Fixint, Limit<HOT_BYTES_MAX>>;
@@ -29,50 +30,32 @@ type Cold = Configuration<LittleEndian, Varint, Limit<COLD_BYTES_MAX>>;
 const HOT: Hot = bincode::config::standard().with_fixed_int_encoding().with_limit();
 const COLD: Cold = bincode::config::standard().with_limit();
 
-/// Appends a record with integers of fixed size.
-///
-/// # Panics
-/// Never for our records: writing to a vector cannot fail, and no record of ours refuses to be written.
+/// Appends a record with fixed-size integers.
 pub fn put_hot<T: Encode>(record: &T, to: &mut Vec<u8>) {
-    put(record, to, HOT).expect("a record of ours can always be written");
+    put(record, to, HOT).expect("encoding into a vector cannot fail");
 }
 
-/// Reads a record with integers of fixed size, which must fill `bytes` to the end.
-///
-/// # Errors
-/// When the bytes are no such record, or more than one.
+/// Decodes a hot record, which must span all of `bytes`.
 pub fn get_hot<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeError> {
     whole(bincode::decode_from_slice(bytes, HOT)?, bytes)
 }
 
-/// Reads the first fields of such a record, and leaves the rest alone.
-///
-/// # Errors
-/// When the bytes do not begin with those fields.
+/// Decodes the first fields of a hot record and ignores the rest.
 pub fn peek_hot<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeError> {
     Ok(bincode::decode_from_slice(bytes, HOT)?.0)
 }
 
-/// Appends a record with integers of variable size.
-///
-/// # Panics
-/// Never, as [`put_hot`].
+/// Appends a record with variable-size integers.
 pub fn put_cold<T: Encode>(record: &T, to: &mut Vec<u8>) {
-    put(record, to, COLD).expect("a record of ours can always be written");
+    put(record, to, COLD).expect("encoding into a vector cannot fail");
 }
 
-/// Reads a record with integers of variable size, which must fill `bytes` to the end.
-///
-/// # Errors
-/// When the bytes are no such record, or more than one.
+/// Decodes a cold record, which must span all of `bytes`.
 pub fn get_cold<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeError> {
     whole(bincode::decode_from_slice(bytes, COLD)?, bytes)
 }
 
-/// Reads a record of variable size from the front of `bytes`, and says how long it was.
-///
-/// # Errors
-/// When the bytes do not begin with such a record.
+/// Decodes a cold record from the front of `bytes`, and also returns its length.
 pub fn take_cold<T: Decode<()>>(bytes: &[u8]) -> Result<(T, usize), DecodeError> {
     bincode::decode_from_slice(bytes, COLD)
 }
@@ -85,7 +68,7 @@ fn put<T: Encode, C: bincode::config::Config>(
     bincode::encode_into_writer(record, Appending(to), config)
 }
 
-/// The end of a vector. Unlike an `io::Write`, it counts nothing and has no errors to pass on.
+/// Appends to a vector. Unlike an `io::Write`, it counts no bytes and cannot fail.
 struct Appending<'a>(&'a mut Vec<u8>);
 
 impl Writer for Appending<'_> {
@@ -109,9 +92,9 @@ mod tests {
     use crate::accounts::account::Account;
     use crate::model::batch::Leg;
 
-    /// A length is a claim: a reader that believed it would set aside whatever it says.
+    /// A decoder must not allocate according to an untrusted length.
     #[test]
-    fn a_length_that_was_not_sent_sets_nothing_aside() {
+    fn a_forged_length_allocates_nothing() {
         let mut hot = (1_u64 << 20).to_le_bytes().to_vec();
         hot.extend_from_slice(&[0; 64]);
         assert!(matches!(get_hot::<Vec<Leg>>(&hot), Err(DecodeError::LimitExceeded)));

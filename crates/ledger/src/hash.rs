@@ -1,17 +1,18 @@
-//! Hashing that is the same on every replica: the tables' hasher, fingerprints, and the digest of records.
+//! Hashing that is the same on every replica: the hasher of in-memory tables, fingerprints, and the
+//! digest of records.
 //!
-//! Only [`name`] defends against constructed collisions: tables compare whole keys, fingerprints are compared
-//! only with the same client's own, and digests find accidents, not attacks.
+//! Only [`name`] resists deliberate collisions. Tables compare whole keys, fingerprints are
+//! compared only with the same client's own, and digests detect accidents, not attacks.
 //!
-//! What tables hash with may change from release to release, for nothing that is stored or compared depends on their
-//! order. What fingerprints and digests are made with may not.
+//! The tables' hasher may change between releases, because nothing that is stored or compared
+//! depends on their order. The hashes of fingerprints and digests must never change.
 
 use std::hash::{BuildHasher, Hash, Hasher};
 
 use foldhash::fast::{FixedState, FoldHasher};
 use sha2::{Digest, Sha256};
 
-/// Builds the tables' hashers: one seed for ever, so that nothing differs between two runs.
+/// The tables' hasher. Its seed is fixed, so that runs are reproducible.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Fixed;
 
@@ -83,7 +84,7 @@ fn low(wide: u128) -> u64 {
     u64::try_from(wide & u128::from(u64::MAX)).expect("masked")
 }
 
-/// The fingerprint of a request: what its command says, without the key.
+/// A request's fingerprint: the hash of its command, without the key.
 pub(crate) fn fingerprint(command: &[u8]) -> u128 {
     xxhash_rust::xxh3::xxh3_128(command)
 }
@@ -93,20 +94,20 @@ pub(crate) fn name(bytes: &[u8]) -> u128 {
     u128::from_be_bytes(*Sha256::digest(bytes).first_chunk().expect("a SHA-256 has 32 bytes"))
 }
 
-/// One record's part in the digest. The digest of a set is the wrapping sum of its records' parts, so it does not
-/// depend on where a record lies or in which order records came.
+/// One record's contribution to the digest. The digest of a set is the wrapping sum of these, so it
+/// does not depend on where records are stored or in which order they arrived.
 pub(crate) fn part<T: Hash>(record: &T) -> u128 {
     word(record).into()
 }
 
-/// The same, as long as it really is: for whoever keeps it beside the record.
+/// [`part`] in its actual 64 bits, for storing beside the record.
 pub(crate) fn word<T: Hash>(record: &T) -> u64 {
     let mut hasher = DigestHasher(0x9e37_79b9_7f4a_7c15);
     record.hash(&mut hasher);
     hasher.finish()
 }
 
-/// The item by which a filter knows a cold record.
+/// The hash under which a volume's filter lists a cold record.
 pub(crate) fn filter_item(name: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64_with_seed(name, 1)
 }

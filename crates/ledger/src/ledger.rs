@@ -43,17 +43,15 @@ use crate::value_dates::adjustments::Unindexed;
 /// Sums in minor units by currency and kind of account, each on its normal side.
 pub type Totals = BTreeMap<(Currency, AccountKind), i128>;
 
-/// Which shard's books these are.
+/// A shard's identity: its number, and the cluster's shard count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Books {
-    /// This shard.
     pub shard: u16,
-    /// Of how many.
     pub shards: Shards,
 }
 
-/// An account in memory: beside what it is, where its newest line lies, and its part of the digest, so that a change
-/// need not hash what was before.
+/// An account with the location of its newest line and its cached digest contribution, so that a
+/// change need not rehash the old state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StoredAccount {
     pub(crate) account: Account,
@@ -69,7 +67,8 @@ impl Record for StoredAccount {
     }
 }
 
-/// One shard's books: accounts, holds, history and outcomes, and the log time up to which they stand.
+/// One shard's state: accounts, holds, orders, history and outcomes, as of a log index and log
+/// time.
 #[derive(Debug)]
 pub struct Ledger {
     pub(crate) books: Books,
@@ -87,7 +86,7 @@ pub struct Ledger {
     pub(crate) dormant_orders: u64,
     pub(crate) deadlines: Deadlines,
     pub(crate) mailbox: Mailbox,
-    /// What the business does with them.
+    /// The business rules of orders.
     pub(crate) products: &'static dyn Products,
     pub(crate) sent: Sent,
     /// The frozen merchants of other shards that have a bucket here.
@@ -101,7 +100,7 @@ pub struct Ledger {
     pub(crate) total_changes: TotalChanges,
     /// The receivables of the dormant orders. The audit ties them to the accounts, so the digest leaves them out.
     pub(crate) dormant_debt: Totals,
-    /// The accounts' and active holds' part of the digest.
+    /// The digest contribution of the accounts and active holds.
     pub(crate) accounts_digest: u128,
     pub(crate) sealed: u128,
     pub(crate) evictions: u64,
@@ -109,13 +108,13 @@ pub struct Ledger {
     pub(crate) transactions: Transactions,
     pub(crate) cuts: Cuts,
     pub(crate) chain: Chain,
-    /// Shared with images until it changes, which is seldom.
+    /// Shared with images until it changes, which is rare.
     pub(crate) directory: Arc<Directory>,
     /// The level that stopped apply, because this release does not know it. Not part of the state.
     pub(crate) unknown_level: Option<LevelUnknown>,
-    /// Memory, and no state: not in the digest, not in an image of the ledger.
+    /// Not replicated state, so in neither the digest nor an image.
     pub(crate) cut_image: Option<Arc<CutImage>>,
-    /// What the last state cut found, until somebody takes it. Memory, and no state.
+    /// The image of the last state cut, until it is taken. Not replicated state.
     pub(crate) state_image: Option<(u64, Image)>,
     pub(crate) output: EntryOutput,
     /// A metric, and not part of the state.
@@ -123,7 +122,7 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// Books in which nothing has happened.
+    /// An empty ledger.
     #[must_use]
     pub fn new(books: Books) -> Self {
         Self {
@@ -167,67 +166,68 @@ impl Ledger {
         }
     }
 
-    /// Which shard's books these are.
     #[must_use]
     pub const fn books(&self) -> Books {
         self.books
     }
 
-    /// Log time: the greatest stamp applied.
+    /// Log time: the greatest timestamp applied.
     #[must_use]
     pub const fn now(&self) -> Time {
         self.now
     }
 
-    /// The digest of the records that lie in volumes.
+    /// The digest contribution of the records that have left memory.
     #[must_use]
     pub const fn sealed(&self) -> u128 {
         self.sealed
     }
 
-    /// The *step* of the last batch applied. Steps name transfers and events. In a group of epoch 0 they are the log indexes.
+    /// The *step* number of the last batch applied. Transfer and event ids contain it. In a group
+    /// of epoch 0, steps are the log indexes.
     #[must_use]
     pub const fn index(&self) -> u64 {
         self.index
     }
 
-    /// Lets the steps go on after `step`, unless they are past it.
+    /// Advances the step number to at least `step`.
     pub fn skip_to(&mut self, step: u64) {
         self.index = self.index.max(step);
     }
 
-    /// How many accounts there are, system accounts included.
+    /// The number of accounts, including system accounts.
     #[must_use]
     pub fn accounts_len(&self) -> usize {
         self.accounts.len()
     }
 
-    /// This shard's part of a cut, while it is kept.
+    /// This shard's part of a cut, if it is still retained.
     #[must_use]
     pub fn cut_of(&self, number: u64) -> Option<&Cut> {
         self.cuts.get(number)
     }
 
-    /// This shard's accounts and holds as a whole cut found them, while they are kept. A ledger that was restored from
-    /// an image taken after the cut never has them.
+    /// This shard's accounts and holds at a whole cut, if they are still retained. A ledger that
+    /// was restored from a later image does not have them.
     #[must_use]
     pub fn cut_image(&self, number: u64) -> Option<Arc<CutImage>> {
         self.cut_image.clone().filter(|kept| kept.number() == number)
     }
 
-    /// All of the state as a state cut found it, with the cut's number: once, for whoever asks first after the batch that
-    /// met the cut. It shares its pages with the ledger, which writes beside them.
+    /// Takes the number and the image of the last state cut. Only the first call after the cut gets
+    /// them. The image shares its pages with the ledger.
     pub fn take_state_image(&mut self) -> Option<(u64, Image)> {
         self.state_image.take()
     }
 
-    /// What was decided before this log time has been forgotten; the beginning of time, when nothing has.
+    /// The retention cut-off. Zero if nothing has been forgotten.
     #[must_use]
     pub const fn cut_off(&self) -> Time {
         self.retention.cut_off()
     }
 
-    /// Lines of customers' statements that this value has written since it was made. Each can be read as soon as it counts.
+    /// The number of statement lines that this instance has written to customers' accounts. All of
+    /// them are readable.
     #[must_use]
     pub const fn statement_lines(&self) -> u64 {
         self.recent.lines()
@@ -239,7 +239,7 @@ impl Ledger {
         &self.totals
     }
 
-    /// When something next falls due.
+    /// The earliest time at which a timer is due.
     #[must_use]
     pub fn next_timer(&self) -> Option<Time> {
         let timers = self
@@ -255,7 +255,8 @@ impl Ledger {
         timers.min()
     }
 
-    /// The digest of everything that can change an answer, wherever it lies: equal on all replicas at equal index.
+    /// The digest of everything that can affect an answer, in memory or in volumes. Replicas have
+    /// equal digests at equal indexes.
     #[must_use]
     pub fn digest(&self) -> u128 {
         self.accounts_digest.wrapping_add(self.rest_digest())
@@ -278,7 +279,8 @@ impl Ledger {
         rest.into_iter().chain(lists).chain(freezes).fold(self.sealed, u128::wrapping_add)
     }
 
-    /// Begins to gather what [`Self::missing`] names. Good until something leaves memory.
+    /// An empty [`Fetched`] for the records that [`Self::missing`] lists. It is valid until the
+    /// next eviction.
     #[must_use]
     pub fn begin_fetch(&self) -> Fetched {
         Fetched::new(self.evictions)
@@ -319,8 +321,8 @@ impl Ledger {
         self.append_to_block(position, journal);
     }
 
-    /// Writes an account, and returns where its newest line was. With a `line` its newest line is now that; without, it
-    /// stays.
+    /// Writes an account, and returns the location of its previous newest line. `line`, if given,
+    /// becomes the newest.
     pub(crate) fn write_account(&mut self, account: Account, line: Option<LinePlace>) -> LinePlace {
         let Self { accounts, accounts_digest, .. } = self;
         let mut line_before = LinePlace::NOWHERE;
@@ -336,7 +338,7 @@ impl Ledger {
         line_before
     }
 
-    /// Writes an active hold, and its change into the digest.
+    /// Writes an active hold and updates the digest.
     pub(crate) fn write_hold(&mut self, hold: Hold) {
         self.list_hold(&hold);
         if let Some(before) = self.holds.get(&hold.id) {
@@ -346,7 +348,7 @@ impl Ledger {
         self.holds.put(hold);
     }
 
-    /// Ends a hold: it becomes history.
+    /// Moves an ended hold into history.
     pub(crate) fn end_hold(&mut self, before: &Hold, ended: Hold) {
         self.list_hold(&ended);
         self.accounts_digest = self.accounts_digest.wrapping_sub(hash::part(before));
@@ -356,14 +358,14 @@ impl Ledger {
         self.recent.keep_hold(self.now, ended);
     }
 
-    /// The account, if it is the tenant's. Another tenant's account does not exist for this one.
+    /// An account of this tenant. Another tenant's account is reported as not found.
     pub(crate) fn owned(&self, id: &AccountId, tenant: TenantId) -> Result<Account, Rejection> {
         self.payee(id).and_then(|account| {
             if account.tenant == tenant { Ok(account) } else { Err(Rejection::AccountNotFound) }
         })
     }
 
-    /// The account, whose ever it is. The shard's own accounts are nobody's payees.
+    /// An account of any tenant. A system account is reported as not found.
     pub(crate) fn payee(&self, id: &AccountId) -> Result<Account, Rejection> {
         let stored = self.accounts.get(id).ok_or(Rejection::AccountNotFound)?;
         if stored.account.kind.is_system() {
@@ -417,7 +419,7 @@ impl Ledger {
         TransferId { shard: self.books.shard, index: self.index, position }
     }
 
-    /// Calls `ask` for the names of a reversal that memory lacks.
+    /// Calls `ask` for the records that a reversal needs and memory lacks.
     pub(crate) fn missing_transfer(
         &self,
         credit: AccountId,
@@ -450,7 +452,7 @@ impl Ledger {
     }
 }
 
-/// Where the credit of a transfer with one leg stands.
+/// The key of the credit posting of a single-leg transfer.
 pub(crate) const fn single_credit(account: AccountId, transfer: TransferId) -> PostingKey {
     PostingKey { account, index: transfer.index, position: transfer.position, line: 1 }
 }

@@ -1,31 +1,37 @@
-//! What money does: accounts, journals, holds, outcomes. No IO, no clock, no randomness, no await (A1).
+//! The ledger: accounts, journals, holds and outcomes, as a deterministic state machine. It does no
+//! IO, reads no clock, draws no random number and awaits nothing (A1).
 //!
-//! Exactly-once is a property of the ledger, not of the network. The ledger is a plain value with one function that
-//! changes it; everything around it only decides *when* that function is called and *who hears* the outcome.
+//! Exactly-once is a property of the ledger, not of the network. The ledger is a plain value that
+//! changes only when it applies a log entry, and it stores each idempotency key's outcome together
+//! with the postings. The layers around it may lose or repeat a request.
 //!
-//! The story of a transfer, as the ledger sees it:
+//! A transfer passes through the ledger as follows:
 //!
-//! 1. Somebody, somewhere, wrote a [`Request`]: an idempotency [`Key`] and a [`Command`]. It reached the log in a
-//!    [`Batch`], with a stamp. The log is the order; nothing here asks what was first.
-//! 2. [`Ledger::missing`] names the records that the batch needs and memory lacks: the outcome of an old key, an ended
-//!    hold, last year's transfer. Whoever drives the ledger reads them from the volumes into a [`Fetched`].
-//! 3. [`Ledger::apply`] takes the batch. Log time becomes the greater of what it was and the stamp.
-//! 4. Each request is asked for its key first. A key with an outcome is answered with it, `replayed`; with another
-//!    fingerprint, by [`Rejection::KeyReused`]. Nothing else happens.
-//! 5. A new key's command touches the records that it names: holds whose deadline has come expire now, before anything
-//!    is decided.
-//! 6. Everything is checked, then everything is changed. A transfer computes both accounts as they will be, and only
-//!    when nothing can fail any more writes them as one balanced journal.
-//! 7. Posted or rejected, the [`Outcome`] is kept under the key, and is the only one that it will ever have.
-//!    A payee on another shard makes it *pending* first: the money waits in a channel, and the outcome comes with that
-//!    shard's answer ([`Decided::finals`]).
-//! 8. After the requests, a bounded number of records that fell due without being asked for are brought up to date.
-//! 9. From time to time [`Ledger::freeze`] takes an [`Image`], which somebody writes to disk while the ledger goes on;
-//!    then [`Ledger::evict`] lets what can no longer change leave memory. [`Restore`] is the way back. Between two images
-//!    [`Ledger::freeze_history`] takes that part alone.
+//! 1. A client sends a [`Request`]: an idempotency [`Key`] and a [`Command`]. The leader appends it
+//!    to the Raft log in a [`Batch`] with a timestamp. The log alone determines the order of
+//!    requests.
+//! 2. [`Ledger::missing`] lists the records that the batch needs and that are not in memory, such
+//!    as an old key's outcome or an ended hold. The caller reads them from the history files,
+//!    called *volumes*, into a [`Fetched`].
+//! 3. [`Ledger::apply`] applies the batch. *Log time*, the ledger's only clock, advances to the
+//!    batch's timestamp and never goes back.
+//! 4. Each request's key is looked up. If it has an outcome, that outcome is returned as
+//!    `replayed`. If it was used with different fields, the answer is [`Rejection::KeyReused`].
+//!    Neither changes anything.
+//! 5. For a new key, the overdue holds of the accounts that the command names expire first.
+//! 6. The command checks everything, then changes everything. A transfer computes the new state of
+//!    both accounts, and writes them as one balanced journal only when nothing can fail any more.
+//! 7. The [`Outcome`], posted or rejected, is stored under the key and never changes. If the payee
+//!    is on another shard, the key is *pending* until that shard answers ([`Decided::finals`]).
+//! 8. After the requests, a bounded number of due timers run.
 //!
-//! Every state a replica can be in is a function of the log's entries, so all replicas agree, and [`Ledger::digest`]
-//! says whether they do.
+//! Periodically, [`Ledger::freeze`] takes an [`Image`], which is written to a checkpoint while the
+//! ledger keeps applying. [`Ledger::evict`] then drops the written history from memory, and
+//! [`Restore`] rebuilds a ledger from a checkpoint. Between checkpoints, [`Ledger::freeze_history`]
+//! takes only the history.
+//!
+//! A replica's state is a function of the log, so all replicas agree. Comparing [`Ledger::digest`]
+//! verifies that.
 //!
 //! | Module | Subject |
 //! | --- | --- |

@@ -1,68 +1,69 @@
-//! Bugs on purpose, one at a time, for whoever doubts that the tests would notice.
+//! Planted bugs, which check that the tests detect real faults.
 //!
-//! Only a build with the feature `planted` has them, and there only the one that the process chose when it began. In every other
-//! build [`Plant::is_on`] is `false` for all of them, and what they would do is not compiled. They are listed here, below
-//! everybody who has one; a binary chooses first of all.
+//! They exist only in a build with the feature `planted`, where a process enables at most one at
+//! startup. In every other build [`Plant::is_on`] is a constant `false`, so their code is compiled
+//! out. The list is in this crate because every crate with a planted bug depends on it.
 
 use std::fmt;
 use std::str::FromStr;
 #[cfg(feature = "planted")]
 use std::sync::OnceLock;
 
-/// A bug on purpose.
+/// A deliberate bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Plant {
-    /// The log writes and never syncs.
+    /// The log never syncs.
     SkipSync,
-    /// The log says that entries are durable before it has written them.
+    /// The log reports entries as durable before it has written them.
     AcknowledgeUnwritten,
-    /// A vote is given and not written.
+    /// A vote is granted without being persisted.
     VoteUnwritten,
-    /// A log that is corrupt in its middle is cut there.
+    /// A log with corruption in the middle is truncated there.
     CutCorruptMiddle,
-    /// A disk that went backwards takes part as if nothing were missing.
+    /// A node whose disk has lost data is accepted by its peers.
     TrustAnyDisk,
-    /// Outcomes that have left memory count as never given.
+    /// Outcomes that have left memory are ignored.
     DropOutcomes,
-    /// A "no" is not remembered.
+    /// Rejections are not stored.
     ForgetRejections,
-    /// A key is looked up from its own time on, whatever its maker's clock.
+    /// A key's lookup skips history before the key's timestamp, with no allowance for clock skew.
     SkewedKeys,
-    /// The cursor of a channel moves with the message after the one that it counts.
+    /// A channel's cursor advances only when the next message arrives.
     CursorApart,
-    /// A message that was applied is applied again when it comes again.
+    /// A duplicate message is applied again.
     ApplyTwice,
-    /// A relay goes on behind what was not answered, and whoever reads it does not mind.
+    /// A relay skips unacknowledged messages, and the receiver accepts the gap.
     SkipGap,
-    /// A payment that was refused is answered like one that was credited.
+    /// A refused payment is answered as credited.
     LoseRefusal,
-    /// A new leader does not look for what its predecessors left unread.
+    /// A new leader does not relay the messages that earlier leaders left undelivered.
     ForgetUnread,
-    /// The leader answers reads without asking whether it still leads.
+    /// The leader serves reads without confirming its leadership.
     PlainRead,
-    /// A frame that was given up leaves its number to the next.
+    /// An abandoned frame's number is reused for the next frame.
     StaleWaiter,
-    /// A hold holds one minor unit less than it says.
+    /// A hold reserves one minor unit too little.
     HoldOffByOne,
-    /// A deadline is decided when its timer comes, and not on touch.
+    /// A hold expires only by its timer, and not when a command names it.
     DeadlineByTimer,
-    /// Apply looks at the wall clock.
+    /// Apply reads the wall clock.
     WallClock,
-    /// What a gateway sends again after its stream broke, it sends under a new key.
+    /// A gateway resends under a new key after its stream broke.
     RecallAfresh,
-    /// A gateway takes what was in flight when its stream broke for not proposed.
+    /// A gateway reports requests in flight on a broken stream as not proposed.
     ForgetFlight,
-    /// A gateway takes the answers on a stream for those to its frames in their order.
+    /// A gateway matches a stream's answers to its frames by order of arrival.
     AnswerInTurn,
-    /// A gateway says of what is in flight at its deadline that it was not proposed.
+    /// A gateway reports a request that is in flight at its deadline as not proposed.
     ExpireFlight,
-    /// The SDK believes a "nothing was done" about a frame that had gone out before, on a stream that broke.
+    /// The SDK trusts a "not proposed" answer to a frame that it had already sent on a broken
+    /// stream.
     TrustResent,
-    /// An envelope does not look who has a share already.
+    /// An envelope does not check whether a receiver already has a share.
     SecondShare,
-    /// A bank that is still at work is taken for one that has declined.
+    /// A bank call that is still in progress is treated as declined.
     SilenceIsNo,
-    /// A charge does not count what was refunded before.
+    /// A charge does not count earlier refunds.
     EndlessRefunds,
     /// A service order that is paid can be collected again.
     CollectTwice,
@@ -78,11 +79,11 @@ pub enum Plant {
     StaleCreditDate,
     /// A purchase that its payee's shard returned becomes debt.
     BillReturnedPurchase,
-    /// A closed credit line keeps its limit, and goes on lending.
+    /// A closed credit line keeps its limit, and continues to lend.
     LendAfterClosing,
     /// A gateway tells a merchant that a payment code was rejected, and leaves the charge payable.
     LeaveChargeOpen,
-    /// A group goes on serving its shards after its seal.
+    /// A group keeps serving its shards after its seal.
     ServeSealed,
     /// A group restarts from each shard's newest checkpoint, although they are of different entries.
     MixCheckpoints,
@@ -99,7 +100,6 @@ pub enum Plant {
 }
 
 impl Plant {
-    /// Every bug.
     pub const ALL: [Self; 42] = [
         Self::SkipSync,
         Self::AcknowledgeUnwritten,
@@ -145,7 +145,7 @@ impl Plant {
         Self::AbortAlone,
     ];
 
-    /// Its name, as `PAYCORE_PLANT` says it.
+    /// Its name in `PAYCORE_PLANT`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -194,14 +194,14 @@ impl Plant {
         }
     }
 
-    /// Whether the process has it.
+    /// Whether this bug is enabled.
     #[cfg(feature = "planted")]
     #[must_use]
     pub fn is_on(self) -> bool {
         CHOSEN.get() == Some(&self)
     }
 
-    /// Whether the process has it: no ordinary build has any.
+    /// Always false without the feature `planted`.
     #[cfg(not(feature = "planted"))]
     #[inline]
     #[must_use]
@@ -209,12 +209,12 @@ impl Plant {
         false
     }
 
-    /// The process has the bug that `PAYCORE_PLANT` names from now on; without it, none.
+    /// Enables the bug that `PAYCORE_PLANT` names, if that is set.
     ///
     /// # Panics
-    /// When no bug has this name.
+    /// If no bug has this name.
     #[cfg(feature = "planted")]
-    #[expect(clippy::disallowed_methods, reason = "it is there to break rules")]
+    #[expect(clippy::disallowed_methods, reason = "a planted bug breaks determinism on purpose")]
     pub fn choose() {
         if let Ok(name) = std::env::var("PAYCORE_PLANT") {
             let plant: Self = name.parse().expect("PAYCORE_PLANT names a bug");
@@ -232,7 +232,6 @@ impl fmt::Display for Plant {
     }
 }
 
-/// No bug has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("no bug is called {0:?}")]
 pub struct NoSuchPlant(pub String);
@@ -246,12 +245,12 @@ impl FromStr for Plant {
     }
 }
 
-/// What a ledger that looks at the wall clock sees there.
+/// The wall-clock jitter for [`Plant::WallClock`].
 #[cfg(feature = "planted")]
 #[expect(
     clippy::disallowed_types,
     clippy::disallowed_methods,
-    reason = "it is there to break rules"
+    reason = "a planted bug breaks determinism on purpose"
 )]
 pub(crate) fn wall_clock_ms() -> u64 {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);

@@ -1,10 +1,13 @@
-//! One account: what it has, what is spoken for, and how a debit or a credit changes it.
+//! An account's balance and holds, and how debits and credits change them.
 //!
-//! The functions here compute new values and write nothing: [`crate::history::journal`] alone writes accounts.
+//! The functions here return new values and write nothing. Only [`crate::history::journal`] writes
+//! accounts.
 //!
 //! Invariants:
-//! - `available = posted − held ≥ 0` for every wallet, at every log index (I4). [`crate::treasury`] has the accounts with a limit.
-//! - A closed account has neither balance nor holds, and never opens again (I12). Only its freezes change.
+//! - `available = posted − held ≥ 0` for every wallet, at every log index (I4). See
+//!   [`crate::treasury`] for accounts with an overdraft limit.
+//! - A closed account has neither balance nor holds, and never reopens (I12). Only its freezes
+//!   change.
 
 mod encoding;
 
@@ -18,66 +21,71 @@ use crate::model::released::growing_enum;
 use crate::model::slots::{SLOT_BITS, Slot};
 use crate::plant::Plant;
 
-/// The most a bounded account may hold, in minor units: it must fit the wire's `int64` with room to add one amount.
+/// The largest balance of a bounded account, in minor units. It fits the API's `int64` with room to
+/// add one amount.
 pub const BALANCE_MAX: i128 = 1_000_000_000_000_000_000;
 
-/// Which side makes the account grow.
+/// An account's normal side: the side that increases its balance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
-    /// A debit makes it grow: money we are owed, or have.
+    /// Assets and receivables.
     Debit,
-    /// A credit makes it grow: money we owe.
+    /// Liabilities and income.
     Credit,
 }
 
-/// The first half of a system account's id: a UUIDv8 ("custom"), which no client's UUIDv7 can be.
+/// The high half of a system account's id. It marks a UUIDv8, so it cannot collide with a client's
+/// UUIDv7.
 const SYSTEM_MARK: u128 = 0x5359_5354_454d_8000;
 const SYSTEM_MARK_SHIFT: u32 = 64;
 
 growing_enum! {
-    /// What kind of account. Encoded: kinds are only ever added at the end (A10).
+    /// The kind of an account. The enum is encoded, so new variants go at the end (A10).
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
     pub enum AccountKind, released as ReleasedAccountKind {
-        /// A customer's money (WAL 零钱): grows by credits, never below zero.
+        /// A customer's money (WAL 零钱). Credit-normal, and never below zero.
         Wallet,
-        /// The other side of opening balances, once per shard and currency: grows by debits, without bound.
+        /// The counterpart of opening balances, one per shard and currency. Debit-normal and
+        /// unbounded.
         Opening,
-        /// What this shard owes a peer shard (XDT 应付他片): grows by credits, without bound.
+        /// What this shard owes a peer shard (XDT 应付他片). Credit-normal and unbounded.
         DueTo(u16),
-        /// What a peer shard owes this one (XDF 应收他片): grows by debits, without bound.
+        /// What a peer shard owes this one (XDF 应收他片). Debit-normal and unbounded.
         DueFrom(u16),
-        /// Money that came back to a payer who is gone (SUS 挂账): grows by credits, without bound.
+        /// Returned money whose payer can no longer be credited (SUS 挂账). Credit-normal and
+        /// unbounded.
         Suspense,
-        /// What is in envelopes (ENV 红包): the sum of their orders' balances.
+        /// The control account of red envelopes (ENV 红包).
         Envelope,
-        /// What its receivers could not take (UNC 待领): the sum of the orders that offer it to them again.
+        /// The control account of payouts that their receivers could not accept (UNC 待领).
         Unclaimed,
-        /// What waits for its receivers to accept it (TRH 待收款): the sum of their orders' balances.
+        /// The control account of offers that await acceptance (TRH 待收款).
         Offer,
-        /// What is on its way to the banks whose cards are repaid (RPT 还款在途): the sum of its orders' balances.
+        /// The control account of card repayments in transit to banks (RPT 还款在途).
         Repayment,
-        /// What this shard owes a bank for what it has paid out (BKO 银行应付): grows by credits, without bound.
+        /// What this shard owes a bank for its payouts (BKO 银行应付). Credit-normal and unbounded.
         BankOut(u16),
-        /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Grows by debits, without bound.
+        /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Debit-normal
+        /// and unbounded.
         Late,
-        /// What merchants were paid and have not been settled with (MPN 未结算): the sum of their charges' balances.
+        /// The control account of charges that are paid but not settled (MPN 未结算).
         Charge,
-        /// What this shard has earned by fees (IFE 手续费收入): grows by credits, without bound.
+        /// This shard's fee income (IFE 手续费收入). Credit-normal and unbounded.
         Fees,
-        /// What is known of customers: records that never have money.
+        /// The control account of customer records, which never hold money.
         Customer,
-        /// What a bank owes this shard for what it has taken in (BKI 银行应收): grows by debits, without bound.
+        /// What a bank owes this shard for its collections (BKI 银行应收). Debit-normal and unbounded.
         BankIn(u16),
-        /// Where accounts' events are sent: records that never have money.
+        /// The control account of webhook endpoints, which never hold money.
         Endpoint,
-        /// What the banks have settled, inwards less outwards (NOS 备付金), by the bank: grows by debits. What accounts were opened with is not in
-        /// it, so it has no bound.
+        /// Settled funds at one bank, inflows less outflows (NOS 备付金). Debit-normal. It excludes
+        /// opening balances, so it is unbounded.
         Reserve(u16),
     }
     added {
-        /// Money that passes through credit lines: the sum of their orders' balances.
+        /// The control account of credit lines.
         CreditLine,
-        /// Deposits of service orders (押金): the sum of their orders' balances.
+        /// The control account of service orders' deposits (押金).
         ServiceOrder,
         /// Principal that borrowers owe (贷款本金). See [`crate::Receivables`].
         PrincipalReceivable,
@@ -91,23 +99,24 @@ growing_enum! {
         PenaltyIncome,
         /// Debt that was written off, less what was recovered (核销).
         Expense,
-        /// What the lender has put up for the principal (资金方).
+        /// The lender's funding of the principal (资金方).
         LenderFunding,
-        /// What the operator has put up for losses that income does not cover (自有资金).
+        /// The operator's funding of losses that income does not cover (自有资金).
         OwnFunds,
         /// The part of the reserve that comes from lender funding and own funds.
         FundingReserve,
         /// Refunds and repayments that no credit line has applied yet, less payouts that none has booked yet.
         CreditClearing,
-        /// A tenant's account that may go below zero, as far as its limit.
+        /// A tenant's account that may go below zero, down to its limit.
         Overdraft,
-        /// The same, for the mirror of money outside: a bank account, or the issuer of an asset.
+        /// Like `Overdraft`, but mirrors outside money: a bank account, or the issuer of an asset.
         External,
-        /// What those two kinds are below zero. Only a cut has this total, and no account is of this kind.
+        /// The sum of the negative balances of `Overdraft` and `External` accounts. It is a total
+        /// in a cut, and no account has this kind.
         Overdrawn,
         /// A shard's part of the income that was paid out.
         DistributedIncome,
-        /// The other side of that.
+        /// The counterpart of `DistributedIncome`.
         IncomePayable,
         /// All payouts of income. Only the first shard has it.
         IncomePaid,
@@ -157,7 +166,7 @@ impl AccountKind {
         }
     }
 
-    /// The side that makes such an account grow.
+    /// The account's normal side.
     #[must_use]
     pub const fn side(self) -> Side {
         match self {
@@ -199,7 +208,7 @@ impl AccountKind {
         }
     }
 
-    /// Whether its balance has bounds: zero or its limit below, and [`BALANCE_MAX`] above.
+    /// Whether its balance must stay between zero (or its overdraft limit) and [`BALANCE_MAX`].
     #[must_use]
     pub const fn is_bounded(self) -> bool {
         !self.is_system()
@@ -211,7 +220,8 @@ impl AccountKind {
         matches!(self, Self::Overdraft | Self::External)
     }
 
-    /// Whether the shard owns it: made by the ledger on first use, never opened, frozen or closed by a request.
+    /// Whether it is a system account. The ledger creates those on first use, and no request opens,
+    /// freezes or closes them.
     #[must_use]
     pub const fn is_system(self) -> bool {
         !matches!(self, Self::Wallet | Self::Overdraft | Self::External)
@@ -245,7 +255,8 @@ impl AccountKind {
         Self::CreditClearing,
     ];
 
-    /// Its number among the control accounts, if it is one. Written into orders' ids: numbers are only ever added, up to 12.
+    /// Its number among the control accounts, if it is one. Order ids contain it, so numbers never
+    /// change. At most 12 fit.
     #[must_use]
     pub const fn control(self) -> Option<u8> {
         match self {
@@ -287,8 +298,8 @@ impl AccountKind {
         }
     }
 
-    /// The id of the shard's own account of this kind. System accounts exist once per shard and currency, so that no
-    /// posting ever crosses a shard for their sake.
+    /// The id of the shard's system account of this kind. System accounts exist once per shard and
+    /// currency, so posting to one never crosses shards.
     #[must_use]
     pub fn system_id(self, currency: Currency, slot: Slot) -> AccountId {
         let (kind, peer) = match self {
@@ -345,8 +356,8 @@ impl AccountKind {
         u16::from_be_bytes([high, middle])
     }
 
-    /// Whether an id is of the shape that only the shard's own accounts have. Nobody may open such an account: it would
-    /// take the place of one that the ledger has not made yet.
+    /// Whether an id is in the range of system accounts. A request must not open such an account,
+    /// because the ledger may need the id later.
     #[must_use]
     pub const fn reserves(id: AccountId) -> bool {
         id.to_u128() >> SYSTEM_MARK_SHIFT == SYSTEM_MARK
@@ -354,7 +365,8 @@ impl AccountKind {
 }
 
 impl AccountId {
-    /// Stands for all accounts of a tenant in its webhook endpoint. It is reserved, and no system account has it.
+    /// A wildcard for all accounts of a tenant, used by webhook endpoints. The id is reserved, and
+    /// no system account has it.
     #[must_use]
     pub const fn all_of(tenant: TenantId) -> Self {
         Self::from_u128(SYSTEM_MARK << SYSTEM_MARK_SHIFT | tenant.0 as u128)
@@ -367,27 +379,27 @@ impl AccountId {
     }
 }
 
-/// What a frozen account may no longer do.
+/// What a freeze blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub enum FreezeScope {
-    /// Pay.
+    /// Outgoing payments.
     Debit,
-    /// Pay and be paid.
+    /// Outgoing and incoming payments.
     All,
 }
 
-/// On whose authority an account is frozen. Each lifts only its own freeze.
+/// Who placed a freeze. Each authority lifts only its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub enum Authority {
     /// The owner.
     User,
-    /// The risk department. Like the owner's, it does not stop posting a hold that was placed before it.
+    /// The risk department. Like the owner's freeze, it allows earlier holds to be posted.
     Risk,
-    /// A court. It stops posting holds too.
+    /// A court. Its freeze also blocks the posting of holds.
     Judicial,
 }
 
-/// The freezes of an account, one place for each authority.
+/// An account's freezes, at most one per authority.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Freezes {
     user: Option<FreezeScope>,
@@ -408,7 +420,6 @@ struct Imposed {
 }
 
 impl Freezes {
-    /// The freeze of one authority.
     #[must_use]
     pub const fn of(&self, authority: Authority) -> Option<FreezeScope> {
         match authority {
@@ -421,7 +432,7 @@ impl Freezes {
         }
     }
 
-    /// These freezes with one authority's replaced.
+    /// Replaces one authority's freeze.
     #[must_use]
     pub const fn with(mut self, authority: Authority, scope: Option<FreezeScope>) -> Self {
         match authority {
@@ -432,13 +443,13 @@ impl Freezes {
         self
     }
 
-    /// These freezes after the operator has replaced or lifted the risk freeze, whoever placed it.
+    /// Sets or lifts the risk freeze as the operator, which also removes the tenant's risk freeze.
     pub(crate) fn with_operator_risk(self, operator: Option<FreezeScope>) -> Self {
         Self { risk: None, ..self }
             .with_imposed(Imposed { operator, ..self.imposed.unwrap_or_default() })
     }
 
-    /// These freezes with or without the [closing freeze](crate::Closing).
+    /// Sets or lifts the [closing freeze](crate::Closing).
     #[must_use]
     pub fn with_closing(self, is_closing: bool) -> Self {
         self.with_imposed(Imposed { is_closing, ..self.imposed.unwrap_or_default() })
@@ -466,7 +477,7 @@ impl Freezes {
         self.stops_debit().then_some(scope)
     }
 
-    /// Whether any freeze stops debits: every freeze does.
+    /// Every freeze blocks debits.
     #[must_use]
     pub const fn stops_debit(&self) -> bool {
         self.user.is_some()
@@ -475,7 +486,6 @@ impl Freezes {
             || self.imposed.is_some()
     }
 
-    /// Whether any freeze stops credits.
     #[must_use]
     pub fn stops_credit(&self) -> bool {
         [self.user, self.risk, self.judicial, self.imposed_scope()]
@@ -483,30 +493,24 @@ impl Freezes {
     }
 }
 
-/// An account as the ledger keeps it: 80 bytes.
+/// An account's stored state, in 80 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Account {
-    /// Its id.
     pub id: AccountId,
-    /// The sum of its journals on its normal side, in minor units. Only a wallet's is never below zero.
+    /// The balance on its normal side, in minor units. A wallet's is never negative.
     pub posted: i128,
     /// The sum of its active holds, in minor units.
     pub held: u64,
-    /// How often it has changed.
+    /// Incremented by each change.
     pub version: u64,
-    /// When it was opened.
     pub opened_at: Time,
-    /// Whose it is.
     pub tenant: TenantId,
-    /// How many active holds it has.
+    /// The number of active holds.
     pub holds: u32,
-    /// Its currency.
     pub currency: Currency,
-    /// Its kind.
     pub kind: AccountKind,
-    /// Who has frozen it.
     pub freezes: Freezes,
-    /// Whether it is closed, for ever.
+    /// Closing is permanent.
     pub closed: bool,
     /// Whether every debit needs the approval of the [`crate::Guard`].
     pub protected: bool,
@@ -515,7 +519,6 @@ pub struct Account {
 }
 
 impl Account {
-    /// A new account with nothing in it.
     #[must_use]
     pub const fn new(
         id: AccountId,
@@ -541,16 +544,13 @@ impl Account {
         }
     }
 
-    /// What it can pay without an overdraft: posted less held, at least 0.
+    /// The balance available without an overdraft: posted less held, and at least 0.
     #[must_use]
     pub fn available(&self) -> u64 {
         u64::try_from(self.posted.saturating_sub(i128::from(self.held))).unwrap_or(0)
     }
 
-    /// The account after paying from its own money.
-    ///
-    /// # Errors
-    /// Closed, frozen, or not enough available.
+    /// The account after a debit. Rejects a closed or frozen account, and insufficient funds.
     #[allow(
         clippy::inline_always,
         reason = "a call copies the account twice: 75 instructions of each transfer"
@@ -561,7 +561,8 @@ impl Account {
         self.moved(Side::Debit, amount)
     }
 
-    /// Rejects a debit or a hold of a closed or frozen account, and then one for more than is available.
+    /// Checks a debit or a hold: first that the account is open and not frozen, then that the funds
+    /// are available.
     #[allow(clippy::inline_always, reason = "as for `Self::after_debit`")]
     #[inline(always)]
     pub(crate) fn check_debit(&self, amount: Amount) -> Result<(), Rejection> {
@@ -572,10 +573,8 @@ impl Account {
         self.check_available(amount)
     }
 
-    /// The account after being paid.
-    ///
-    /// # Errors
-    /// Closed, frozen for credits, or too rich.
+    /// The account after a credit. Rejects an account that is closed, is frozen for credits, or
+    /// would exceed [`BALANCE_MAX`].
     #[inline]
     pub fn after_credit(&self, amount: Amount) -> Result<Self, Rejection> {
         self.check_open()?;
@@ -585,16 +584,14 @@ impl Account {
         self.moved(Side::Credit, amount)
     }
 
-    /// The account after money was set aside.
-    ///
-    /// # Errors
-    /// As [`Self::after_debit`], or too many holds.
+    /// The account after a hold is placed. Rejects as [`Self::after_debit`] does, and also if it
+    /// has too many holds.
     pub fn after_hold(&self, amount: Amount) -> Result<Self, Rejection> {
         self.check_debit(amount)?;
         self.with_hold(amount)
     }
 
-    /// The account with one more hold, whatever is available.
+    /// Adds a hold without checking the available balance.
     pub(crate) fn with_hold(&self, amount: Amount) -> Result<Self, Rejection> {
         if self.holds >= crate::accounts::hold::HOLDS_PER_ACCOUNT_MAX {
             return Err(Rejection::TooManyHolds);
@@ -605,11 +602,8 @@ impl Account {
         Ok(Self { held, holds: self.holds.saturating_add(1), ..self.changed() })
     }
 
-    /// The account after held money was moved. A freeze by user or risk does not stop it: the money was promised
-    /// before. A judicial freeze does.
-    ///
-    /// # Errors
-    /// Frozen by a court.
+    /// The account after held money is posted. Only a judicial freeze blocks this, because the
+    /// money was committed before the freeze.
     pub fn after_post(&self, amount: Amount) -> Result<Self, Rejection> {
         self.check_open()?;
         if self.freezes.of(Authority::Judicial).is_some() {
@@ -618,42 +612,38 @@ impl Account {
         self.after_release(amount.minor(), false).moved(Side::Debit, amount)
     }
 
-    /// The account after held money was released; `ended` when the hold is over.
+    /// The account after held money is released. `ended` is true if this ends the hold.
     ///
     /// # Panics
-    /// When more is released than is held: the holds and the account have parted (I4).
+    /// If more is released than is held (I4).
     #[must_use]
     pub fn after_release(&self, minor: u64, ended: bool) -> Self {
-        let held = self.held.checked_sub(minor).expect("I4: an account holds what its holds say");
+        let held = self.held.checked_sub(minor).expect("I4: the held amount covers every hold");
         let ended = u32::from(ended);
         let holds = self.holds.checked_sub(ended).expect("I4: an account counts its holds");
         Self { held, holds, ..self.changed() }
     }
 
-    /// The account with one authority's freeze set or lifted.
+    /// Sets or lifts one authority's freeze.
     #[must_use]
     pub fn after_freeze(&self, authority: Authority, scope: Option<FreezeScope>) -> Self {
         Self { freezes: self.freezes.with(authority, scope), ..self.changed() }
     }
 
-    /// The account after the operator has set or lifted its risk freeze.
     pub(crate) fn after_operator_freeze(&self, scope: Option<FreezeScope>) -> Self {
         Self { freezes: self.freezes.with_operator_risk(scope), ..self.changed() }
     }
 
-    /// The account with its protection switched on or off.
     pub(crate) fn after_protect(&self, protected: bool) -> Self {
         Self { protected, ..self.changed() }
     }
 
-    /// The account, closed: whoever does that has seen that nothing keeps it open.
+    /// Closes the account. The caller must have checked for blockers.
     #[must_use]
     pub fn after_close(&self) -> Self {
         Self { closed: true, ..self.changed() }
     }
 
-    /// # Errors
-    /// [`Rejection::AccountClosed`].
     pub const fn check_open(&self) -> Result<(), Rejection> {
         if self.closed {
             return Err(Rejection::AccountClosed);
@@ -661,7 +651,7 @@ impl Account {
         Ok(())
     }
 
-    /// The account after a leg on one side, whatever its freezes: [`crate::history::journal`] uses it for system accounts.
+    /// The account after a debit or credit that ignores freezes, as needed for system accounts.
     #[inline]
     pub(crate) fn moved(&self, side: Side, amount: Amount) -> Result<Self, Rejection> {
         let minor = i128::from(amount.minor());

@@ -1,4 +1,5 @@
-//! The active holds, and what falls due: by account for touch, by deadline for the timer. In log time.
+//! The active holds, with two indexes for expiry in log time: by account for commands, and by
+//! deadline for the timer.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -15,7 +16,7 @@ impl Record for Hold {
     }
 }
 
-/// The active holds. Both orders are derived from the table and always agree with it.
+/// The active holds. Both indexes are derived from the table.
 #[derive(Debug)]
 pub(crate) struct Holds {
     active: Table<Hold>,
@@ -44,10 +45,10 @@ impl Holds {
         self.active.image()
     }
 
-    /// Writes an active hold.
+    /// Inserts or updates a hold.
     ///
     /// # Panics
-    /// When it is not active: what has ended is history.
+    /// If it is not active. Ended holds belong in history.
     pub(crate) fn put(&mut self, hold: Hold) {
         assert!(hold.state == HoldState::Active, "{} has ended", hold.id);
         self.by_account.insert((hold.debit, hold.expires_at, hold.id));
@@ -55,28 +56,27 @@ impl Holds {
         self.active.put(hold);
     }
 
-    /// Takes a hold out of both orders, before it is written with another deadline.
+    /// Removes a hold from both indexes, before it is written with another deadline.
     #[cfg(next_level)]
     pub(crate) fn unindex(&mut self, hold: &Hold) {
         self.by_account.remove(&(hold.debit, hold.expires_at, hold.id));
         self.by_deadline.remove(&(hold.expires_at, hold.id));
     }
 
-    /// Takes out a hold that ends.
     pub(crate) fn remove(&mut self, hold: &Hold) {
         self.by_account.remove(&(hold.debit, hold.expires_at, hold.id));
         self.by_deadline.remove(&(hold.expires_at, hold.id));
         self.active.remove(&hold.id);
     }
 
-    /// The account's holds whose deadline has come.
+    /// The account's overdue holds.
     pub(crate) fn due_of(&self, account: AccountId, now: Time) -> impl Iterator<Item = &Hold> {
         let from = (account, Time(0), HoldId::from_u128(0));
         let to = (account, now, HoldId::from_u128(u128::MAX));
         self.by_account.range(from..=to).filter_map(|(_, _, id)| self.active.get(id))
     }
 
-    /// Any hold whose deadline has come, the oldest first.
+    /// The overdue hold with the earliest deadline.
     pub(crate) fn first_due(&self, now: Time) -> Option<&Hold> {
         let (deadline, id) = self.by_deadline.first()?;
         (*deadline <= now).then(|| self.active.get(id))?
@@ -88,13 +88,12 @@ impl Holds {
         self.active.get(id)
     }
 
-    /// Whether both orders have as many holds as there are.
+    /// Whether both indexes have as many entries as the table.
     pub(crate) fn is_in_order(&self) -> bool {
         let lens = [self.by_account.len(), self.by_deadline.len()];
         lens.iter().all(|len| *len == self.active.len())
     }
 
-    /// When the next hold falls due.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         self.by_deadline.first().map(|(deadline, _)| *deadline)
     }

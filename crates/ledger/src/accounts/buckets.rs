@@ -1,15 +1,17 @@
-//! Buckets: a large merchant's charges, and the money that is pending with them, spread over the cluster.
+//! Buckets spread a large merchant's charges and pending funds over the cluster.
 //!
-//! An account's id says how many buckets it has, in the place of a UUIDv7's time. So every gateway puts a charge into the same bucket
-//! without asking anybody, and a retry finds it there. A bucket is named by its merchant's id in another slot; the first is the merchant's
-//! own, and the only one that ordinary accounts have.
+//! An account's id encodes its bucket count in place of the UUIDv7 timestamp. So every gateway puts
+//! a charge into the same bucket without a lookup, and a retry finds it there. A bucket's id is the
+//! merchant's id in another slot. The first bucket is the merchant's own id, and ordinary accounts
+//! have only that one.
 
 use crate::accounts::account::AccountKind;
 use crate::ledger::Ledger;
 use crate::model::id::{AccountId, TenantId};
 use crate::model::slots::{SHARDS_MAX, SLOTS, Slot};
 
-/// The first five bytes of an id that has buckets, `BUCKT`; the sixth is their number. As a time it is the year 4281.
+/// The first five bytes of an id with buckets: `BUCKT`. The sixth is the count. As a timestamp,
+/// this is the year 4281.
 const MARK: u128 = 0x42_55_43_4b_54;
 const MARK_SHIFT: u32 = 88;
 const COUNT_SHIFT: u32 = 80;
@@ -19,33 +21,31 @@ const COUNT_SHIFT: u32 = 80;
 pub struct Buckets(u16);
 
 impl Buckets {
-    /// What ordinary accounts have.
+    /// The count of an ordinary account.
     pub const ONE: Self = Self(1);
 
-    /// A number of buckets; `None` outside 1 … [`SHARDS_MAX`].
+    /// `None` outside 1 … [`SHARDS_MAX`].
     #[must_use]
     pub fn new(count: u32) -> Option<Self> {
         u16::try_from(count).ok().filter(|count| (1..=SHARDS_MAX).contains(count)).map(Self)
     }
 
-    /// How many.
     #[must_use]
     pub const fn count(self) -> u16 {
         self.0
     }
 }
 
-/// The open orders that wait for an account, or in one of its buckets.
+/// The open orders for an account, or for one of its buckets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Unsettled {
-    /// How many.
     pub orders: u32,
-    /// What they have together, in minor units.
+    /// Their total balance, in minor units.
     pub balance: u128,
 }
 
 impl Ledger {
-    /// A tenant's charges that are unpaid or not settled, in a bucket of this shard: its pending account (MPN 未结算).
+    /// A tenant's unpaid or unsettled charges in one bucket of this shard (MPN 未结算).
     #[must_use]
     pub fn pending_in(&self, tenant: TenantId, bucket: AccountId) -> Unsettled {
         self.orders.unsettled(&(bucket, tenant, AccountKind::Charge))
@@ -53,7 +53,7 @@ impl Ledger {
 }
 
 impl AccountId {
-    /// An id in the same slot that has so many buckets: this one, if it has.
+    /// An id in the same slot with this bucket count. Returns `self` if the count already matches.
     #[must_use]
     pub fn with_buckets(self, buckets: Buckets) -> Self {
         if buckets == self.buckets() {
@@ -63,7 +63,7 @@ impl AccountId {
         Self::from_u128(MARK << MARK_SHIFT | u128::from(buckets.0) << COUNT_SHIFT | rest)
     }
 
-    /// How many buckets it has, for ever.
+    /// The bucket count, which never changes.
     #[must_use]
     pub fn buckets(self) -> Buckets {
         let [count, ..] = (self.to_u128() >> COUNT_SHIFT).to_le_bytes();
@@ -71,7 +71,8 @@ impl AccountId {
         Buckets::new(count.into()).filter(|_| is_marked).unwrap_or(Buckets::ONE)
     }
 
-    /// The bucket that a hash falls into. Buckets stand at even distances round the slots, and so over any number of shards.
+    /// The bucket that a hash falls into. Buckets are evenly spaced over the slots, and thus over
+    /// any number of shards.
     #[must_use]
     pub fn bucket(self, hash: u128) -> Self {
         let count = u128::from(self.buckets().0);

@@ -1,4 +1,4 @@
-//! What the ledger does for the product that closes wallets.
+//! Ledger support for the product that closes wallets.
 //!
 //! The *closing freeze* stops a wallet's payments while it waits for a forced close. Unlike other
 //! freezes, it lets the wallet pay its debts.
@@ -19,7 +19,7 @@ use crate::orders::product::Present;
 pub enum Closing {
     /// Places the closing freeze.
     Freeze,
-    /// Lifts it.
+    /// Lifts the closing freeze.
     Unfreeze,
     /// Closes the wallet, if the step has emptied it.
     Close,
@@ -91,7 +91,7 @@ impl Ledger {
         result
     }
 
-    /// Returns whether that changed the account.
+    /// Returns whether the account changed.
     fn set_closing(&mut self, id: AccountId, is_closing: bool) -> bool {
         let Ok(account) = self.payee(&id) else { return false };
         let freezes = account.freezes.with_closing(is_closing);
@@ -99,8 +99,8 @@ impl Ledger {
         freezes != account.freezes
     }
 
-    /// Gives a withdrawal that a bank declined back to the closure that made it, if one did.
-    /// The journal has credited their control account already.
+    /// Returns a withdrawal that a bank declined to the closure that made it, if any. The journal
+    /// has already credited the control account.
     pub(crate) fn return_to_closure(
         &mut self,
         from: &Order,

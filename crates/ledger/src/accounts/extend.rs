@@ -1,7 +1,7 @@
-//! What the next release adds: holds that are given another deadline, and therefore last less long at once.
+//! A sample feature for upgrade tests: holds can be extended, and their maximum timeout is shorter.
 //!
-//! It is compiled into the next release alone, so that this one can be tried out against it: what a level brings is decided
-//! by the level in the state, and not by who reads it.
+//! It is compiled only with `cfg(next_level)`. Running that build beside the normal one shows that
+//! behaviour depends on the replicated feature level and not on the binary.
 
 use crate::accounts::hold::{Hold, HoldChange};
 use crate::history::fetched::Fetched;
@@ -9,14 +9,14 @@ use crate::ledger::Ledger;
 use crate::model::id::{HoldId, TenantId};
 use crate::model::rejection::Rejection;
 
-/// The feature level from which on holds can be extended, and last at most [`HOLD_MS_AT_ONCE_MAX`] at once.
+/// The feature level from which holds can be extended, and [`HOLD_MS_AT_ONCE_MAX`] applies.
 pub const LEVEL_EXTEND: u32 = crate::directory::LEVEL_NEXT;
 
-/// How long a hold may last at once from [`LEVEL_EXTEND`] on: 30 days. Who needs it longer says so again.
+/// The longest timeout from [`LEVEL_EXTEND`] on: 30 days. A longer hold must be extended.
 pub const HOLD_MS_AT_ONCE_MAX: u64 = 30 * 86_400_000;
 
 impl Ledger {
-    /// Gives an active hold another deadline, counted from now. What is held stays as it is.
+    /// Sets an active hold's deadline to `timeout_ms` from now. The held amount does not change.
     pub(crate) fn extend_hold(
         &mut self,
         tenant: TenantId,

@@ -1,7 +1,7 @@
 //! The funding of consumer credit, which keeps customers' money fully covered by the reserve (I11).
 //!
-//! A loan gives a customer money that nobody has paid in. So when a business day has ended, the
-//! shard posts the day's net change in one journal for each currency:
+//! A loan credits a customer with money that was never deposited. So when a business day has ended,
+//! the shard posts the day's net change in one journal for each currency:
 //!
 //! ```text
 //! Dr funding reserve, Cr lender funding   until that equals the principal
@@ -82,7 +82,7 @@ fn net_debit(totals: &Totals, currency: Currency, kinds: &[AccountKind]) -> i128
 }
 
 impl Ledger {
-    /// The funding of the day that log time has just left, if it has left one.
+    /// The funding due for the business day that has just ended, if any.
     pub(crate) fn funding_due(&self) -> Vec<(Currency, Funding)> {
         if !self.is_new_day(self.now) {
             return Vec::new();
@@ -102,7 +102,7 @@ impl Ledger {
         }
     }
 
-    /// What does not fit into one journal is due again the next day.
+    /// An amount that does not fit into one journal is due again the next day.
     fn funding_legs(&self, currency: Currency, funding: Funding) -> Option<Vec<PostedLeg>> {
         let mut reserve = self.system_account(AccountKind::FundingReserve, currency);
         let mut legs = Vec::new();

@@ -1,9 +1,10 @@
-//! Hold → post | void | expire: money spoken for, then moved, released, or timed out.
+//! Holds: money that is reserved, and later posted, voided or expired.
 //!
-//! A hold is *active* until it ends, and ends once. Whether it has expired is decided on touch: any command that names
-//! the account or the hold first brings it up to log time, so a late timer never decides anything.
+//! A hold is *active* until it ends, and it ends once. Any command that names the account or the
+//! hold first expires it if it is overdue in log time, so a late timer never changes a decision.
 //!
-//! Invariant: `posted + released + remaining = amount` (I4), and only an active hold has anything remaining.
+//! Invariant: `posted + released + remaining = amount` (I4), and only an active hold has anything
+//! remaining.
 
 use bincode::{Decode, Encode};
 
@@ -11,61 +12,57 @@ use crate::model::amount::{Amount, Currency};
 use crate::model::extended::extended;
 use crate::model::id::{AccountId, HoldId, TenantId, Time};
 
-/// Active holds of one account at the most: bringing an account up to log time is then a bounded piece of work.
+/// Bounds the work of expiring one account's holds before a command.
 pub const HOLDS_PER_ACCOUNT_MAX: u32 = 1_024;
 
-/// Where a hold is in its life.
+/// The state of a hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub enum HoldState {
-    /// Something is held.
+    /// Money is still held.
     Active,
-    /// Posted to the end.
+    /// Posted in full, or in part with the rest released.
     Posted,
-    /// Released by request.
+    /// Released by a void.
     Voided,
-    /// Released by time.
+    /// Released at its deadline.
     Expired,
 }
 
-/// What has happened to a hold. Encoded: words are only ever added at the end.
+/// A change to a hold. The enum is encoded, so new variants go at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum HoldChange {
-    /// It was placed.
     Placed,
-    /// Some or all of it was posted.
+    /// Part or all of the hold was posted.
     Posted,
-    /// What was left was released by request: by a void, or behind a post.
+    /// The remainder was released by a void or after a post.
     Released,
-    /// What was left was released by time.
+    /// The remainder was released at the deadline.
     Expired,
-    /// It was given another deadline.
+    /// The deadline was changed.
     Extended,
 }
 
-/// A hold.
+/// Money reserved in one account for a payee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hold {
-    /// Its id.
     pub id: HoldId,
-    /// Whose account pays.
+    /// The payer.
     pub debit: AccountId,
-    /// Whose account is paid.
+    /// The payee.
     pub credit: AccountId,
-    /// How much it began with.
+    /// The original amount.
     pub amount: Amount,
-    /// How much has been posted, in minor units.
+    /// The amount posted so far, in minor units.
     pub posted: u64,
-    /// How much is still held, in minor units.
+    /// The amount still held, in minor units.
     pub remaining: u64,
-    /// When it expires: at this very millisecond it has.
+    /// The first millisecond at which the hold counts as expired.
     pub expires_at: Time,
-    /// Whose it is.
     pub tenant: TenantId,
-    /// In what.
     pub currency: Currency,
-    /// Where it is in its life.
     pub state: HoldState,
-    /// When it was put down as ended, in log time. For one that expired untouched, this is later than the deadline.
+    /// The log time at which its end was recorded. For an expired hold, this can be later than the
+    /// deadline.
     pub ended_at: Option<Time>,
     /// When it was placed, if the payee is on another shard, which has yet to check tenant isolation.
     pub agreed_at: Option<Time>,
@@ -74,13 +71,14 @@ pub struct Hold {
 extended!(Hold { id, debit, credit, amount, posted, remaining, expires_at, tenant, currency, state; ended_at + agreed_at });
 
 impl Hold {
-    /// The hold, ended: nothing remains.
+    /// The hold in a final state, with nothing remaining.
     #[must_use]
     pub const fn ended(&self, state: HoldState, at: Time) -> Self {
         Self { remaining: 0, state, ended_at: Some(at), ..*self }
     }
 
-    /// The hold after `amount` of it was posted; it ends when nothing is left, or when the rest is released.
+    /// The hold after `minor` units are posted. It ends if nothing remains or `release_rest` is
+    /// set.
     #[must_use]
     pub const fn after_post(&self, minor: u64, release_rest: bool, at: Time) -> Self {
         let posted = self.posted.saturating_add(minor);

@@ -1,4 +1,4 @@
-//! Placing, posting and voiding holds. Expiry is decided on touch, before any of these runs.
+//! Placing, posting and voiding holds. Overdue holds are expired before any of these runs.
 
 use crate::accounts::account::AccountKind;
 use crate::accounts::hold::{Hold, HoldChange, HoldState};
@@ -144,7 +144,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// How long a hold may last at the most, by the level in the state.
+    /// The longest timeout at the current feature level.
     fn hold_ms_max(&self) -> u64 {
         #[cfg(next_level)]
         if self.directory.level() >= super::extend::LEVEL_EXTEND {
@@ -169,7 +169,7 @@ impl Ledger {
         }
     }
 
-    /// The hold, wherever it lies, unless it has been forgotten.
+    /// An active or ended hold, unless it is past retention.
     fn any_hold(&self, id: &HoldId, fetched: &Fetched) -> Option<Hold> {
         let ended = || {
             let is_known =

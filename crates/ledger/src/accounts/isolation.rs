@@ -18,15 +18,14 @@ use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, Time};
 use crate::model::rejection::Rejection;
 
-/// The operator funds tenants' accounts and pays out unclaimed money, so it may pay anybody.
+/// The operator funds tenants' accounts and pays out unclaimed money, so it may pay any tenant.
 pub(crate) const OPERATOR: TenantId = TenantId(0);
 
-/// The paying side of a payment, as tenant isolation sees it.
+/// The payer's side of a payment, for the isolation check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Origin {
-    /// The paying tenant.
     pub tenant: TenantId,
-    /// When the hold or order that pays was opened. The end of time for a new payment.
+    /// When the paying hold or order was opened. The maximum time for a new payment.
     pub agreed_at: Time,
 }
 

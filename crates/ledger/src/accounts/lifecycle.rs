@@ -12,8 +12,7 @@ use crate::model::rejection::Rejection;
 use crate::plant::Plant;
 
 impl Ledger {
-    /// Opens an account. An opening balance is owed to its owner and comes from outside: the shard's opening account
-    /// is debited.
+    /// Opens an account. An opening balance is debited to the shard's opening account.
     pub(crate) fn open(
         &mut self,
         position: u16,
@@ -123,8 +122,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// What keeps an account open. Of the orders on other shards only those are known here that it has sent, and what has just fallen due
-    /// counts until its turn comes.
+    /// What prevents an account from closing. Among orders on other shards, only those that the
+    /// account has paid are known here. An order that is due still counts until its timer has run.
     pub(crate) fn blockers(&self, account: &Account) -> Blockers {
         let awaits = |kind| self.orders.await_account(account, kind);
         let found = Blocker::ALL.into_iter().filter(|blocker| match blocker {
@@ -150,7 +149,7 @@ impl Ledger {
         added.map(|(_, blocker)| blocker).fold(found.collect(), Blockers::union)
     }
 
-    /// An account has paid an order, here or on another shard.
+    /// Records that an account has paid an order on any shard, if the product tracks its payers.
     #[cold]
     pub(crate) fn keep_payer(&mut self, payer: AccountId, order: OrderId) {
         if self.products.of(order).is_some_and(|product| product.keeps_payer()) {
@@ -158,7 +157,7 @@ impl Ledger {
         }
     }
 
-    /// The shard's own account of a kind, as it is or as it will begin.
+    /// The shard's system account of a kind, or a new empty one if it does not exist yet.
     pub(crate) fn system_account(&self, kind: AccountKind, currency: Currency) -> Account {
         let slot = self.books.shards.first_slot(self.books.shard);
         let id = kind.system_id(currency, slot);

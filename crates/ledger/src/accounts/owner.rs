@@ -10,12 +10,11 @@ use crate::model::amount::Currency;
 use crate::model::batch::Request;
 use crate::model::id::{AccountId, TenantId};
 
-/// Whose an account is.
+/// The owner of an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct OwnerRecord {
-    /// The hash of what the tenant calls the owner.
+    /// The hash of the tenant's name for the owner.
     pub owner: u128,
-    /// The account's currency.
     pub currency: Currency,
 }
 

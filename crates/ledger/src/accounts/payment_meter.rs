@@ -1,11 +1,12 @@
 //! The payment meter: a counter in an account, which a product reads like an odometer.
 //!
-//! A product that wants to know how often a customer pays starts the meter with
-//! [`crate::Effect::Meter`], and compares readings. A payment thus wakes no order and reads no disk.
-//! An account without a meter stores nothing, and its payments cost one branch.
+//! A product that needs to know how often a customer pays starts the meter with
+//! [`crate::Effect::Meter`], and compares readings. A payment thus wakes no order and reads no
+//! disk. An account without a meter stores nothing, and its payments cost one branch.
 //!
-//! From feature level 3 it counts only payments to others. An owner's accounts share a slot, so the
-//! meter tells them by that without a lookup. It thus also misses one stranger in 4,096.
+//! From feature level 3 it counts only payments to other owners. An owner's accounts share a slot,
+//! so the meter compares slots instead of looking the owner up. It thus misses one unrelated payee
+//! in 4,096.
 
 use crate::accounts::account::{Account, AccountKind};
 use crate::directory::LEVEL_3;
@@ -22,15 +23,14 @@ impl MeterReading {
         Self(count.to_le_bytes())
     }
 
-    /// The count.
     #[must_use]
     pub const fn count(self) -> u16 {
         u16::from_le_bytes(self.0)
     }
 }
 
-/// How a debit or a credit moves the meter. Money sent to a bank card is no payment, and one that
-/// another shard returns is taken back.
+/// How a debit or a credit moves the meter. Money sent to a bank card does not count, and a payment
+/// that another shard returns is subtracted.
 fn meter_change(kind: JournalKind, is_credit: bool, counter: AccountId) -> i16 {
     match kind {
         JournalKind::Transfer
@@ -65,7 +65,8 @@ impl Posting {
         meter_change(self.kind, self.key.is_credit(), self.counter)
     }
 
-    /// Whether its other side is somebody else's account or charge. From feature level 3, only such a posting moves the meter.
+    /// Whether the counterparty is another owner's account or a charge. From feature level 3, only
+    /// such a posting moves the meter.
     #[must_use]
     pub fn is_with_others(&self) -> bool {
         is_with_others(self.key.account, self.counter)

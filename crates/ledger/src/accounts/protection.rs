@@ -21,7 +21,7 @@ use crate::orders::order::Order;
 use crate::orders::product::Present;
 use crate::orders::step::Report;
 
-/// How long after a debit its return from another shard is expected at the latest.
+/// The longest expected delay between a debit and its return from another shard.
 pub(crate) const RETURN_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The rules of protected wallets. Bodies must stay within [`crate::BODY_BYTES_MAX`].
@@ -62,14 +62,14 @@ pub struct Debit {
     pub amount: Amount,
     /// The amount that the caller asked for. It is larger if an order pays a part itself.
     pub requested: Amount,
-    /// The debit's name and until when it can come back, if it can.
+    /// For a debit that can be returned: its id, and the latest time of a return.
     pub revocable: Option<(DebitId, Time)>,
 }
 
-/// Names a debit that can come back.
+/// Identifies a debit that can be returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum DebitId {
-    /// A hold, whose rest is released.
+    /// A hold, whose remainder may be released.
     Hold(HoldId),
     /// A transfer's leg, which another shard may refuse.
     Leg(TransferId, u8),
@@ -161,7 +161,8 @@ impl Ledger {
         self.approve_each(debits, false).map_err(|(_, why)| why)
     }
 
-    /// [`Self::approve`], whose error has the place of the debit that failed. A dry run changes nothing.
+    /// Like [`Self::approve`], but the error has the index of the debit that failed. A dry run
+    /// changes nothing.
     ///
     /// Each approval is written at once, because the next debit may count against the same limit.
     #[cold]
@@ -189,7 +190,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Takes money that came back to an account off its limits, if it is protected.
+    /// Subtracts returned money from a protected wallet's limit counters.
     pub(crate) fn release_debit(&mut self, payer: AccountId, debit: DebitId, minor: u64) {
         if let Some(wallet) = self.protected_wallet(payer)
             && let Some((guard, record)) = self.record_of(wallet)

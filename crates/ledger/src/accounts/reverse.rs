@@ -1,4 +1,5 @@
-//! Undoing a transfer: whole, once, whatever the key.
+//! Reversing a transfer. A transfer is reversed in full and at most once, even under different
+//! keys.
 
 use crate::accounts::account::{AccountKind, Side};
 use crate::accounts::protection::Approval;
@@ -13,7 +14,6 @@ use crate::model::batch::Leg;
 use crate::model::id::{AccountId, TenantId, Time, TransferId};
 use crate::model::rejection::Rejection;
 
-/// A transfer that is to be undone.
 struct Undo {
     legs: Vec<Leg>,
     at: Time,
@@ -21,8 +21,8 @@ struct Undo {
 }
 
 impl Ledger {
-    /// Runs on the shard of an account that the transfer credited. Payees pay back, in reverse order; a payer frozen
-    /// for credits gets the money all the same, and it stays frozen with the rest.
+    /// Runs on the shard of an account that the transfer credited. The payees pay back in reverse
+    /// leg order. A payer that is frozen for credits is still credited, and the money stays frozen.
     pub(crate) fn reverse(
         &mut self,
         position: u16,
@@ -44,7 +44,8 @@ impl Ledger {
         if !undo.kind.is_reversible() {
             return Err(Rejection::NotReversible);
         }
-        // What another shard has a part in is known by its name there, or has legs that are not here.
+        // A transfer paid from another shard is identified by its id there. One with a remote payee
+        // cannot be reversed here.
         if undo.legs.iter().any(|leg| !self.is_here(&leg.debit) || AccountKind::reserves(leg.debit))
         {
             return Err(Rejection::TransferNotFound);
@@ -75,8 +76,8 @@ impl Ledger {
         Ok(None)
     }
 
-    /// Undoes a transfer of one leg whose payer is on another shard: the payee pays back, and the key waits until the
-    /// payer's shard has credited him.
+    /// Reverses a single-leg transfer whose payer is on another shard. The payee is debited, and
+    /// the key stays pending until the payer's shard has credited the payer.
     fn reverse_incoming(
         &mut self,
         position: u16,
@@ -84,7 +85,8 @@ impl Ledger {
         fetched: &Fetched,
     ) -> Result<Dispatch, Rejection> {
         let incoming = self.recent.incoming(&transfer).or_else(|| fetched.incoming(&transfer));
-        // A volume may have dropped what is forgotten, or not yet: both say the same.
+        // A record past retention may or may not still be in a volume. Both cases must give the
+        // same result.
         let is_known = |incoming: &&Incoming| {
             incoming.credit == credit && !self.retention.forgets(incoming.at)
         };

@@ -1,4 +1,4 @@
-//! Transfers: of one leg, and of many.
+//! Single-leg and multi-leg transfers.
 
 use crate::accounts::account::{Account, AccountKind};
 use crate::accounts::isolation::Origin;
@@ -12,7 +12,7 @@ use crate::model::id::{AccountId, OrderId, TenantId, Time};
 use crate::model::rejection::Rejection;
 
 impl Ledger {
-    /// Checks everything, then changes everything: below the blank line nothing can fail.
+    /// Checks everything, then changes everything. Nothing can fail after the first write.
     pub(crate) fn transfer(
         &mut self,
         position: u16,
@@ -50,7 +50,7 @@ impl Ledger {
         Ok(None)
     }
 
-    /// The payee is on another shard, which will say whether he can be paid.
+    /// Debits the payer of a cross-shard transfer. The payee's shard later credits or refuses it.
     fn transfer_remote(
         &mut self,
         position: u16,
@@ -86,7 +86,8 @@ impl Ledger {
         })
     }
 
-    /// Moves money by several legs, in order, all or nothing: a later leg may pay with what an earlier one brought.
+    /// Applies several legs in order, all or none. A later leg may spend what an earlier one
+    /// credited.
     pub(crate) fn multi_transfer(
         &mut self,
         position: u16,
@@ -154,21 +155,21 @@ impl Ledger {
     }
 }
 
-/// Accounts as they will be after the legs so far.
+/// The accounts after the legs so far, not yet written.
 pub(crate) struct Draft<'a> {
     pub(crate) ledger: &'a Ledger,
     pub(crate) accounts: Vec<Account>,
 }
 
 impl Draft<'_> {
-    /// An account that somebody named. The shard's own are nobody's to name, drafted or not.
+    /// An account that a request names. Requests cannot name system accounts, even drafted ones.
     pub(crate) fn account(&self, id: &AccountId) -> Result<Account, Rejection> {
         let is_it = |account: &&Account| account.id == *id && !account.kind.is_system();
         let drafted = self.accounts.iter().find(is_it);
         drafted.map_or_else(|| self.ledger.payee(id), |account| Ok(*account))
     }
 
-    /// One of the shard's own accounts.
+    /// A system account of this shard.
     pub(crate) fn system(&self, kind: AccountKind, currency: Currency) -> Account {
         let account = self.ledger.system_account(kind, currency);
         let drafted = self.accounts.iter().find(|drafted| drafted.id == account.id);

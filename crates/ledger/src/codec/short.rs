@@ -50,7 +50,7 @@ impl Short {
         self.put_first(number.to_le_bytes(), len);
     }
 
-    /// The same for a signed integer.
+    /// Appends a signed integer, as [`super::put_cold`] does.
     #[inline(always)]
     pub(crate) fn put_cold_signed(&mut self, number: i128) {
         self.put_cold((number << 1 ^ number >> 127).cast_unsigned());

@@ -1,46 +1,47 @@
-//! Where a row is, by the hash of its name: eight bytes a slot, whatever the name.
+//! A hash index from keys to row numbers, with eight bytes per slot for any key type.
 //!
-//! An index keeps of a name only what finds its row again, and the row says whether it is the one. It has many parts that each grow by
-//! themselves, and a part that grows looks at no row: rows have long left the processor's caches, and there may be ten million.
+//! A slot holds only a 32-bit hash and a row number, and the caller compares the key in the row.
+//! The index is split into parts that grow independently. Growing reads no rows, since there may be
+//! ten million and they are not in the CPU cache.
 //!
-//! A part is a table with linear probing (Knuth, TAOCP vol. 3, §6.4, algorithms L and R). So a name's slot is known before anything is
-//! read, and [`Index::prefetch`] brings it near. A library's table has two places for a name, far apart, and shows neither.
+//! A part is a table with linear probing (Knuth, TAOCP vol. 3, §6.4, algorithms L and R). So a
+//! key's slot is known without reading memory, and [`Index::prefetch`] can load it. The standard
+//! hash map touches two distant addresses per key and exposes neither.
 
 use std::hash::{BuildHasher, Hash};
 
 use crate::collections::prefetch::prefetch;
 use crate::hash::Fixed;
 
-/// Parts of an index. Each grows by itself, so that no growth takes longer than a sixty-fourth of all; and they differ in size, so that
-/// they do not all grow in the same moment.
+/// Each part grows independently, so one resize moves about 1/64 of the slots. Their sizes differ,
+/// so that they do not all resize at once.
 const PARTS: usize = 64;
 
-/// Up to so many rows an index has one part, which takes far fewer cache lines and pages.
+/// Up to this many rows, an index has a single part, which touches far fewer cache lines and pages.
 const SMALL_ROWS_MAX: usize = 1 << 14;
 
-/// Rows for which room is made beforehand at the most: as many take 12 MiB.
+/// The most rows for which space is preallocated: 12 MiB.
 const EXPECTED_MAX: usize = 1 << 19;
 
-/// Rows by the hashes of their names.
+/// Row numbers by the hashes of their keys.
 #[derive(Clone, Debug)]
 pub(crate) struct Index {
-    /// Has all rows while there are no `parts`.
+    /// Holds all rows while `parts` is empty.
     small: Part,
     parts: Vec<Part>,
 }
 
-/// A name, as far as an index knows it.
+/// The hash of a key.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Place {
-    /// Its lowest bits name the part, and its highest the slot.
+    /// The low bits select the part, and the high bits the slot.
     hash: u32,
 }
 
 impl Place {
-    /// The place of a name in any index.
     #[inline]
     pub(crate) fn of(name: &impl Hash) -> Self {
-        // Names that count upwards must not become neighbours, and the tables' hasher alone does not promise that.
+        // Sequential keys must not get adjacent slots, which the hasher alone does not guarantee.
         let hash = Fixed.hash_one(name);
         let mixed = (hash ^ hash >> 32).wrapping_mul(GOLDEN);
         Self { hash: u32::try_from(mixed >> 32).expect("32 bits fit").max(1) }
@@ -51,7 +52,7 @@ impl Place {
     }
 }
 
-/// Odd, with its bits well spread: 2^64 over the golden ratio.
+/// 2^64 divided by the golden ratio: an odd multiplier with well-mixed bits.
 const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
 
 impl Default for Index {
@@ -61,7 +62,7 @@ impl Default for Index {
 }
 
 impl Index {
-    /// With room for `expected` rows, as long as that is not too many.
+    /// Preallocates for `expected` rows, up to `EXPECTED_MAX`.
     pub(crate) fn new(expected: usize) -> Self {
         if expected < SMALL_ROWS_MAX {
             return Self { small: Part::with_slots(expected.saturating_mul(2)), parts: Vec::new() };
@@ -71,7 +72,7 @@ impl Index {
         Self { small: Part::with_slots(0), parts: slots.map(Part::with_slots).collect() }
     }
 
-    /// As large as it would grow with so many rows.
+    /// An index of the size that it would have after inserting `rows` rows.
     pub(crate) fn grown_for(rows: usize) -> Self {
         if rows < SMALL_ROWS_MAX {
             return Self::new(rows);
@@ -82,28 +83,28 @@ impl Index {
         Self { small: Part::with_slots(0), parts: slots.map(Part::with_slots).collect() }
     }
 
-    /// Starts loading the slots of some places.
+    /// Prefetches the slots of these hashes.
     pub(crate) fn prefetch(&self, places: &[Place]) {
         for place in places {
             let part = self.part(*place);
-            // A search reads a few slots.
+            // A probe reads a few consecutive slots.
             prefetch(part.slots.as_ptr().wrapping_add(part.home(place.hash)).cast::<[Slot; 4]>());
         }
     }
 
-    /// The row at a place that is the right one.
+    /// The first row with this hash for which `is_it` is true.
     #[inline]
     pub(crate) fn find(&self, place: Place, is_it: impl Fn(u32) -> bool) -> Option<u32> {
         self.find_map(place, |row| is_it(row).then_some(row))
     }
 
-    /// What `read` makes of the first row at a place of which it makes anything.
+    /// The first `Some` that `read` returns for a row with this hash.
     #[inline]
     pub(crate) fn find_map<T>(&self, place: Place, read: impl Fn(u32) -> Option<T>) -> Option<T> {
         self.part(place).find(place.hash, read).map(|(_, found)| found)
     }
 
-    /// Adds a row, whose name has none.
+    /// Adds a row. Its key must not be in the index.
     pub(crate) fn insert(&mut self, place: Place, row: u32) {
         if self.small.len >= SMALL_ROWS_MAX {
             self.divide();
@@ -123,7 +124,6 @@ impl Index {
         }
     }
 
-    /// Takes out a row.
     pub(crate) fn remove(&mut self, place: Place, row: u32) {
         let part = self.part_mut(place);
         if let Some((at, ())) = part.find(place.hash, |other| (other == row).then_some(())) {
@@ -140,18 +140,19 @@ impl Index {
     }
 }
 
-/// Slots of a part that has any: the last one has nearly twice as many as the first.
+/// The minimum size of a non-empty part. The last part's is nearly twice the first's.
 const fn slots_min(part: usize) -> usize {
     PARTS.saturating_add(part)
 }
 
-/// A name's hash, which is never zero, and its row.
+/// A key's hash, which is never zero, and its row.
 type Slot = [u32; 2];
 
-/// All zeros, so that room that is never used costs no memory.
+/// All zeros, so that untouched pages cost no memory.
 const FREE: Slot = [0; 2];
 
-/// Invariant: no slot is free between a hash's home and where it stands; and some slot is free, if there are any.
+/// Invariants: there is no free slot between an entry's home slot and its actual slot, and a
+/// non-empty table has a free slot.
 #[derive(Clone, Debug)]
 struct Part {
     slots: Vec<Slot>,
@@ -163,7 +164,7 @@ impl Part {
         Self { slots: vec![FREE; slots], len: 0 }
     }
 
-    /// The slot of a name, and what `read` has made of its row.
+    /// The matching slot's position, and the result of `read`.
     #[inline]
     fn find<T>(&self, wanted: u32, read: impl Fn(u32) -> Option<T>) -> Option<(usize, T)> {
         let mut at = self.home(wanted);
@@ -187,13 +188,14 @@ impl Part {
         self.len = self.len.saturating_add(1);
     }
 
-    /// Frees a slot, and moves up what a search would no longer reach.
+    /// Frees a slot, and shifts back the entries that a probe could no longer reach.
     fn take_out(&mut self, mut gap: usize) {
         *self.slots.get_mut(gap).expect("it was found there") = FREE;
         self.len = self.len.saturating_sub(1);
         let mut at = self.after(gap);
         while let Some([hash, _]) = self.taken(at) {
-            // How far back each lies; what lies around the end is farther than all that does not.
+            // Compares backward distances. One that wraps around the end is larger than any that
+            // does not.
             if at.wrapping_sub(self.home(hash)) >= at.wrapping_sub(gap) {
                 self.slots.swap(gap, at);
                 gap = at;
@@ -202,12 +204,12 @@ impl Part {
         }
     }
 
-    /// At five eighths a search for what is not there reads four slots on average.
+    /// At a load of 5/8, an unsuccessful probe reads four slots on average.
     const fn is_crowded(&self) -> bool {
         self.len >= (self.slots.len() / 8).saturating_mul(5)
     }
 
-    /// Homes rise with hashes, so both tables are gone through from front to back.
+    /// Home slots increase with the hash, so both tables are traversed sequentially.
     #[cold]
     fn grow(&mut self, slots_min: usize) {
         let larger = Self::with_slots(self.slots.len().saturating_mul(2).max(slots_min));
@@ -215,7 +217,7 @@ impl Part {
         before.slots.into_iter().filter(|slot| *slot != FREE).for_each(|slot| self.put(slot));
     }
 
-    /// Where the search for a hash begins.
+    /// The slot at which the probe for a hash starts.
     fn home(&self, hash: u32) -> usize {
         let scaled = u64::from(hash).wrapping_mul(self.slots.len() as u64) >> 32;
         usize::try_from(scaled).expect("32 bits fit")
@@ -256,7 +258,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
 
-        /// All in one part, many with the same hash, many around the part's end.
+        /// Uses one part, with many equal hashes and many that wrap around its end.
         #[test]
         fn an_index_is_a_set_however_its_names_collide(
             hashes in vec(prop_oneof![1..4_u32, u32::MAX - 2.., 0xd000_0000_u32.., 1_u32..], 100),

@@ -1,13 +1,12 @@
-//! An append-only list in segments: it grows without ever moving what it holds.
+//! An append-only list in segments, which grows without moving its rows.
 //!
-//! A plain vector of a million rows stalls when it grows, for as long as copying a hundred megabytes takes.
+//! A plain vector of a million rows stalls when it grows, because it copies a hundred megabytes.
 
 use crate::collections::prefetch::prefetch;
 
 /// The same for all kinds of row, so that any list can reuse the memory that another has freed.
 const SEGMENT_BYTES: usize = 16 << 10;
 
-/// An append-only list.
 #[derive(Clone, Debug)]
 pub(crate) struct List<T> {
     full: Vec<Vec<T>>,
@@ -32,7 +31,7 @@ impl<T> List<T> {
         self.full.len().wrapping_mul(Self::SEGMENT_ROWS).wrapping_add(self.open.len())
     }
 
-    /// Appends a row and says its number.
+    /// Appends a row and returns its number.
     #[inline]
     pub(crate) fn push(&mut self, row: T) -> usize {
         let number = self.len();
@@ -40,7 +39,7 @@ impl<T> List<T> {
             self.grow();
         }
         self.open.push(row);
-        // A group writes to more lists in turn than the processor can follow by itself.
+        // A group appends to more lists in turn than the hardware prefetcher can track.
         prefetch(self.open.as_ptr_range().end.wrapping_add(1));
         number
     }
@@ -70,7 +69,7 @@ impl<T> List<T> {
         self.full.iter().flatten().chain(&self.open)
     }
 
-    /// The first row for which `is_before` is false, when all rows for which it is true come first.
+    /// Like [`slice::partition_point`].
     pub(crate) fn partition_point(&self, is_before: impl Fn(&T) -> bool) -> usize {
         let segment = self.full.partition_point(|rows| rows.last().is_some_and(&is_before));
         let rows = self.full.get(segment).unwrap_or(&self.open);

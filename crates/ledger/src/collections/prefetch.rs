@@ -1,4 +1,4 @@
-//! Asks the processor for memory before it is needed. A read that misses its caches takes as long as some hundred instructions.
+//! Software prefetching. A cache miss costs as much as several hundred instructions.
 
 const CACHE_LINE_BYTES: usize = 64;
 

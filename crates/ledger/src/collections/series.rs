@@ -15,7 +15,8 @@ type Run<P, V> = (P, Vec<(P, V)>);
 /// A map from a key and a position to a value.
 #[derive(Clone, Debug)]
 pub(crate) struct Series<K, P, V> {
-    /// Each with the position of its last row, so that an insertion need not wait for that row.
+    /// Each run is stored with the position of its last row, so that an insertion need not load
+    /// that row.
     runs: HashMap<K, Run<P, V>, Fixed>,
     /// Each lies before the last row of its key's run.
     late: BTreeMap<(K, P), V>,

@@ -3,7 +3,7 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
-/// As many as fit beside the length and the variant into three words.
+/// Fills three words, together with the length and the variant tag.
 const INLINE_BYTES: usize = 22;
 
 #[derive(Clone, Debug)]

@@ -1,7 +1,8 @@
-//! A table of records by id, in pages that a checkpoint can keep while the ledger goes on.
+//! A table of records by id, in pages that it shares with checkpoints.
 //!
-//! Records lie in pages of [`PAGE_ROWS`]; an image of the table is a copy of the pages' handles, so taking one of ten million accounts
-//! costs a few milliseconds. While an image holds a page, what is written to it is kept beside it ([`leaf`]).
+//! A page has [`PAGE_ROWS`] records. An *image* of the table copies only the page handles, so
+//! taking one of ten million accounts costs a few milliseconds. While an image holds a page, writes
+//! to it go into a separate patch ([`leaf`]).
 
 use std::hash::Hash;
 use std::sync::Arc;
@@ -16,17 +17,16 @@ use leaf::Leaf;
 /// Rows in a page: 12 KiB of accounts.
 pub(crate) const PAGE_ROWS: usize = 128;
 
-/// One page: a row is empty after its record was removed.
+/// A row is `None` after its record was removed.
 pub(crate) type Page<V> = Vec<Option<V>>;
 
-/// What has an id of its own.
 pub(crate) trait Record: Clone {
     type Id: Hash + Eq + Copy;
 
     fn id(&self) -> Self::Id;
 }
 
-/// Records by id. Its order is the order of insertion, never the hash's.
+/// Records by id. Iteration follows row numbers, and never depends on hashes.
 #[derive(Clone, Debug)]
 pub(crate) struct Table<V> {
     index: Index,
@@ -40,7 +40,7 @@ impl<V: Record> Table<V> {
         Self { index: Index::new(0), pages: Vec::new(), free: Vec::new(), len: 0 }
     }
 
-    /// With an index for so many records.
+    /// Preallocates the index.
     pub(crate) fn with_room(records: usize) -> Self {
         Self { index: Index::grown_for(records), ..Self::new() }
     }
@@ -57,7 +57,8 @@ impl<V: Record> Table<V> {
         self.find(id).map(|(_, record)| record)
     }
 
-    /// Starts loading the records of some ids. Their slots come first, since those say where they are.
+    /// Prefetches the records of some ids. Their index slots are loaded first, because those locate
+    /// the rows.
     pub(crate) fn prefetch(&self, ids: &[Place]) {
         self.index.prefetch(ids);
         for (page, row) in ids.iter().filter_map(|id| self.index.find(*id, |_| true)).map(place) {
@@ -67,7 +68,7 @@ impl<V: Record> Table<V> {
         }
     }
 
-    /// Writes a record, new or not.
+    /// Inserts or replaces a record.
     ///
     /// # Panics
     /// At 2^32 records.
@@ -75,7 +76,7 @@ impl<V: Record> Table<V> {
         self.change(record.id(), |_| record);
     }
 
-    /// Adds records that are certainly not there: nothing is looked up.
+    /// Adds records without a lookup. Their ids must not be in the table.
     ///
     /// # Panics
     /// At 2^32 records.
@@ -85,7 +86,7 @@ impl<V: Record> Table<V> {
         let mut records = records.into_iter().zip(places);
         while records.len() > 0 {
             let before = self.page_with_room().saturating_mul(PAGE_ROWS);
-            let page = self.pages.last_mut().expect("just made sure of one").page_mut();
+            let page = self.pages.last_mut().expect("a page was just ensured").page_mut();
             let room = PAGE_ROWS.saturating_sub(page.len());
             for (record, place) in records.by_ref().take(room) {
                 self.index.insert(place, row_number(before, page.len()));
@@ -95,7 +96,7 @@ impl<V: Record> Table<V> {
         }
     }
 
-    /// Writes what becomes of a record, which may not have been there: one look-up instead of two.
+    /// Inserts or updates a record with a single lookup.
     ///
     /// # Panics
     /// At 2^32 records.
@@ -123,7 +124,7 @@ impl<V: Record> Table<V> {
         self.pages.iter().flat_map(Leaf::cells).flatten()
     }
 
-    /// The pages as they are now: cheap, and unchanged by what is written later.
+    /// A cheap snapshot of the pages, which later writes do not affect.
     pub(crate) fn image(&mut self) -> Vec<Arc<Page<V>>> {
         self.pages.iter_mut().map(Leaf::share).collect()
     }
@@ -137,7 +138,6 @@ impl<V: Record> Table<V> {
         self.pages.get(page)?.cell(inside)?.as_ref()
     }
 
-    /// A record and its row.
     #[inline]
     pub(crate) fn find(&self, id: &V::Id) -> Option<(u32, &V)> {
         if self.len == 0 {
@@ -155,13 +155,13 @@ impl<V: Record> Table<V> {
             return row;
         }
         let before = self.page_with_room().saturating_mul(PAGE_ROWS);
-        let page = self.pages.last_mut().expect("just made sure of one").page_mut();
+        let page = self.pages.last_mut().expect("a page was just ensured").page_mut();
         let row = row_number(before, page.len());
         page.push(None);
         row
     }
 
-    /// Makes sure that the last page has room for a row, and says which page that is.
+    /// Ensures that the last page has room for a row, and returns its number.
     fn page_with_room(&mut self) -> usize {
         let is_full = self.pages.last().is_none_or(|leaf| leaf.len() == PAGE_ROWS);
         if is_full {

@@ -23,13 +23,11 @@ use crate::model::key::ScopedKey;
 /// A merchant's freeze, as sent to the shard of one of its buckets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct BucketFreeze {
-    /// The merchant's account.
     pub merchant: AccountId,
-    /// The merchant's tenant.
     pub tenant: TenantId,
     /// The widest of its freezes; `None` when the last one was lifted.
     pub scope: Option<FreezeScope>,
-    /// The request that waits for the confirmation, if one does.
+    /// The request that waits for the confirmation, if any.
     pub request: Option<TransferId>,
 }
 
@@ -97,7 +95,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the shards that it was sent to, a bit for each.
+    /// Returns a bitmask of the shards that it was sent to.
     fn send_freeze(&mut self, account: &Account, request: Option<TransferId>) -> u64 {
         let (merchant, tenant, scope) = (account.id, account.tenant, account.freezes.widest());
         let away = merchant.all_buckets().filter(|bucket| !self.is_here(bucket));

@@ -1,20 +1,22 @@
-//! Money between shards: two channels for each pair, one each way, settled like money between banks, without locks.
+//! Channels between shards. Each pair has one channel in each direction, and settles like two
+//! banks, without locks.
 //!
 //! ```text
-//! home   Dr payer, Cr due-to(away); a payment joins the channel home → away, in the same entry     the key is pending
-//! away   in turn, once: Dr due-from(home), Cr payee, or a refusal; the answer joins away → home
-//! home   settled: posted, or the money goes back to the payer as a journal of its own              the key is final
+//! payer's shard  Dr payer, Cr due-to(peer); sends the payment in the same entry   the key is pending
+//! payee's shard  Dr due-from(peer), Cr payee, or refuses; sends the answer
+//! payer's shard  posts the transfer, or returns the money in a separate journal   the key is final
 //! ```
 //!
-//! A channel is first in, first out, and numbers its messages, so exactly-once between two shards costs one cursor: a
-//! message is applied when its number is the cursor's next, ignored when it is not above the cursor, and refused when
-//! there is a gap. Whoever carries the messages keeps no state that matters and may send anything twice.
+//! A channel is FIFO and numbers its messages, so exactly-once delivery needs only a cursor. The
+//! next number is applied, an earlier one is ignored, and a later one is refused. The transport
+//! needs no durable state and may send anything twice.
 //!
 //! Invariants:
-//! - A message joins its channel in the entry that moves the money, and the inbox cursor moves in the entry that applies
-//!   the message (A6).
-//! - A payment stays here until the other side has said what became of it: whoever asks for a return finds its payer.
-//! - What is due to a peer is what was paid to it less what came back (I3, over both sides).
+//! - A message enters its channel in the entry that moves the money, and the inbox cursor advances
+//!   in the entry that applies the message (A6).
+//! - A payment stays in its channel until the peer has answered it, so a return can always find its
+//!   payer.
+//! - The amount due to a peer is what was paid to it less what was returned (I3, over both sides).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -44,34 +46,32 @@ use crate::plant::Plant;
 use crate::transactions::message::TransactionMessage;
 use crate::treasury::message::TreasuryMessage;
 
-/// Payments and notices on a channel that may be unsettled at once. The shard's leader proposes no more for that peer beyond this
-/// (`PEER_BEHIND`); what is in the log already is applied all the same.
+/// The limit on a channel's unsettled payments and notices. At the limit, the shard's leader
+/// refuses requests for that peer (`PEER_BEHIND`). Requests that are already in the log are still
+/// applied.
 pub const UNSETTLED_MAX: usize = 65_536;
 
-/// Refused payments that one answer lists at the most: their returns are the legs of one journal.
+/// The most refused payments in one answer, because their returns are the legs of one journal.
 pub(crate) const REFUSED_MAX: usize = LEGS_MAX;
 
-/// Some of a shard's peers, a bit for each.
+/// A bitset of peer shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PeerSet(u128);
 
 impl PeerSet {
-    /// Adds a peer.
-    ///
     /// # Panics
-    /// When there can be no shard of that number.
+    /// If the number is out of range for a shard.
     pub fn insert(&mut self, peer: u16) {
         let bit = 1_u128.checked_shl(u32::from(peer));
         self.0 |= bit.expect("a cluster has at most 64 shards and the meta group");
     }
 
-    /// Whether there is none.
     #[must_use]
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// Its peers, in the order of their numbers.
+    /// The peers in ascending order.
     pub fn iter(self) -> impl Iterator<Item = u16> {
         let mut rest = self.0;
         std::iter::from_fn(move || {
@@ -90,7 +90,8 @@ impl FromIterator<u16> for PeerSet {
     }
 }
 
-/// Why a payment was refused on its payee's shard. Encoded: reasons are only ever added at the end (A10).
+/// Why the payee's shard refused a payment. The enum is encoded, so new variants go at the end
+/// (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum Refusal {
     /// There is no such account.
@@ -101,14 +102,14 @@ pub enum Refusal {
     AccountFrozen,
     /// The account has another currency.
     CurrencyMismatch,
-    /// The account would hold too much.
+    /// The balance would exceed its maximum.
     BalanceLimit,
-    /// There is no such order, or it takes no such payment.
+    /// The order does not exist, or does not accept this payment.
     OrderNotPayable,
 }
 
 impl Refusal {
-    /// Every reason, in the order of their numbers.
+    /// Every variant, in encoding order.
     pub const ALL: [Self; 6] = [
         Self::AccountNotFound,
         Self::AccountClosed,
@@ -118,7 +119,7 @@ impl Refusal {
         Self::OrderNotPayable,
     ];
 
-    /// The rejection that the payer would have heard had the payee been on his shard.
+    /// The rejection that a same-shard payee would have caused.
     #[must_use]
     pub const fn rejection(self) -> ReleasedRejection {
         match self {
@@ -132,26 +133,21 @@ impl Refusal {
     }
 }
 
-/// Money for an account of the peer's.
+/// A payment to an account on the peer shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Payment {
-    /// The transfer it belongs to, by its name at home.
+    /// The transfer's id on the payer's shard.
     pub transfer: TransferId,
-    /// Who paid, at home.
     pub debit: AccountId,
-    /// Who is paid.
     pub credit: AccountId,
-    /// How much.
     pub amount: Amount,
-    /// In what.
     pub currency: Currency,
-    /// Why money moves.
     pub kind: JournalKind,
-    /// Which of the transfer's legs it is.
+    /// The index of this leg in the transfer.
     pub leg: u8,
-    /// Whether it is the only one: only then can the payee's side undo it.
+    /// Whether this is the transfer's only leg. Only then can the payee's shard reverse it.
     pub is_whole: bool,
-    /// The transfer that it undoes, if it does, by its name on the payee's shard.
+    /// The transfer that this reverses, by its id on the payee's shard.
     pub reverses: Option<TransferId>,
     /// The paying side, if the payee's shard must check tenant isolation. Never set at level 1.
     pub origin: Option<Origin>,
@@ -164,57 +160,55 @@ pub struct Payment {
 extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing + value_date });
 
 impl Payment {
-    /// Whether it is an order's payout: then no key waits for what becomes of it.
+    /// Whether it is an order's payout, for whose result no key waits.
     pub(super) fn is_from_order(&self) -> bool {
         OrderId::of_payee(self.debit).is_some() && self.financing.is_none()
     }
 }
 
-/// What one shard tells another. Encoded: variants are only ever added at the end (A10).
+/// A message from one shard to another. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum Message {
-    /// Here is money.
+    /// A payment to credit.
     Pay(Payment),
-    /// What became of the payments among the messages from one number to another: those listed were refused, the rest
-    /// were credited. Every payment is settled once, in order.
+    /// The result of the payments among messages `from` to `to`. Those in `refused` were refused,
+    /// and the rest were credited. Every payment is settled once, in order.
     Settled {
-        /// The number of the first of them.
         from: u64,
-        /// The number of the last of them.
+        /// Inclusive.
         to: u64,
-        /// Those refused, in order, and why; a bounded number.
+        /// In order, and at most `REFUSED_MAX`.
         refused: Vec<(u64, Refusal)>,
     },
-    /// Here a consistent cut of this number was made: what comes before it belongs to the cut, what comes after does not.
+    /// The Chandy–Lamport marker of a consistent cut. The messages before it belong to the cut.
     Marker(u64),
-    /// The meta group to a shard: this is known from now on.
+    /// A directory change, from the meta group to a shard.
     Record {
-        /// Under which name.
         name: Name,
-        /// The version of the change.
+        /// The directory version of the change.
         version: u64,
-        /// What is known.
         record: Record,
     },
-    /// The meta group to a shard: it is this late, and everything published before was sent before.
+    /// A heartbeat from the meta group with its log time. Every change published before that time
+    /// has been sent.
     Told(Time),
-    /// A shard to the meta group: what it has heard.
+    /// A shard's acknowledgement to the meta group.
     Heard {
-        /// It was told that it is this late.
+        /// The time of the last [`Self::Told`] that the shard applied.
         at: Time,
-        /// The version of the last change that it was told of.
+        /// The version of the last directory change that the shard applied.
         version: u64,
     },
-    /// The same of a whole cut: whoever meets it keeps its accounts and holds too.
+    /// The marker of a whole cut, for which each shard also keeps its accounts and holds.
     WholeMarker(u64),
-    /// The same of a state cut: whoever meets it keeps all of its state.
+    /// The marker of a state cut, for which each shard keeps all of its state.
     StateMarker {
-        /// The cut's number.
         cut: u64,
-        /// The last message of the receiver's that the sender had applied when it made the cut.
+        /// The last of the receiver's messages that the sender had applied when it made the cut.
         inbox: u64,
     },
-    /// An order has something to say to an account of the receiver's. It is settled like a payment, so that nothing of it is kept for long.
+    /// A notice from an order to an account on the receiving shard. It counts towards the backlog
+    /// like a payment.
     Notice(Notice),
     /// A merchant with a bucket on the receiving shard was frozen or unfrozen.
     Freeze(BucketFreeze),
@@ -224,14 +218,14 @@ pub enum Message {
     Annotation(Box<(Annotated, StoredAnnotation)>),
     /// A message for an order on the receiving shard. It is settled like a notice.
     Order(Box<OrderMessage>),
-    /// Something about overdraft caps or distributed income. Never sent below level 3.
+    /// A message about overdraft caps or distributed income. Never sent below level 3.
     Treasury(Box<TreasuryMessage>),
     /// A step of a transaction, from feature level 3. It is settled like a notice.
     Transaction(Box<TransactionMessage>),
 }
 
 impl Message {
-    /// Whether it is no payment but counts towards [`UNSETTLED_MAX`].
+    /// Whether it counts towards [`UNSETTLED_MAX`] without being a payment.
     const fn is_notice(&self) -> bool {
         matches!(
             self,
@@ -249,29 +243,27 @@ impl Message {
     }
 }
 
-/// A message on its way: its number in the channel, from 1 on.
+/// A message with its number in the channel. Numbers start at 1.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Numbered {
-    /// Its number.
     pub number: u64,
-    /// What it says.
     pub message: Message,
 }
 
-/// Both channels between this shard and one peer, as this end knows them.
+/// This shard's end of the two channels to and from one peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Channel {
     cursors: Cursors,
-    /// What was sent and must still be known here, the oldest first.
+    /// Sent messages that are not yet acknowledged or settled, oldest first.
     sent: VecDeque<Message>,
     /// A message that was applied, and that the cursor does not count yet.
     #[cfg(feature = "planted")]
     late: Option<u64>,
-    /// The numbers of the state markers among them, each with the inbox that it tells: derived.
+    /// The number and the `inbox` of each state marker in `sent`. Derived.
     markers: VecDeque<(u64, u64)>,
-    /// How many notices are among them: derived.
+    /// The number of notices in `sent`. Derived.
     notices: u64,
-    /// How many of those are messages between orders: derived.
+    /// The number of those that are messages between orders. Derived.
     order_messages: u64,
 }
 
@@ -290,29 +282,28 @@ pub(crate) struct Cursors {
     pub(crate) inbox: u64,
 }
 
-/// What a message is to this end of its channel.
+/// An incoming message's position relative to the inbox cursor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MessageOrdering {
-    /// Apply it.
+    /// The next message to apply.
     Next,
-    /// It was applied before.
+    /// Already applied.
     Duplicate,
-    /// One before it is missing.
+    /// An earlier message is missing.
     Gap,
 }
 
 impl Channel {
-    /// What this end knows of the numbers.
     pub(crate) const fn cursors(&self) -> Cursors {
         self.cursors
     }
 
-    /// The messages that are kept, the oldest first.
+    /// The retained messages, oldest first.
     pub(crate) const fn kept(&self) -> &VecDeque<Message> {
         &self.sent
     }
 
-    /// A channel as it was written down.
+    /// Rebuilds a channel from a checkpoint.
     pub(crate) fn restored(cursors: Cursors, sent: VecDeque<Message>) -> Self {
         let numbers = cursors.dropped.saturating_add(1)..;
         let markers = numbers.zip(&sent).filter_map(|(number, message)| match message {
@@ -351,7 +342,7 @@ impl Channel {
         self.cursors.dropped.saturating_add(len(self.sent.len()))
     }
 
-    /// How many payments and notices wait for their answers.
+    /// The number of unsettled payments and notices.
     pub(crate) const fn backlog(&self) -> u64 {
         self.cursors.unsettled.saturating_add(self.notices)
     }
@@ -360,7 +351,6 @@ impl Channel {
         self.order_messages
     }
 
-    /// Sends a message.
     pub(crate) fn send(&mut self, message: Message) {
         if message.is_notice() {
             self.notices = self.notices.saturating_add(1);
@@ -375,7 +365,7 @@ impl Channel {
         self.sent.push_back(message);
     }
 
-    /// The messages after a number that the peer is not known to have applied.
+    /// The unacknowledged messages after `number`.
     pub(crate) fn after(&self, number: u64) -> impl Iterator<Item = Numbered> {
         let from = number.max(self.cursors.acked).max(self.cursors.dropped);
         let skip = usize::try_from(from.saturating_sub(self.cursors.dropped)).unwrap_or(usize::MAX);
@@ -384,15 +374,15 @@ impl Channel {
         numbers.zip(rest).map(|(number, message)| Numbered { number, message: message.clone() })
     }
 
-    /// What may be said beside the message of a number to have been applied here: all that was, but not beyond a state
-    /// cut whose marker comes later. Whoever drops a message because it was applied then knows that it was applied on
-    /// this side of the cut too.
+    /// The acknowledgement to send with message `number`. It is the inbox cursor, unless a later
+    /// message is a state marker: then it is the cursor at that cut. So a message that the peer
+    /// drops before the cut was also applied before the cut.
     pub(crate) fn acked_beside(&self, number: u64) -> u64 {
         let behind = self.markers.partition_point(|(marker, _)| *marker <= number);
         self.markers.get(behind).map_or(self.cursors.inbox, |(_, inbox)| *inbox)
     }
 
-    /// Whether it is a message's turn.
+    /// Compares an incoming message's number with the inbox cursor.
     pub(crate) const fn turn(&self, number: u64) -> MessageOrdering {
         let due = self.cursors.inbox.saturating_add(1);
         if number == due {
@@ -404,7 +394,7 @@ impl Channel {
         }
     }
 
-    /// A message of the peer's was applied.
+    /// Advances the inbox cursor.
     pub(crate) fn applied(&mut self, number: u64) {
         #[cfg(feature = "planted")]
         if Plant::CursorApart.is_on() {
@@ -414,20 +404,21 @@ impl Channel {
         self.cursors.inbox = number;
     }
 
-    /// The cursor counts what was applied before.
+    /// Advances the cursor late, for a planted bug.
     #[cfg(feature = "planted")]
     pub(crate) fn catch_up(&mut self) {
         self.cursors.inbox = self.late.take().unwrap_or(self.cursors.inbox);
     }
 
-    /// The peer has applied everything up to a number.
+    /// Records that the peer has applied everything up to `number`.
     pub(crate) fn acknowledge(&mut self, number: u64) {
         self.cursors.acked = self.cursors.acked.max(number.min(self.last()));
         self.drop_done();
     }
 
-    /// The payments among the messages of a run of answers. `None` when the run is not the next one, reaches beyond what
-    /// was sent, or refuses what is no payment in it: no ledger sends such a one.
+    /// The payments that an answer covers. `None` if the answer is invalid: its range is not the
+    /// next one or exceeds what was sent, or it refuses a message that is not a payment in that
+    /// range.
     pub(crate) fn answered(
         &self,
         (from, to): (u64, u64),
@@ -456,7 +447,7 @@ impl Channel {
         (is_in_order && are_payments && is_bounded).then_some(payments)
     }
 
-    /// So many payments up to a number are settled.
+    /// Marks the payments up to message `to` as settled. `payments` is their count.
     pub(crate) fn settle(&mut self, to: u64, payments: usize) {
         self.cursors.settled = to;
         self.cursors.unsettled = self.cursors.unsettled.saturating_sub(len(payments));
@@ -464,7 +455,6 @@ impl Channel {
         self.drop_done();
     }
 
-    /// The payments that are not settled.
     pub(crate) fn unsettled(&self) -> impl Iterator<Item = (u64, &Payment)> {
         let numbers = self.cursors.dropped.saturating_add(1)..;
         let settled = self.cursors.settled;
@@ -489,7 +479,7 @@ impl Channel {
         )
     }
 
-    /// Drops from the front what the peer has applied and nobody will ask for.
+    /// Drops acknowledged and settled messages from the front.
     fn drop_done(&mut self) {
         while let Some(first) = self.sent.front() {
             let number = self.cursors.dropped.saturating_add(1);
@@ -525,7 +515,7 @@ impl Channel {
         }
     }
 
-    /// Its part in the digest.
+    /// The channel's contribution to the ledger's digest.
     pub(crate) fn digest(&self, peer: u16) -> u128 {
         let numbers = self.cursors.dropped.saturating_add(1)..;
         let messages = numbers.zip(&self.sent).map(|numbered| hash::part(&(peer, numbered)));
@@ -536,20 +526,19 @@ impl Channel {
 /// A request whose outcome waits for other shards.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub(crate) struct Pending {
-    /// Its key.
     pub(crate) scoped: ScopedKey,
-    /// What its business fields hashed to.
+    /// The hash of its business fields.
     pub(crate) fingerprint: u128,
-    /// The legs that are not settled, a bit for each. For a freeze, the shards that have not confirmed it.
+    /// A bitmask of the unsettled legs. For a freeze, of the shards that have not confirmed it.
     /// Zero if the request waits for its order's answer, or for its transaction.
     pub(crate) open: u64,
-    /// The legs that came back, a bit for each. For a transaction, [`Self::TRANSACTION`].
+    /// A bitmask of the returned legs. For a transaction, [`Self::TRANSACTION`].
     pub(crate) returned: u64,
-    /// Why the first of them did.
+    /// Why the first returned leg was refused.
     pub(crate) why: Option<Refusal>,
-    /// The transfer that it undoes, if it does.
+    /// The transfer that it reverses, if any.
     pub(crate) reverses: Option<TransferId>,
-    /// The order that has made the payment, if one has, and what it is then reminded of.
+    /// The order that made the payment, if any.
     pub(crate) spent_by: Option<Box<SpentBy>>,
 }
 
@@ -576,7 +565,7 @@ impl Pending {
     }
 }
 
-/// An order that has made a payment, and what it wants to be reminded of when that is settled.
+/// An order that made a payment, and the data to pass back to it on settlement.
 pub(crate) type SpentBy = (OrderId, Vec<u8>);
 
 /// All channels of a shard, and the requests that wait for them.
@@ -585,10 +574,11 @@ pub(crate) struct Channels {
     /// By the peer's number. A channel exists from its first use.
     peers: Vec<Option<Channel>>,
     pending: Waiting,
-    /// The unsettled payments of each payer, and the pending requests by the transfer that they undo: derived.
+    /// The number of unsettled payments of each payer, and the pending reversals by the transfer
+    /// that they reverse. Derived.
     by_payer: HashMap<AccountId, u32, Fixed>,
     undoing: BTreeMap<TransferId, TransferId>,
-    /// The peers to which something was sent since this was last asked.
+    /// The peers that were sent a message since the last `take_sent_to`.
     sent_to: PeerSet,
     /// What goes ahead of the current request's first message to each peer, and the peers that have it.
     /// Always `None` between requests.
@@ -615,7 +605,7 @@ impl Channels {
             .filter_map(|(channel, peer)| Some((peer, channel.as_ref()?)))
     }
 
-    /// Puts in a channel as it was written down.
+    /// Installs a channel from a checkpoint.
     pub(crate) fn put(&mut self, peer: u16, channel: Channel) {
         let payers: Vec<AccountId> =
             channel.unsettled().map(|(_, payment)| payment.debit).collect();
@@ -623,7 +613,7 @@ impl Channels {
         *self.peer(peer) = channel;
     }
 
-    /// The requests that wait, by their transfers, in the order of the log.
+    /// The pending requests, in log order.
     pub(crate) fn all_pending(&self) -> Vec<(TransferId, Pending)> {
         self.pending.iter().map(|(transfer, pending)| (*transfer, pending.clone())).collect()
     }
@@ -638,17 +628,16 @@ impl Channels {
         &self.pending
     }
 
-    /// Whether an account has paid what is not settled yet.
+    /// Whether an account has unsettled outgoing payments.
     pub(crate) fn has_pending(&self, payer: &AccountId) -> bool {
         self.by_payer.contains_key(payer)
     }
 
-    /// Whether a transfer is being undone.
+    /// Whether a reversal of the transfer is pending.
     pub(crate) fn is_undoing(&self, transfer: &TransferId) -> bool {
         self.undoing.contains_key(transfer)
     }
 
-    /// Sends a payment.
     pub(crate) fn pay(&mut self, peer: u16, payment: Payment) {
         self.count_payer(payment.debit);
         self.send(peer, Message::Pay(payment));
@@ -672,7 +661,6 @@ impl Channels {
         }
     }
 
-    /// Sends a message.
     pub(crate) fn send(&mut self, peer: u16, message: Message) {
         if self.preface.is_some() {
             self.send_preface(peer);
@@ -681,7 +669,7 @@ impl Channels {
         self.peer(peer).send(message);
     }
 
-    /// The peers to which something was sent since this was last asked.
+    /// The peers that were sent a message since the last call.
     pub(crate) fn take_sent_to(&mut self) -> PeerSet {
         std::mem::take(&mut self.sent_to)
     }
@@ -691,12 +679,12 @@ impl Channels {
         *payments = payments.saturating_add(1);
     }
 
-    /// Whether a transfer is later in the log than all that wait.
+    /// Whether a transfer is later in the log than every pending request.
     pub(crate) fn all_wait_before(&self, transfer: &TransferId) -> bool {
         self.pending.last().is_none_or(|last| last < transfer)
     }
 
-    /// Begins to wait. All others have begun before.
+    /// Adds a pending request, which must be the latest in the log.
     pub(crate) fn wait(&mut self, transfer: TransferId, pending: Pending) {
         if let Some(reverses) = pending.reverses {
             self.undoing.insert(reverses, transfer);
@@ -704,10 +692,10 @@ impl Channels {
         self.pending.push(transfer, pending);
     }
 
-    /// One leg of a transfer is settled. Gives the request back when it was the last.
+    /// Settles one leg of a transfer. Returns the request if that was its last open leg.
     ///
     /// # Panics
-    /// When nobody waits for that leg: a payment that is not settled has somebody.
+    /// If no pending request has that leg open.
     pub(crate) fn leg_settled(
         &mut self,
         payment: &Payment,
@@ -748,19 +736,19 @@ impl Channels {
         if pending.open == 0 { self.pending.remove(request) } else { None }
     }
 
-    /// Takes out a request that waits for an order's answer.
+    /// Removes a request that waits for an order's answer.
     pub(crate) fn take_answered(&mut self, request: &TransferId, by: OrderId) -> Option<Pending> {
         self.pending.get_mut(request).filter(|it| it.awaits_answer() && it.order() == Some(by))?;
         self.pending.remove(request)
     }
 
-    /// Takes out a request that waits for its transaction.
+    /// Removes a request that waits for its transaction.
     pub(crate) fn take_transaction(&mut self, request: &TransferId) -> Option<Pending> {
         self.pending.get(request).filter(|it| it.awaits_transaction())?;
         self.pending.remove(request)
     }
 
-    /// Whether cursors, payments and the requests that wait for them agree.
+    /// Whether the cursors, payments and pending requests are consistent.
     pub(crate) fn are_sound(&self) -> bool {
         let mut open: HashMap<TransferId, u64, Fixed> = HashMap::default();
         let mut payers: HashMap<AccountId, u32, Fixed> = HashMap::default();
@@ -798,7 +786,7 @@ impl Channels {
                 == self.undoing.len()
     }
 
-    /// Their part in the digest.
+    /// The channels' contribution to the ledger's digest.
     pub(crate) fn digest(&self) -> u128 {
         let channels = self.peers().map(|(peer, channel)| channel.digest(peer));
         let pending = self.pending.iter().map(|waiting| hash::part(&waiting));

@@ -1,6 +1,7 @@
-//! Messages from other shards: money for accounts here, and what became of money from here.
+//! Applies messages from other shards: incoming payments, and the results of outgoing ones.
 //!
-//! A message is applied when it is its turn, and then whole: its money, its cursor and its answer are one entry (A6).
+//! Messages are applied in channel order. A message's money, cursor and answer change in one entry
+//! (A6).
 
 use crate::accounts::account::{Account, AccountKind, Side};
 use crate::accounts::protection::DebitId;
@@ -21,8 +22,8 @@ use crate::plant::Plant;
 use crate::snapshot::cuts::Extent;
 
 impl Ledger {
-    /// Takes a message in, or lets it lie: a duplicate is answered as `replayed`, and one that comes before its turn as
-    /// [`Rejection::InvalidCommand`]; neither changes anything.
+    /// Applies the next message of a channel. A duplicate is answered as `replayed`, and a message
+    /// after a gap as [`Rejection::InvalidCommand`]. Neither takes effect.
     pub(crate) fn deliver(
         &mut self,
         position: u16,
@@ -114,8 +115,8 @@ impl Ledger {
         Some(why)
     }
 
-    /// Money from another shard: its shard owes us, and we owe the payee. Of a reversal the payee was the payer: he gets
-    /// his money even when he is frozen, and it stays frozen with the rest.
+    /// Debits the due-from account and credits the payee. A reversal is credited even to a frozen
+    /// account, where the money stays frozen.
     pub(super) fn take_payment(
         &mut self,
         position: u16,
@@ -160,7 +161,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// What became of payments from here: those refused go back to their payers, as the legs of one journal.
+    /// Settles outgoing payments. Refused ones return to their payers, as the legs of one journal.
     fn settle(
         &mut self,
         position: u16,
@@ -190,8 +191,9 @@ impl Ledger {
         }
     }
 
-    /// A journal of its own: the due account is debited, and the payer, whatever has frozen him, gets his money back. A
-    /// payer who is gone does not: it waits in suspense. An order does not either: it waits for whom the order has paid.
+    /// Debits the due-to account and credits each payer, even a frozen one. If the payer cannot be
+    /// credited, the money goes to suspense. An order's payout becomes unclaimed funds of its
+    /// receiver.
     fn return_payments(&mut self, position: u16, from: u16, returned: &[(Payment, Refusal)]) {
         let mut draft = Draft { ledger: self, accounts: Vec::new() };
         let mut legs = Vec::with_capacity(returned.len());
@@ -239,7 +241,7 @@ impl Ledger {
         }
     }
 
-    /// One leg of a request is settled; with the last one the request has its outcome.
+    /// Settles one leg. The last leg gives the request its outcome.
     fn leg_settled(&mut self, payment: &Payment, refused: Option<Refusal>) {
         if let Some(done) = self.channels.leg_settled(payment, refused) {
             self.conclude(payment.transfer, &done);
@@ -272,7 +274,7 @@ impl Ledger {
         self.output.finals.push((done.scoped, outcome));
     }
 
-    /// Answers the payments that this batch took in, each channel's in runs.
+    /// Answers the payments that this batch received, in one or more ranges per channel.
     pub(crate) fn answer_peers(&mut self) {
         let unanswered = std::mem::take(&mut self.output.unanswered);
         let mut peers: Vec<u16> = unanswered.iter().map(|(peer, _, _)| *peer).collect();
@@ -312,7 +314,7 @@ fn back_to(payer: &Account, payment: &Payment) -> Result<Account, Rejection> {
     credited(payer, JournalKind::Return, payment.amount)
 }
 
-/// A payee after a payment. What was his before comes back to him whatever has frozen him.
+/// The payee after a credit. Reversals, returns and refunds ignore freezes.
 pub(crate) fn credited(
     payee: &Account,
     kind: JournalKind,
@@ -331,7 +333,7 @@ pub(crate) fn credited(
     }
 }
 
-/// Why a payee cannot be paid, as its payer's shard hears it.
+/// Converts a rejection into the reason that is sent to the payer's shard.
 fn refusal(rejection: Rejection) -> Refusal {
     let all = Refusal::ALL.into_iter();
     let mut same = all.filter(|refusal| refusal.rejection().widen() == rejection);

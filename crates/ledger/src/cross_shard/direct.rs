@@ -1,10 +1,13 @@
-//! Direct payments: within a joint step, the payee's ledger books a payment at the position of the request that made it.
+//! Direct payments: within a joint step, the payee's ledger books a payment at the position of the
+//! request that made it.
 //!
-//! Both journals are those that a message would cause. What is saved is the wait, the answer, and the steps that would carry them.
-//! A payment that the payee refuses goes through the channel after all, and comes back like any other.
+//! Both journals are the same as with a message. This saves the wait, the answer, and the steps
+//! that would carry them. A payment that the payee refuses falls back to the channel, and is
+//! returned like any other.
 //!
-//! **Invariant:** a payment is direct only while no message is on its way between the two shards, in either direction. So it overtakes
-//! nothing. And since a cut sends its markers at once, both shards are on the same side of every cut.
+//! **Invariant:** a payment is direct only while no message is in flight between the two shards, in
+//! either direction, so it overtakes nothing. Since a cut sends its markers at once, both shards
+//! are on the same side of every cut.
 
 use crate::accounts::account::AccountKind;
 use crate::cross_shard::channels::{Message, Numbered};
@@ -17,7 +20,8 @@ use crate::model::rejection::Rejection;
 use crate::orders::product::Input;
 
 impl Ledger {
-    /// The account that a transfer or an envelope claim may pay directly. An order cannot be paid so, because it may have to be fetched.
+    /// The account that a transfer or an envelope claim may pay directly. An order cannot be paid
+    /// directly, because it may have to be fetched.
     pub(super) fn direct_payee(&self, command: &Command) -> Option<AccountId> {
         let mut payee = None;
         if let Command::Transfer { credit, .. } = command.bare() {
@@ -30,7 +34,8 @@ impl Ledger {
         payee.filter(|payee| OrderId::of_payee(*payee).is_none())
     }
 
-    /// Whether no message is on its way between the two, and nothing from this one waits for an answer.
+    /// Whether no message is in flight between the two shards, and none from this one awaits an
+    /// answer.
     pub(super) fn is_settled_with(&self, other: &Self) -> bool {
         other.has_read_all(self)
             && self.has_read_all(other)
@@ -59,7 +64,7 @@ impl Ledger {
             return false;
         };
         let payment = dispatch.payment(self.transfer_at(position), away);
-        // The request's annotation may have gone ahead.
+        // The request's annotation may have been sent first.
         to.has_read_all(self) && to.take_payment(position, self.books.shard, &payment).is_ok()
     }
 

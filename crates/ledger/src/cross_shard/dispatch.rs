@@ -1,4 +1,5 @@
-//! Money that leaves the shard: the payer has paid, and the key waits for the payee's shard.
+//! Outgoing cross-shard payments. The payer is debited, and the key stays pending until the payee's
+//! shard answers.
 
 use crate::accounts::account::{Account, AccountKind, Side};
 use crate::accounts::isolation::Origin;
@@ -12,8 +13,8 @@ use crate::model::rejection::Rejection;
 use crate::model::value_date::ValueDate;
 use crate::orders::execution::Financing;
 
-/// Payments of one request to other shards, each with the leg that it is. Their money has left its payers when this is
-/// made, for the due accounts.
+/// One request's payments to other shards. Their money has already moved from the payers to the
+/// due-to accounts.
 #[derive(Debug)]
 pub(crate) struct Dispatch {
     pub(crate) currency: Currency,
@@ -21,9 +22,9 @@ pub(crate) struct Dispatch {
     /// How many legs the request has, those on this shard included.
     pub(crate) legs: usize,
     pub(crate) away: Vec<RemoteLeg>,
-    /// The transfer that they undo, by its name on the payees' shard.
+    /// The transfer that they reverse, by its id on the payees' shard.
     pub(crate) reverses: Option<TransferId>,
-    /// The order that pays, if one does.
+    /// The paying order, if any.
     pub(crate) spent_by: Option<Box<SpentBy>>,
     /// The paying side, if tenant isolation applies.
     pub(crate) origin: Option<Origin>,
@@ -53,12 +54,12 @@ impl Dispatch {
         }
     }
 
-    /// No payment at all: the key waits for its transaction.
+    /// Sends no payment. The key waits for its transaction.
     pub(crate) fn for_transaction() -> Self {
         Self { kind: JournalKind::Transaction, ..Self::until_answered(Currency::CNY) }
     }
 
-    /// No payment at all: the key waits for [`crate::Effect::Answer`].
+    /// Sends no payment. The key waits for [`crate::Effect::Answer`].
     pub(crate) fn until_answered(currency: Currency) -> Self {
         let (kind, away) = (JournalKind::Order, Vec::new());
         Self {
@@ -85,12 +86,11 @@ pub(crate) struct RemoteLeg {
 }
 
 impl Ledger {
-    /// The shard on which an account is.
     pub(crate) fn shard_of(&self, id: &AccountId) -> u16 {
         self.books.shards.shard(id.slot())
     }
 
-    /// A leg to an account of another shard: the due account is credited in its place.
+    /// A leg to an account on another shard. The due-to account is credited instead.
     pub(crate) fn remote_leg(
         &self,
         debit: Account,
@@ -98,7 +98,7 @@ impl Ledger {
         amount: Amount,
         credit: AccountId,
     ) -> Result<PostedLeg, Rejection> {
-        // An id of the shape of a shard's own accounts is nobody's, wherever it says it is.
+        // A system account cannot be a payee, on any shard.
         if AccountKind::reserves(credit) {
             return Err(Rejection::AccountNotFound);
         }
@@ -107,12 +107,12 @@ impl Ledger {
         Ok(PostedLeg { debit, credit: due, amount, remote })
     }
 
-    /// What this shard owes the one of an account.
+    /// The due-to account for the payee's shard.
     pub(crate) fn due_to(&self, credit: &AccountId, currency: Currency) -> Account {
         self.system_account(AccountKind::DueTo(self.shard_of(credit)), currency)
     }
 
-    /// Sends the payments on their way; the key waits for what becomes of them.
+    /// Appends the payments to their channels, and marks the key as pending.
     pub(crate) fn dispatch(
         &mut self,
         position: u16,

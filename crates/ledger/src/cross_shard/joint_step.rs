@@ -16,7 +16,8 @@ use crate::model::outcome::{Decided, Said};
 use crate::model::slots::Slot;
 use crate::transactions::direct::{self, Neighbours};
 
-/// A log entry, dealt out to the shards of a group. A shard is known by its *place* in the group. The buffers serve entry after entry.
+/// A log entry, split among the shards of a group. A shard's *place* is its index in the group. The
+/// buffers are reused across entries.
 #[derive(Debug)]
 pub struct GroupEntry {
     group: GroupId,
@@ -45,7 +46,7 @@ struct Route {
 pub struct Participant<'a> {
     ledger: &'a mut Ledger,
     fetched: &'a Fetched,
-    /// How many of its requests and payees have had their turn.
+    /// How many of its requests and payees have been processed.
     requests: usize,
     payees: usize,
 }
@@ -89,11 +90,9 @@ impl GroupEntry {
         Self { group, parts: group.shards().map(part).collect(), routes: Vec::new() }
     }
 
-    /// Reads the next entry. `any` is one of the group's ledgers, which knows the products and the number of shards.
-    /// A request that names no shard of the group, such as an operator's audit record, goes to the first.
-    ///
-    /// # Errors
-    /// When the bytes are no batch.
+    /// Reads the next entry. `any` is one of the group's ledgers, and supplies the products and the
+    /// number of shards. A request that names no shard of the group, such as an operator's audit
+    /// record, goes to the first.
     pub fn read(&mut self, bytes: &[u8], any: &Ledger) -> Result<(), BatchError> {
         let Self { group, parts, routes } = self;
         let place_of = |id: u128| {
@@ -136,7 +135,6 @@ impl GroupEntry {
         })
     }
 
-    /// How many requests it has.
     #[must_use]
     pub const fn requests(&self) -> usize {
         self.routes.len()
@@ -199,7 +197,7 @@ impl GroupEntry {
         route: Route,
         shards: &mut [Option<Participant<'_>>],
     ) -> Result<Said, LevelUnknown> {
-        // The shards share the processor's caches, so each looks less far ahead.
+        // The shards share the CPU caches, so each prefetches less.
         let ahead = if self.parts.len() > 1 { PREFETCHED / 16 } else { PREFETCHED };
         let (own, neighbour) = match route.payee {
             None if route.is_transaction => {
@@ -220,7 +218,7 @@ impl GroupEntry {
         own.ledger.unknown_level.map_or(Ok(said), Err)
     }
 
-    /// Applies a transaction [directly](direct), unless a message is on its way between its shards.
+    /// Applies a transaction [directly](direct), unless a message is in flight between its shards.
     #[inline(never)]
     fn apply_transaction(
         &self,

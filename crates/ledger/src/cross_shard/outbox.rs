@@ -1,16 +1,16 @@
-//! What the shard transport reads: the messages to send, and how far each peer has come.
+//! The relay's view of the channels: the messages to send, and each peer's progress.
 
 use crate::cross_shard::channels::{Channel, Message, Numbered, PeerSet};
 use crate::ledger::Ledger;
 use crate::{AccountId, Command, Key, Request, TenantId};
 
 impl Ledger {
-    /// The messages to a peer after a number that it is not known to have applied, the oldest first.
+    /// The unacknowledged messages to a peer after number `after`, oldest first.
     pub fn outbox(&self, peer: u16, after: u64) -> impl Iterator<Item = Numbered> {
         self.channels.get(peer).into_iter().flat_map(move |channel| channel.after(after))
     }
 
-    /// The same, as the requests that deliver them.
+    /// [`Self::outbox`], as the requests that deliver the messages.
     pub fn deliveries(&self, peer: u16, after: u64) -> impl Iterator<Item = Request> {
         let (books, from) =
             (AccountId::in_slot(0, self.books.shards.first_slot(peer)), self.books.shard);
@@ -23,7 +23,7 @@ impl Ledger {
         })
     }
 
-    /// The peers that are not known to have applied everything that was sent to them.
+    /// The peers that have unacknowledged messages.
     #[must_use]
     pub fn unread(&self) -> PeerSet {
         let mut peers = PeerSet::default();
@@ -35,7 +35,7 @@ impl Ledger {
         peers
     }
 
-    /// Messages to all peers together that they are not known to have applied.
+    /// The number of unacknowledged messages to all peers.
     #[must_use]
     pub fn unread_len(&self) -> u64 {
         let unread =
@@ -43,9 +43,9 @@ impl Ledger {
         self.channels.peers().map(unread).fold(0, u64::saturating_add)
     }
 
-    /// What a letter may say beside the message of a number to a peer: the last message of the peer's that was applied
-    /// here, or, before the marker of a state cut, that had been when the cut was made. Beside no message it is what may be
-    /// said beside number 0.
+    /// The acknowledgement to send to a peer with message `number`: the last of the peer's messages
+    /// that was applied here. For a message before a state marker, it is the value at that cut.
+    /// Pass 0 to acknowledge without a message.
     #[must_use]
     pub fn acked_beside(&self, peer: u16, number: u64) -> u64 {
         self.channels.get(peer).map_or(0, |channel| channel.acked_beside(number))
@@ -57,7 +57,7 @@ impl Ledger {
         self.channels.get(peer).map_or(0, Channel::last)
     }
 
-    /// The last message of a peer's that was applied here.
+    /// The number of the last message from a peer that was applied here.
     #[must_use]
     pub fn inbox(&self, peer: u16) -> u64 {
         self.channels.get(peer).map_or(0, |channel| channel.cursors().inbox)
@@ -69,8 +69,8 @@ impl Ledger {
         self.channels.get(peer)?.unsettled().next().map(|(number, _)| number)
     }
 
-    /// Whether this ledger has come as far as a delivery from it presumes: it has sent that message to `to`, and applied what the
-    /// delivery acknowledges.
+    /// Whether this ledger's state supports a delivery from it: it has sent that message to `to`,
+    /// and applied what the delivery acknowledges.
     #[must_use]
     pub fn vouches_for(&self, to: u16, acked: u64, message: Option<&(u64, Message)>) -> bool {
         let has_sent = |(number, message): &(u64, Message)| {
@@ -78,7 +78,7 @@ impl Ledger {
                 .channels
                 .get(to)
                 .and_then(|channel| channel.after(number.saturating_sub(1)).next());
-            // One that it no longer has was acknowledged.
+            // A message that is no longer retained was acknowledged.
             *number <= self.last_sent(to)
                 && kept.is_none_or(|kept| kept.number != *number || kept.message == *message)
         };

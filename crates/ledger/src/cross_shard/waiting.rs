@@ -1,8 +1,8 @@
-//! The requests that wait for other shards, in the order of the log.
+//! The requests that wait for other shards, in log order.
 //!
-//! What is settled is settled nearly in the order in which it was sent, so the next one is found where the last one was: in
-//! the processor's cache. One that waits long, for a shard that is down, leaves gaps behind it; they are closed when they
-//! have become more than what waits.
+//! Requests settle nearly in the order in which they were sent, so a queue keeps the next one in
+//! the CPU cache. A request that waits long, for a shard that is down, leaves gaps behind it. The
+//! queue is compacted when the gaps outnumber the requests.
 
 use std::collections::VecDeque;
 
@@ -11,35 +11,32 @@ use crate::cross_shard::channels::Pending;
 use crate::model::id::TransferId;
 use crate::model::key::ScopedKey;
 
-/// With fewer gaps than this, closing them is not worth it.
+/// Compaction does not pay off for fewer gaps.
 const GAPS_MIN: usize = 1_024;
 
-/// Requests by their transfers, and by their keys.
+/// Pending requests, by transfer and by key.
 #[derive(Debug, Default)]
 pub(crate) struct Waiting {
     entries: VecDeque<(TransferId, Option<Pending>)>,
     len: usize,
-    /// Knows entries by numbers that stay the same while others leave at the front.
+    /// Maps keys to entry numbers, which stay valid when entries are popped from the front.
     keys: Index,
     /// The number of the first entry. Numbers wrap around.
     first: u32,
 }
 
 impl Waiting {
-    /// How many wait.
     pub(crate) const fn len(&self) -> usize {
         self.len
     }
 
-    /// The last that began to wait, or one before it when that waits no more.
+    /// The transfer of the last entry, which may be a gap.
     pub(crate) fn last(&self) -> Option<&TransferId> {
         self.entries.back().map(|(last, _)| last)
     }
 
-    /// Adds a request. It is later in the log than all others.
-    ///
     /// # Panics
-    /// When it is not.
+    /// If the request is not later in the log than all others.
     pub(crate) fn push(&mut self, transfer: TransferId, pending: Pending) {
         let is_last = self.last().is_none_or(|last| *last < transfer);
         assert!(is_last, "{transfer}: requests begin to wait in the order of the log");
@@ -48,7 +45,6 @@ impl Waiting {
         self.len = self.len.saturating_add(1);
     }
 
-    /// The request that waits under a key.
     pub(crate) fn by_key(&self, scoped: &ScopedKey) -> Option<(TransferId, &Pending)> {
         if self.len == 0 {
             return None;
@@ -62,14 +58,14 @@ impl Waiting {
         entry(self.keys.find(Place::of(scoped), is_it)?)
     }
 
-    /// Brings near where some keys are looked for.
+    /// Prefetches the index slots of some keys.
     pub(crate) fn prefetch(&self, keys: &[Place]) {
         if self.len > 0 {
             self.keys.prefetch(keys);
         }
     }
 
-    /// The keys of a transfer and of those that began to wait after it, as far as they are among the next `count`.
+    /// The keys of the pending requests among the `count` entries that start at `transfer`.
     pub(crate) fn keys_from(&self, transfer: &TransferId, count: usize) -> Vec<Place> {
         let entries = self.entries.range(self.place(transfer).unwrap_or(self.entries.len())..);
         let waiting = entries.take(count).filter_map(|(_, waiting)| waiting.as_ref());
@@ -85,7 +81,6 @@ impl Waiting {
         self.entries.get_mut(place)?.1.as_mut()
     }
 
-    /// Takes a request out.
     pub(crate) fn remove(&mut self, transfer: &TransferId) -> Option<Pending> {
         let place = self.place(transfer)?;
         let pending = self.entries.get_mut(place)?.1.take()?;
@@ -102,7 +97,6 @@ impl Waiting {
         Some(pending)
     }
 
-    /// All of them, in the order of the log.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&TransferId, &Pending)> {
         self.entries.iter().filter_map(|(transfer, waiting)| Some((transfer, waiting.as_ref()?)))
     }
@@ -164,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_waits_for_ever_costs_its_own_place_and_no_more() {
+    fn a_stuck_request_keeps_only_its_own_entry() {
         let mut waiting = Waiting::default();
         waiting.push(transfer(0), pending(0));
         for number in 1..100_000 {
@@ -184,6 +178,6 @@ mod tests {
         assert_eq!(waiting.by_key(&pending(0).scoped).unwrap().1.open, 0);
         assert_eq!(waiting.by_key(&pending(5).scoped), None);
         waiting.remove(&transfer(0)).unwrap();
-        assert_eq!(waiting.entries.len(), 10, "what is done goes with it");
+        assert_eq!(waiting.entries.len(), 10, "settled entries are dropped with it");
     }
 }

@@ -1,6 +1,7 @@
-//! Changes of the directory, and what the shards hear of them.
+//! Directory changes, and their replication to the shards.
 //!
-//! The meta group decides; a shard takes what comes over the channel as it is.
+//! The meta group validates each change. A shard stores what arrives over its channel without
+//! further checks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,13 +18,13 @@ use crate::model::outcome::{Answer, Posted};
 use crate::model::rejection::Rejection;
 
 impl Ledger {
-    /// What the cluster knows of itself: all of it in the meta group, what concerns it in a shard.
+    /// The directory: all of it in the meta group, and the relevant part in a shard.
     #[must_use]
     pub fn directory(&self) -> &Directory {
         &self.directory
     }
 
-    /// When the meta group is next to tell the shards the time; never, in a shard.
+    /// When the meta group's next heartbeat is due. `None` in a shard.
     pub(crate) fn next_heartbeat(&self) -> Option<Time> {
         self.is_meta().then(|| match self.directory.told() {
             Time(0) => Time(0),
@@ -31,12 +32,12 @@ impl Ledger {
         })
     }
 
-    /// Whether this is the meta group's ledger.
     pub(crate) fn is_meta(&self) -> bool {
         self.books.shard == self.books.shards.meta()
     }
 
-    /// Writes a record on somebody's word: a tenant's for its own aliases, the operator's for everything.
+    /// Writes a record. A tenant may write its own aliases, assets and settings, and the operator
+    /// may write any.
     pub(crate) fn direct(
         &mut self,
         tenant: TenantId,
@@ -71,7 +72,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// What a name's kind asks beyond its form. The record is another than the one that is there.
+    /// The checks that are specific to each kind of name. The record differs from the current one.
     fn check_record(
         &self,
         name: &Name,
@@ -80,7 +81,7 @@ impl Ledger {
     ) -> Result<(), Rejection> {
         let is_taken = self.directory.get(name).is_some() && *record != Record::Gone;
         match name {
-            // Nodes and shards speak for themselves.
+            // Only reports from nodes and shards change these.
             Name::Node(_) | Name::Shard(_) | Name::OverdraftUsed(..) => {
                 Err(Rejection::InvalidCommand)
             }
@@ -94,7 +95,7 @@ impl Ledger {
             | Name::ProtectedByDefault(_)
             | Name::MerchantFee(..)
             | Name::TenantPair(..) => Ok(()),
-            // Whoever wants another account or key under a name first takes the old one away.
+            // A name must be deleted before it is reassigned.
             Name::ApiKey(_) | Name::Alias(..) => {
                 if is_taken {
                     Err(Rejection::NameTaken)
@@ -119,8 +120,8 @@ impl Ledger {
         }
     }
 
-    /// Takes what a node says of itself, or of a shard that it leads. It has no key: what is known already, or is older
-    /// than what is known, changes nothing.
+    /// Applies a node's report about itself or about a group that it leads. A report has no
+    /// idempotency key: a repeated or stale one changes nothing.
     pub(crate) fn report(
         &mut self,
         position: u16,
@@ -143,8 +144,8 @@ impl Ledger {
         Answer { outcome, replayed: false }
     }
 
-    /// Begins anew with other nodes, as a cluster that was restored from a backup: those that there were are retired, but
-    /// for the ids that come back, and who keeps what is as it is said here. Every shard hears of it. No money moves.
+    /// Replaces the nodes and placements of a cluster that was restored from a backup. Nodes that
+    /// are not in `nodes` are retired. The changes are sent to every shard, and no money moves.
     pub fn settle_in(
         &mut self,
         nodes: &BTreeMap<u64, NodeRecord>,
@@ -164,7 +165,7 @@ impl Ledger {
         }
     }
 
-    /// Whether a report says anything new.
+    /// Validates a report, and returns whether it changes anything.
     fn check_report(&self, name: &Name, record: &Record) -> Result<bool, Rejection> {
         let known = self.directory.get(name);
         match (name, record, known) {
@@ -172,7 +173,7 @@ impl Ledger {
                 let is_too_old = !new.is_retired && new.level_max < self.directory.level();
                 let is_kept = new.is_retired && self.directory.is_placed(*node);
                 let is_other = match known {
-                    // Who has left for good has left for good.
+                    // A node id is bound to one disk, and retirement is permanent.
                     Some(Record::Node(NodeRecord { disk, is_retired, .. })) => {
                         *disk != new.disk || (*is_retired && !new.is_retired)
                     }
@@ -209,7 +210,7 @@ impl Ledger {
         }
     }
 
-    /// The meta group tells the shards the time, when it is due.
+    /// Sends the meta group's log time to every shard, if a heartbeat is due.
     pub(crate) fn send_due_heartbeat(&mut self) {
         if self.next_heartbeat().is_some_and(|due| due <= self.now) && self.now > Time(0) {
             self.note_creation();
@@ -218,7 +219,7 @@ impl Ledger {
         }
     }
 
-    /// Says to the meta group what this batch has heard of it: once, however much it was.
+    /// Sends the meta group one acknowledgement for all of its messages in this batch.
     pub(crate) fn answer_meta(&mut self) {
         if std::mem::take(&mut self.output.heard_meta) {
             let (at, version) = (self.directory.told(), self.directory.version());
@@ -232,7 +233,7 @@ impl Ledger {
         }
     }
 
-    /// Takes what came over a channel. Whoever it is not meant for is told nothing by anybody.
+    /// Applies a directory message. Rejects one that was sent in the wrong direction.
     pub(crate) fn apply_directory_message(
         &mut self,
         from: u16,
@@ -263,7 +264,7 @@ impl Ledger {
                 let heard = Heard { at: *at, version: *version };
                 Arc::make_mut(&mut self.directory).record_ack(from, heard);
             }
-            // A word that is not for this group, or from one that has none to give.
+            // The wrong sender or receiver for this message.
             _ => return Err(Rejection::InvalidCommand),
         }
         Ok(())

@@ -17,7 +17,7 @@ const SETUP_MS: u64 = 10 * 60 * 1_000;
 const CREATED: Parent = Parent { family: Family(56), owner: 0 };
 
 impl Ledger {
-    /// Called before the meta group tells the time. The first call records it.
+    /// Called before each heartbeat. The first call records the creation time.
     pub(super) fn note_creation(&mut self) {
         if self.is_being_created() {
             self.add_child(CREATED, &self.now.0.to_le_bytes());

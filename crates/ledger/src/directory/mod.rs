@@ -1,22 +1,25 @@
-//! The directory: what a cluster knows of itself.
+//! The directory: the cluster's replicated metadata.
 //!
-//! It is kept by the *meta group*, one more ledger beside those of the shards, with channels to all of them and no
-//! accounts: nodes and who keeps what, as these report it; tenants, their API keys' hashes and their aliases; tables
-//! that take effect at a time of their own; and the feature level. Gateways follow the whole of it. What decides inside a
-//! shard's ledger (tables, the level, tenant isolation) goes to every shard over its channel, so that each shard's log says itself what
-//! was in force at each of its entries; and so does who the nodes are and who keeps
-//! what, so that each can tell whoever asks the wrong one.
+//! It is kept by the *meta group*, one more ledger that has no accounts and a channel to every
+//! shard. It holds the nodes and replica placements, the tenants with their API key hashes and
+//! aliases, tables with an effective time, and the feature level. Gateways follow all of it.
 //!
-//! A table is published at least an hour before it takes effect, and the meta group tells every shard the time every ten
-//! minutes. So a shard that has heard from it within the hour knows every table that is in force: which tables a journal
-//! was made under is a function of its log time, and needs no bytes of its own. A shard that has heard nothing for an hour
-//! refuses what asks a table.
+//! Records that affect apply (tables, the level, tenant isolation) go to every shard over its
+//! channel, so each shard's own log determines what was in force at each entry. Nodes and
+//! placements are sent too, so that any node can redirect a misrouted request.
+//!
+//! A table is published at least an hour before it takes effect, and the meta group sends every
+//! shard a heartbeat every ten minutes. So a shard with a heartbeat from the last hour knows every
+//! table in force, and a journal's log time determines which tables applied to it. A shard without
+//! one refuses requests that need a table.
 //!
 //! Invariants:
-//! - Each change has a version of its own, greater than all before it: whoever has seen everything up to one version needs
-//!   only what came later.
-//! - A table that is in force, or will be within the hour, never changes. Only a new cluster can replace the built-in values at once.
-//! - The feature level is set when the cluster is created. It then only rises, one at a time, and never above what every node's release knows.
+//! - Each change has a greater version than all earlier ones, so a follower needs only the changes
+//!   after the last version it has seen.
+//! - A table that is in force, or will be within the hour, never changes. Only a new cluster can
+//!   replace the built-in values at once.
+//! - The feature level is set when the cluster is created. It then only rises, one at a time, and
+//!   never above what every node's release knows.
 
 mod changes;
 mod initial_tables;

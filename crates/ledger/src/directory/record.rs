@@ -1,4 +1,4 @@
-//! What the directory knows, each thing under its name.
+//! The directory's record types, and the names that key them.
 
 use bincode::{Decode, Encode};
 
@@ -6,37 +6,35 @@ use crate::model::amount::{AMOUNT_MAX, Currency};
 use crate::model::id::{AccountId, TenantId, Time};
 use crate::model::value_date::ValueDate;
 
-/// Bytes of a table's, tenant's, key's or alias's name at the most.
+/// The longest name of a table, tenant, key or alias.
 pub const NAME_BYTES_MAX: usize = 64;
 
-/// Bytes of a table at the most: a record of the log carries it whole.
+/// A table must fit into one log record.
 pub const TABLE_BYTES_MAX: usize = 3_072;
 
-/// Bytes of a node's address at the most: a host name's 253, and a port.
+/// A host name of 253 bytes and a port.
 pub const ADDRESS_BYTES_MAX: usize = 260;
 
-/// Members of one group that are written down at the most.
+/// The most members that are recorded for one group.
 pub const MEMBERS_MAX: usize = 32;
 
-/// A rate of one whole, in parts per million.
+/// A rate of 100 %, in parts per million.
 const PPM_MAX: u64 = 1_000_000;
 
-/// Under which name something is known. Encoded: variants are only ever added at the end (A10).
+/// The key of a directory record. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum Name {
     /// A node, by its id.
     Node(u64),
-    /// Who keeps a shard, by its number; the meta group's own has the number of shards.
+    /// A shard's placement, by shard number. The meta group's number is the shard count.
     Shard(u16),
-    /// A tenant.
     Tenant(TenantId),
-    /// An API key, by what the operator calls it.
+    /// An API key, by its name.
     ApiKey(String),
     /// A tenant's readable name for an account, without its prefix.
     Alias(TenantId, String),
-    /// A table, by its name and the log time from which on it is in force.
+    /// A table, by its name and effective log time.
     Table(String, Time),
-    /// The feature level.
     Level,
     /// The permission for all tenants to pay each other. A cluster created at level 1 has it by default.
     AllTenants,
@@ -44,7 +42,7 @@ pub enum Name {
     TenantPair(TenantId, TenantId),
     /// Whether a tenant's new accounts are protected wallets. The tenant sets it.
     ProtectedByDefault(TenantId),
-    /// A tenant's own asset. The tenant creates it, for ever.
+    /// A tenant's own asset. The tenant creates it, and it cannot be deleted.
     Asset(TenantId, Currency),
     /// The most that a tenant's overdraft limits in a real currency may add up to, in minor units.
     OverdraftCap(TenantId, Currency),
@@ -56,24 +54,19 @@ pub enum Name {
     ClosedThrough(TenantId),
 }
 
-/// What is known under a name. Encoded: variants are only ever added at the end (A10).
+/// The value of a directory record. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum Record {
-    /// Nothing any more.
+    /// A tombstone.
     Gone,
-    /// A node.
     Node(NodeRecord),
-    /// Who keeps a shard.
     Placement(Placement),
-    /// A tenant.
     Tenant(TenantRecord),
-    /// An API key.
     ApiKey(ApiKeyRecord),
     /// The account that an alias stands for.
     Alias(AccountId),
-    /// A table's content, as whoever reads it wants it.
+    /// A table's content, which the ledger does not interpret.
     Table(String),
-    /// A feature level.
     Level(u32),
     /// A permission that is in force. A command withdraws it with [`Self::Gone`].
     Allowed,
@@ -81,7 +74,7 @@ pub enum Record {
     AllowedUntil(Time),
     /// A setting that is on or off.
     Switch(bool),
-    /// An amount or a rate, as its name says.
+    /// An amount or a rate, depending on the name.
     Number(u64),
     /// A calendar day.
     Date(ValueDate),
@@ -90,46 +83,41 @@ pub enum Record {
 /// A node, as it reports itself.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct NodeRecord {
-    /// What its data directory was born with. An id never comes back with another one.
+    /// The id of its data directory. A node id is never accepted with another disk.
     pub disk: [u8; 16],
     /// Where it listens for peers and gateways, as `host:port`.
     pub address: String,
     /// The greatest feature level that its release knows.
     pub level_max: u32,
-    /// An operator has taken it out of the cluster, for good: whatever it says of itself later changes nothing.
+    /// Whether an operator has permanently removed it from the cluster.
     pub is_retired: bool,
 }
 
-/// Who keeps a shard, as its leader reports it.
+/// A shard's replicas, as its leader reports them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Placement {
-    /// The index of the membership in the shard's own log: a later one wins.
+    /// The log index of this membership. The greater index wins.
     pub index: u64,
-    /// Who votes, in the order of their ids.
+    /// Node ids, in ascending order.
     pub voters: Vec<u64>,
-    /// Who follows without a vote.
     pub learners: Vec<u64>,
 }
 
-/// A tenant.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct TenantRecord {
-    /// What the operator calls it; may be empty.
+    /// The operator's name for the tenant. May be empty.
     pub label: String,
-    /// Requests a second that it may send, and at once after a pause; as many as it likes without.
+    /// Requests per second, and the burst size. `None` is unlimited.
     pub rate: Option<(u32, u32)>,
 }
 
-/// An API key: not the key itself, but what recognises it.
+/// A stored API key. It holds the key's MAC, never the key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct ApiKeyRecord {
-    /// Whose it is.
     pub tenant: TenantId,
-    /// What it may do, a bit for each scope, as gateways read them.
+    /// A bitmask of scopes, which gateways interpret.
     pub scopes: u8,
-    /// Its keyed hash.
     pub mac: [u8; 32],
-    /// From when on it is no longer good.
     pub expires: Option<Time>,
 }
 
@@ -140,8 +128,8 @@ impl Name {
         Self::TenantPair(one.min(other), one.max(other))
     }
 
-    /// Whether it has a form that the directory takes, and this record may stand under it: one of its own kind, or, where
-    /// somebody may take it away, nothing any more.
+    /// Whether this name is well formed and may hold this record: one of the matching kind, or a
+    /// tombstone if it can be deleted.
     pub(crate) fn takes(&self, record: &Record) -> bool {
         self.is_sound()
             && match (self, record) {
@@ -167,7 +155,6 @@ impl Name {
                 (Self::Table(..), Record::Table(content)) => {
                     (1..=TABLE_BYTES_MAX).contains(&content.len())
                 }
-                // A record of another kind.
                 _ => false,
             }
     }
@@ -204,8 +191,8 @@ impl Name {
         }
     }
 
-    /// Whether shards are told of it: what decides in their ledgers; and the nodes and who keeps what, because every node
-    /// keeps some shard, and tells whoever asks it for another one where to go.
+    /// Whether it is sent to the shards. They need the records that affect apply, and the nodes and
+    /// placements with which to redirect misrouted requests.
     pub(crate) const fn is_for_shards(&self) -> bool {
         match self {
             Self::Node(_)
@@ -245,7 +232,7 @@ impl Placement {
     }
 }
 
-/// Whether a text can be a name: 1 to [`NAME_BYTES_MAX`] letters, digits, `_`, `-`, `.`.
+/// Whether a text is a valid name: 1 to [`NAME_BYTES_MAX`] letters, digits, `_`, `-`, `.`.
 #[must_use]
 pub fn is_name(text: &str) -> bool {
     let is_plain = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-' | b'.');

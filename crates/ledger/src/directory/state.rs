@@ -9,58 +9,58 @@ use super::{LEVEL_2, LEVEL_FIRST, Name, NodeRecord, Placement, Record};
 use crate::hash;
 use crate::model::id::{TenantId, Time};
 
-/// Names that one directory knows at the most, those included that stand for nothing any more: some 30 MB.
+/// The most names in a directory, including tombstones: about 30 MB.
 pub const RECORDS_MAX: usize = 100_000;
 
-/// Aliases among them at the most: tenants give them, and must not take the room of what the operator has to write.
+/// Tenants create aliases, so this limit reserves room for the operator's records.
 pub const ALIASES_MAX: usize = 80_000;
 
-/// Aliases of one tenant at the most, so that none takes the others' room.
+/// Keeps one tenant from using up the alias limit.
 pub const ALIASES_OF_TENANT_MAX: usize = 10_000;
 
-/// How long before it takes effect a table is published at the least.
+/// The minimum time between a table's publication and its effective time.
 pub const TABLE_NOTICE_MS: u64 = 60 * 60 * 1_000;
 
-/// How old what the meta group said last may be before a shard refuses what asks a table.
+/// A shard whose last heartbeat is older than this refuses requests that need a table.
 pub const TABLES_AGE_MS_MAX: u64 = TABLE_NOTICE_MS;
 
-/// How often the meta group tells the shards the time: several of these may be missed.
+/// The meta group's heartbeat interval. It allows several heartbeats to be missed.
 pub const TELL_EVERY_MS: u64 = 10 * 60 * 1_000;
 
-/// What a cluster knows of itself: all of it in the meta group, what concerns it in a shard.
+/// The cluster's metadata: all of it in the meta group, and the relevant part in a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Directory {
     head: Head,
     records: BTreeMap<Name, (u64, Record)>,
-    /// The names by the version of their last change: derived.
+    /// The names by the version of their last change. Derived.
     by_version: BTreeMap<u64, Name>,
-    /// How many aliases each tenant has ever given: derived.
+    /// How many aliases each tenant has ever created. Derived.
     aliases: BTreeMap<TenantId, usize>,
-    /// The parts of the records in the digest: derived.
+    /// The records' contribution to the digest. Derived.
     digest: u128,
-    /// Derived, because every payment asks.
+    /// Cached, because every payment reads it.
     isolates_tenants: bool,
-    /// Derived, likewise.
+    /// Cached, because every payment reads it.
     level: Option<u32>,
 }
 
-/// What stands in front of the records.
+/// The directory's state other than its records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub(crate) struct Head {
     /// The version of the last change.
     version: u64,
-    /// In the meta group, when the shards were last told the time; in a shard, the last time that it was told.
+    /// The time of the last heartbeat that the meta group sent, or that this shard received.
     told: Time,
-    /// In the meta group, what each shard has said last that it has heard.
+    /// Each shard's last acknowledgement. Only the meta group has these.
     heard: BTreeMap<u16, Heard>,
 }
 
-/// What a shard has said that it has heard.
+/// A shard's acknowledgement to the meta group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Heard {
-    /// The last time that it was told.
+    /// The time of the last heartbeat that it received.
     pub at: Time,
-    /// The version of the last change that it was told of.
+    /// The version of the last change that it received.
     pub version: u64,
 }
 
@@ -68,25 +68,25 @@ pub struct Heard {
 pub(crate) type Row = (Name, u64, Record);
 
 impl Directory {
-    /// The version of the last change; 0 when there was none.
+    /// The version of the last change, or 0 if there was none.
     #[must_use]
     pub const fn version(&self) -> u64 {
         self.head.version
     }
 
-    /// In the meta group, when the shards were last told the time; in a shard, the last time that it was told.
+    /// The time of the last heartbeat that the meta group sent, or that this shard received.
     #[must_use]
     pub const fn told(&self) -> Time {
         self.head.told
     }
 
-    /// In the meta group, what each shard has said last that it has heard.
+    /// Each shard's last acknowledgement. Only the meta group has these.
     #[must_use]
     pub const fn heard(&self) -> &BTreeMap<u16, Heard> {
         &self.head.heard
     }
 
-    /// What is known under a name; nothing when it was never known, or is no longer.
+    /// The record under a name. `None` if it is absent or deleted.
     #[must_use]
     pub fn get(&self, name: &Name) -> Option<&Record> {
         self.records.get(name).map(|(_, record)| record).filter(|record| **record != Record::Gone)
@@ -98,13 +98,13 @@ impl Directory {
         if let Record::Number(number) = self.get(name)? { Some(*number) } else { None }
     }
 
-    /// The names from one on, in order.
+    /// The names from `first` on, in order.
     pub(crate) fn names_from(&self, first: Name) -> impl Iterator<Item = &Name> {
         self.records.range(first..).map(|(name, _)| name)
     }
 
-    /// What has changed after a version, the oldest change first, each name once. A name that stands for nothing any more
-    /// is among them.
+    /// The records that changed after a version, oldest change first. Each name appears once, and
+    /// tombstones are included.
     pub fn changes(&self, after: u64) -> impl Iterator<Item = (u64, &Name, &Record)> {
         let later = self.by_version.range((Bound::Excluded(after), Bound::Unbounded));
         later.filter_map(|(version, name)| {
@@ -112,7 +112,7 @@ impl Directory {
         })
     }
 
-    /// The table of a name that is in force at a log time: since when, its version, and its content.
+    /// The table in force at a log time: its effective time, version and content.
     #[must_use]
     pub fn table_at(&self, name: &str, at: Time) -> Option<(Time, u64, &str)> {
         let from = Name::Table(name.to_owned(), Time(0));
@@ -134,7 +134,6 @@ impl Directory {
         })
     }
 
-    /// The feature level.
     #[must_use]
     pub fn level(&self) -> u32 {
         self.level.unwrap_or(LEVEL_FIRST)
@@ -152,7 +151,7 @@ impl Directory {
         self.records.get(name).map_or(0, |(version, _)| *version)
     }
 
-    /// The nodes, as they reported themselves, those included that were retired.
+    /// All nodes, including retired ones.
     pub fn nodes(&self) -> impl Iterator<Item = (u64, &NodeRecord)> {
         let nodes = self.records.range(Name::Node(0)..=Name::Node(u64::MAX));
         nodes.filter_map(|(name, (_, record))| match (name, record) {
@@ -161,7 +160,7 @@ impl Directory {
         })
     }
 
-    /// Who keeps each shard, and the meta group, as their leaders reported.
+    /// The reported placement of each shard and of the meta group.
     pub fn placements(&self) -> impl Iterator<Item = (u16, &Placement)> {
         let shards = self.records.range(Name::Shard(0)..=Name::Shard(u16::MAX));
         shards.filter_map(|(name, (_, record))| match (name, record) {
@@ -170,14 +169,14 @@ impl Directory {
         })
     }
 
-    /// Whether a node keeps something, as far as leaders have reported.
+    /// Whether any reported placement includes the node.
     pub(crate) fn is_placed(&self, node: u64) -> bool {
         self.placements().any(|(_, placement)| {
             placement.voters.contains(&node) || placement.learners.contains(&node)
         })
     }
 
-    /// Whether a name that is not known yet can be taken in.
+    /// Whether writing this name stays within the size limits.
     pub(crate) fn has_room(&self, name: &Name) -> bool {
         if self.records.contains_key(name) {
             return true;
@@ -190,19 +189,20 @@ impl Directory {
         has_own && self.records.len() < RECORDS_MAX
     }
 
-    /// Whether nothing was ever known here.
+    /// Whether nothing was ever written.
     pub(crate) fn is_empty(&self) -> bool {
         self.records.is_empty() && self.head == Head::default()
     }
 
-    /// Writes a record, as a change of its own. Gives the change's version.
+    /// Writes a record under the next version, and returns that version.
     pub(crate) fn write(&mut self, name: Name, record: Record) -> u64 {
         let version = self.head.version.saturating_add(1);
         self.take(name, version, record);
         version
     }
 
-    /// Writes a record as the meta group has written it: what its followers do, whoever they are.
+    /// Writes a record with the version that the meta group gave it. Shards and gateways follow the
+    /// directory this way.
     pub fn take(&mut self, name: Name, version: u64, record: Record) {
         self.head.version = self.head.version.max(version);
         self.digest = self.digest.wrapping_add(part(&name, version, &record));
@@ -220,22 +220,20 @@ impl Directory {
         self.records.insert(name, (version, record));
         self.isolates_tenants = match self.get(&Name::AllTenants) {
             Some(record) => *record != Record::Allowed,
-            // A shard of a new cluster is isolated before it first hears from the meta group.
+            // A shard of a new cluster is isolated before its first message from the meta group.
             None => self.level() >= LEVEL_2 && self.version_of(&Name::Level) == 0,
         };
     }
 
-    /// The meta group has told the time.
     pub(crate) fn record_heartbeat(&mut self, at: Time) {
         self.head.told = self.head.told.max(at);
     }
 
-    /// A shard has said what it has heard.
     pub(crate) fn record_ack(&mut self, shard: u16, heard: Heard) {
         self.head.heard.insert(shard, heard);
     }
 
-    /// What the meta group told and heard, as its followers learn it.
+    /// Updates a follower's copy of the heartbeat time and the shards' acknowledgements.
     pub fn follow(&mut self, told: Time, heard: impl IntoIterator<Item = (u16, Heard)>) {
         self.record_heartbeat(told);
         heard.into_iter().for_each(|(shard, heard)| self.record_ack(shard, heard));
@@ -251,12 +249,12 @@ impl Directory {
         rows.map(|(name, (version, record))| (name.clone(), *version, record.clone()))
     }
 
-    /// Takes in what was written down of one, in any order of its rows.
+    /// Restores the head from a checkpoint. The rows may be restored in any order.
     pub(crate) fn restore_head(&mut self, head: Head) {
         self.head = head;
     }
 
-    /// Its part in the digest: none, as long as nothing was ever known.
+    /// The directory's contribution to the digest, which is zero while it is empty.
     pub(crate) fn digest(&self) -> u128 {
         if self.is_empty() {
             return 0;
@@ -264,7 +262,7 @@ impl Directory {
         self.digest.wrapping_add(hash::part(&(b'd', &self.head)))
     }
 
-    /// Whether what is derived says what the records say.
+    /// Whether the derived fields match the records.
     pub(crate) fn is_sound(&self) -> bool {
         let by_version = self.records.iter().map(|(name, (version, _))| (*version, name));
         let mut by_version: Vec<_> = by_version.collect();

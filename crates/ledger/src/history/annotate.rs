@@ -66,7 +66,8 @@ impl Ledger {
         }
     }
 
-    /// The command's annotation source, unless that is known to have none. Each claim of an envelope would otherwise ask all volumes.
+    /// The command's annotation source, unless it is known to have none. Otherwise each claim of an
+    /// envelope would search all volumes.
     #[inline]
     fn possible_source(&self, command: &Command) -> Option<Annotated> {
         command.annotation_source().filter(|source| {
@@ -135,7 +136,7 @@ impl Ledger {
         } else if let Command::Hold { hold, .. } = command {
             Some((Annotated::Hold(*hold), ObjectType::Hold))
         } else if let Command::Make { order, .. } = command {
-            // Making an order again under another key may succeed, and must not change it.
+            // Creating an existing order under another key may succeed, and must not change it.
             let is_new = self.any_order(order, fetched).is_none();
             is_new.then_some(Annotated::Order(*order)).zip(ObjectType::of_order(*order))
         } else if let Command::Act { order, .. } = command {

@@ -23,7 +23,7 @@ const OF_PAYEE: Family = Family(32);
 const METADATA_INDEX: Family = Family(33);
 const SPANS: Family = Family(34);
 
-/// A span has 65,536 log entries, so that most pages of a statement lie in a few of them.
+/// A span has 65,536 log entries, so that most pages of a statement fall into a few spans.
 const SPAN_BITS: u32 = 16;
 
 /// Something that can have an annotation.
@@ -31,7 +31,6 @@ const SPAN_BITS: u32 = 16;
 pub enum Annotated {
     /// A request, by its place in the log: a transfer, a posted hold, a refund or an update.
     Transfer(TransferId),
-    /// A hold.
     Hold(HoldId),
     /// An account as it is now.
     Account(AccountId),
@@ -80,9 +79,7 @@ impl Annotated {
 /// An annotation and its author.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct StoredAnnotation {
-    /// The tenant that wrote it.
     pub tenant: TenantId,
-    /// The memo and the metadata.
     pub annotation: Annotation,
 }
 
@@ -134,7 +131,6 @@ pub fn metadata_index(tenant: TenantId, kind: ObjectType, key: &str, value: &str
 /// An object in the metadata index. Only the shard that ran its request has the entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct IndexEntry {
-    /// The object.
     pub object: Annotated,
     /// The subject of its request: the payer or the hold of a transfer, or the charge of a refund.
     pub subject: u128,

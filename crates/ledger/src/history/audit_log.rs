@@ -63,7 +63,6 @@ pub enum AuditAction {
 }
 
 impl AuditAction {
-    /// Every action.
     pub const ALL: [Self; 15] = [
         Self::OpeningBalance,
         Self::Freeze,
@@ -82,7 +81,7 @@ impl AuditAction {
         Self::Treasury,
     ];
 
-    /// Its public name, which is sealed and so never changes.
+    /// Its public name. It is hashed into the books, and so never changes.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -120,7 +119,6 @@ impl AuditAction {
 /// A privileged action. Apply writes these texts, so changing one needs a new feature level.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Privileged {
-    /// Its kind.
     pub action: AuditAction,
     /// What it was done to: an id, or a name such as `keys/shop`.
     pub subject: String,
@@ -142,9 +140,7 @@ pub struct Attribution {
 pub struct AuditRecord {
     /// The tenant that it concerns; 0 for the cluster.
     pub tenant: TenantId,
-    /// The action.
     pub what: Privileged,
-    /// The actor and the reason.
     pub by: Attribution,
 }
 
@@ -155,9 +151,8 @@ pub enum AuditEntry {
     Action(Privileged, Attribution),
     /// The seal of the oldest unsealed day.
     Seal(Seal),
-    /// How far the hash of a day has come. See [`crate::history::days::Chain::progress`].
+    /// The progress of a day's hash. See [`crate::history::days::Chain::progress`].
     Progress {
-        /// The day's number.
         number: u64,
         /// The hasher's state, which the ledger does not read.
         state: Vec<u8>,
@@ -184,7 +179,7 @@ impl Ledger {
         }
         let attached = request.command.operator_write();
         if let Some((tenant, mut what)) = self.classify(request, by.is_some(), fetched) {
-            // Such a record is of a payment, whose amount and payee the gateway has described.
+            // This is a payment, whose amount and payee the gateway has described.
             if let Some(attached) = attached.filter(|_| what.action == AuditAction::Suspense) {
                 let id = self.transfer_at(position);
                 what.detail = format!("{}; {} ({id})", what.detail, attached.what.detail);
@@ -199,7 +194,8 @@ impl Ledger {
         }
     }
 
-    /// Records a wrong password from the operator. Unlike other rejections it changes something: five of them lock the wallet.
+    /// Records a wrong password from the operator. Unlike other rejections it changes state: five
+    /// of them lock the wallet.
     #[cold]
     pub(crate) fn audit_rejection(
         &mut self,

@@ -42,7 +42,7 @@ pub struct Backfill {
 }
 
 impl Backfill {
-    /// The ranges that are left, each from its first key to the first key past it.
+    /// The remaining key ranges, each half-open.
     pub fn ranges(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
         RANGES.into_iter().filter_map(|(lower, upper)| {
             let cursor = self.cursor.as_deref()?;
@@ -58,7 +58,6 @@ pub struct BackfillStep {
     pub from: Vec<u8>,
     /// The cursor after it.
     pub to: Option<Vec<u8>>,
-    /// The children to write.
     pub children: Vec<NewChild>,
 }
 

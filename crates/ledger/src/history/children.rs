@@ -60,7 +60,7 @@ impl Parent {
     }
 }
 
-/// A child's place among its siblings.
+/// A child's position among its siblings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Sequence {
     /// The log time of the entry that wrote it, or an earlier time if it was backdated.
@@ -87,7 +87,6 @@ impl Sequence {
 /// A child record.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Child {
-    /// Its place.
     pub sequence: Sequence,
     /// Its content, in its family's encoding.
     pub value: Arc<[u8]>,
@@ -96,22 +95,20 @@ pub struct Child {
 /// The order of a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum Direction {
-    /// By rising sequence.
+    /// By ascending sequence.
     OldestFirst,
-    /// By falling sequence.
+    /// By descending sequence.
     NewestFirst,
 }
 
 /// A read of one parent's children.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ChildScan {
-    /// The parent.
     pub parent: Parent,
     /// The lower bound, excluded.
     pub after: Sequence,
     /// The upper bound, excluded.
     pub before: Sequence,
-    /// Which end it starts at.
     pub direction: Direction,
     /// Maximum number of children. Fewer are returned only if there are no more.
     pub limit: u16,

@@ -1,17 +1,17 @@
-//! Records that may leave memory: what each is called, and how it is written into a volume.
+//! The keys and encodings of the records that move from memory into volumes.
 //!
-//! Outcomes, ended holds and orders, marks of reversals and the lines of journals never change again. After a checkpoint has them
-//! durably they leave memory; a batch that names one of them is given it back ([`crate::Fetched`]). Names are ordered
-//! so that an account's postings lie together, oldest first.
+//! Outcomes, ended holds and orders, reversal marks and postings never change. They are evicted
+//! once a volume holds them durably, and fetched back for a batch that needs them
+//! ([`crate::Fetched`]). The key order keeps an account's postings together, oldest first.
 //!
 //! ```text
 //! o tenant subject operation key     an outcome
-//! e account index number     an event: what an order has reported to an account
+//! e account index number             an event that an order reported to an account
 //! h hold                             an ended hold
 //! r shard index position             the mark of a reversed transfer
-//! j shard index position             the legs of a transfer that has several
+//! j shard index position             the legs of a multi-leg transfer
 //! p account index position line      a posting: one line of a journal on its account
-//! i shard index position             a transfer that came from another shard, by its name there
+//! i shard index position             a transfer from another shard, by its id there
 //! s order                            an ended order
 //! x family owner time index number   a child record
 //! ```
@@ -34,13 +34,11 @@ use crate::model::key::{Key, ScopedKey};
 use crate::model::outcome::Outcome;
 use crate::orders::order::Order;
 
-/// Stored bytes that are not what they should be. The node that reads them stops.
+/// Stored bytes that do not decode. The node that reads them stops.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("stored {what} cannot be read: {why}")]
 pub struct Corrupt {
-    /// What was being read.
     pub what: &'static str,
-    /// What is wrong with it.
     pub why: String,
 }
 
@@ -50,7 +48,7 @@ impl Corrupt {
     }
 }
 
-/// The name of a record that may lie in a volume.
+/// The key of a record that may be in a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ColdName {
     /// The outcome of a key.
@@ -59,24 +57,21 @@ pub enum ColdName {
     Hold(HoldId),
     /// The mark that a transfer was reversed.
     Reversal(TransferId),
-    /// The legs of a transfer that has several.
+    /// The legs of a multi-leg transfer.
     Legs(TransferId),
-    /// A posting.
     Posting(PostingKey),
-    /// A transfer that came from another shard, by its name there.
+    /// A transfer from another shard, by its id there.
     Incoming(TransferId),
     /// An ended order.
     Order(OrderId),
-    /// An event.
     Event(EventKey),
-    /// A child record.
     Child(Parent, Sequence),
-    /// Whichever child of a parent is the newest. Its key is the prefix that all of them share.
+    /// The newest child of a parent. Its key is the prefix that all the children share.
     Newest(Parent),
 }
 
 impl ColdName {
-    /// Its bytes: the key in a volume.
+    /// The encoded key.
     #[must_use]
     pub fn key(&self) -> Vec<u8> {
         let mut key = Vec::with_capacity(40);
@@ -135,12 +130,9 @@ impl ColdName {
         }
     }
 
-    /// Reads a name back from its bytes.
-    ///
-    /// # Errors
-    /// When the bytes are no name.
+    /// The inverse of [`Self::key`].
     pub fn parse(key: &[u8]) -> Result<Self, Corrupt> {
-        let corrupt = || Corrupt::new("name", "it has another shape");
+        let corrupt = || Corrupt::new("name", "the key is malformed");
         let (kind, rest) = key.split_first().ok_or_else(corrupt)?;
         let mut fields = Fields(rest);
         let name = match kind {
@@ -183,7 +175,7 @@ impl ColdName {
     }
 }
 
-/// The bytes of a name that are still to be read.
+/// The unread bytes of a key.
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {
@@ -234,21 +226,21 @@ fn put_transfer(kind: u8, transfer: TransferId, key: &mut Short) {
     key.put(transfer.position.to_be_bytes());
 }
 
-/// When the idempotency key in a name was made, by its maker's clock, if it tells. What all names of a volume are older than is
-/// not in it.
+/// The timestamp in an outcome's idempotency key, if it has one, by the client's clock. A lookup
+/// can skip a volume whose keys are all older.
 #[must_use]
 pub fn made_at(name: &[u8]) -> Option<Time> {
     let key = name.strip_prefix(b"o")?.last_chunk::<16>()?;
     Key::from_u128(u128::from_be_bytes(*key)).time()
 }
 
-/// What a filter knows an account's postings by: all of them share one item, so that a statement can skip volumes.
+/// The filter item that all postings of an account share, so that a statement can skip volumes.
 #[must_use]
 pub fn posting_filter(account: AccountId) -> u64 {
     hash::filter_item(&account.to_u128().to_be_bytes())
 }
 
-/// The first name of an account's postings, and the first name after them.
+/// The half-open key range of an account's postings.
 #[must_use]
 pub fn posting_range(account: AccountId) -> (Vec<u8>, Vec<u8>) {
     let first = PostingKey { account, index: 0, position: 0, line: 0 };
@@ -258,8 +250,8 @@ pub fn posting_range(account: AccountId) -> (Vec<u8>, Vec<u8>) {
     (ColdName::Posting(first).key(), upper)
 }
 
-/// Where an account's events lie that are after one place and before another: its reports, and its postings if they are wanted. Each range is
-/// its first name and the first name after it; none is empty.
+/// The non-empty, half-open key ranges of an account's events strictly between two places: its
+/// reports, and its postings if the filter includes them.
 #[must_use]
 pub fn event_ranges(
     account: AccountId,
@@ -274,17 +266,16 @@ pub fn event_ranges(
     ranges.filter(|(lower, upper)| lower < upper).collect()
 }
 
-/// A record on its way into a volume.
+/// An encoded record for a volume.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ColdRecord {
-    /// Its name.
     pub key: Vec<u8>,
-    /// Its content.
     pub value: Vec<u8>,
 }
 
 impl ColdRecord {
-    /// Writes a record in the place of this one. Its value carries no version byte of its own: a volume has one.
+    /// Overwrites this record, reusing its buffers. The value has no version byte, because the
+    /// volume has one.
     #[inline]
     pub(crate) fn set(&mut self, name: &ColdName, content: &impl Encode) {
         self.key.clear();
@@ -298,7 +289,7 @@ impl ColdRecord {
         self.value.extend_from_slice(value);
     }
 
-    /// Writes a posting. The name of a transfer that has it from elsewhere follows the rest, where there is one.
+    /// Encodes a posting. `part_of` is appended only if it is present.
     #[inline]
     pub(crate) fn set_posting(&mut self, posting: &Posting) {
         self.set(&ColdName::Posting(posting.key), &PostingBody::of(posting));
@@ -308,10 +299,7 @@ impl ColdRecord {
     }
 }
 
-/// A cold record's part in the digest, from its bytes.
-///
-/// # Errors
-/// When the bytes are no cold record.
+/// An encoded record's contribution to the digest.
 pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
     let name = ColdName::parse(key)?;
     Ok(match ColdValue::read(&name, value)? {
@@ -327,13 +315,15 @@ pub fn cold_digest(key: &[u8], value: &[u8]) -> Result<u128, Corrupt> {
     })
 }
 
-/// A posting's part in the digest. Its name is in it, so it is hashed once only: there are two for every transfer.
+/// A posting's contribution to the digest. It contains its key, so the key is not hashed
+/// separately.
 pub(crate) fn posting_part(posting: &Posting) -> u128 {
     hash::part(&(b'p', posting))
 }
 
-/// The parts of the other records that payments leave. Each equals that of its [`ColdName`] and [`ColdValue`], whose variants hash as
-/// their numbers, and is computed without building them.
+/// The digest contributions of the other records that payments create. Each equals the hash of its
+/// [`ColdName`] and [`ColdValue`], whose variants hash as their numbers, but is computed without
+/// building them.
 #[inline]
 pub(crate) fn outcome_part(scoped: &ScopedKey, kept: &KeptOutcome) -> u128 {
     hash::part(&(0_isize, scoped, 0_isize, kept))
@@ -349,38 +339,34 @@ pub(crate) fn event_part(key: &EventKey, event: &Event) -> u128 {
     hash::part(&(7_isize, key, 7_isize, event))
 }
 
-/// A child record's part in the digest. Its value may be long, and is hashed by itself.
+/// A child record's contribution to the digest. Its value may be long, and is hashed separately.
 pub(crate) fn child_part(name: ColdName, value: &[u8]) -> u128 {
     hash::part(&(name, xxhash_rust::xxh3::xxh3_64(value)))
 }
 
-/// What is kept of an executed request.
+/// The stored result of an executed request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub struct KeptOutcome {
-    /// What the request's business fields hashed to.
+    /// The hash of the request's business fields.
     pub fingerprint: u128,
-    /// What became of it.
     pub outcome: Outcome,
-    /// When, in log time.
+    /// The log time of the outcome.
     pub at: Time,
 }
 
-/// What is kept of a transfer of one leg that came from another shard: what undoing it takes.
+/// What is needed to reverse a single-leg transfer from another shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub struct Incoming {
-    /// Who paid, on the other shard.
+    /// The payer, on the other shard.
     pub debit: AccountId,
-    /// Who was paid.
     pub credit: AccountId,
-    /// How much.
     pub amount: Amount,
-    /// Why.
     pub kind: JournalKind,
-    /// When, in this shard's log time.
+    /// This shard's log time.
     pub at: Time,
 }
 
-/// The content of a posting, beside its name.
+/// A posting without its key.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
 pub(crate) struct PostingBody {
     counter: AccountId,
@@ -405,13 +391,10 @@ impl PostingBody {
 }
 
 impl Posting {
-    /// Reads a posting out of a volume.
-    ///
-    /// # Errors
-    /// When the bytes are no posting.
+    /// Decodes a posting from a volume.
     pub fn from_cold(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
         let ColdName::Posting(key) = ColdName::parse(key)? else {
-            return Err(Corrupt::new("posting", "its name is of another kind"));
+            return Err(Corrupt::new("posting", "the key is of another kind"));
         };
         let corrupt =
             |error: bincode::error::DecodeError| Corrupt::new("posting", error.to_string());
@@ -434,46 +417,34 @@ impl Posting {
 }
 
 impl Child {
-    /// Reads a child record out of a volume.
-    ///
-    /// # Errors
-    /// When the key is not a child's.
+    /// Decodes a child record from a volume.
     pub fn from_cold(key: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
         let ColdName::Child(_, sequence) = ColdName::parse(key)? else {
-            return Err(Corrupt::new("child record", "its name is of another kind"));
+            return Err(Corrupt::new("child record", "the key is of another kind"));
         };
         Ok(Self { sequence, value: value.into() })
     }
 }
 
-/// What a cold record says, once read.
+/// The decoded value of a cold record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ColdValue {
-    /// An outcome.
     Outcome(KeptOutcome),
-    /// An ended hold.
     Hold(Hold),
     /// The transfer that reversed this one.
     Reversal(TransferId),
-    /// The legs of a transfer, when, and of which kind.
+    /// A transfer's legs, log time and kind.
     Legs(Vec<Leg>, Time, JournalKind),
-    /// A posting.
     Posting(Posting),
-    /// A transfer that came from another shard.
     Incoming(Incoming),
-    /// An ended order.
     Order(Order),
-    /// An event.
     Event(Event),
     /// The value of a child record.
     Child(Arc<[u8]>),
 }
 
 impl ColdValue {
-    /// Reads the content of a record by its name.
-    ///
-    /// # Errors
-    /// When the bytes are no such record.
+    /// Decodes a value according to the kind of its key.
     pub fn read(name: &ColdName, value: &[u8]) -> Result<Self, Corrupt> {
         Ok(match name {
             ColdName::Outcome(_) => Self::Outcome(get("outcome", value)?),

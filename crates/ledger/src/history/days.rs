@@ -49,11 +49,9 @@ impl Date {
 /// One line of a trial balance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Total {
-    /// The currency.
     pub currency: Currency,
-    /// The kind of account.
     pub kind: AccountKind,
-    /// The shard's own account of that kind; `None` for the sum of the customers' accounts.
+    /// The system account of that kind. `None` for the sum of the customers' accounts.
     pub account: Option<AccountId>,
     /// In minor units, on the kind's normal side.
     pub balance: i128,
@@ -81,9 +79,7 @@ impl DayEnd {
 /// A day's link in the hash chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Seal {
-    /// The day's number.
     pub number: u64,
-    /// Its date.
     pub date: Date,
     /// The SHA-256 hash, which covers the seal before it.
     pub hash: [u8; 32],

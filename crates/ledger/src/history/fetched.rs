@@ -1,4 +1,5 @@
-//! What a batch names and memory lacks, read from the volumes before the batch is applied.
+//! The records that a batch needs and memory lacks, read from the volumes before the batch is
+//! applied.
 
 use hashbrown::HashMap;
 
@@ -10,28 +11,25 @@ use crate::model::id::{HoldId, OrderId, TransferId};
 use crate::model::key::ScopedKey;
 use crate::orders::order::Order;
 
-/// The cold records that one batch names.
+/// The cold records that one batch needs.
 ///
-/// Invariant: whoever fills it has asked the volumes for *every* name that [`crate::Ledger::missing`] gave, so what is
-/// neither in memory nor here does not exist. It is good only as long as nothing leaves memory
-/// ([`crate::Ledger::evict`]); apply checks that.
+/// Invariant: the caller has looked up *every* key from [`crate::Ledger::missing`] in the volumes,
+/// so a record that is neither in memory nor here does not exist. The value is valid only until the
+/// next eviction ([`crate::Ledger::evict`]), which apply checks.
 #[derive(Debug)]
 pub struct Fetched {
     pub(crate) evictions: u64,
     found: HashMap<ColdName, ColdValue, Fixed>,
 }
 
-const READ_BY_NAME: &str = "a value is read as what its name says";
+const READ_BY_NAME: &str = "a value is decoded according to its key";
 
 impl Fetched {
     pub(crate) fn new(evictions: u64) -> Self {
         Self { evictions, found: HashMap::with_hasher(Fixed) }
     }
 
-    /// Puts in a record that a volume has.
-    ///
-    /// # Errors
-    /// When the bytes are no such record: the node must stop.
+    /// Adds a record from a volume. If it does not decode, the node must stop.
     pub fn put(&mut self, name: ColdName, value: &[u8]) -> Result<(), Corrupt> {
         self.found.insert(name, ColdValue::read(&name, value)?);
         Ok(())

@@ -1,4 +1,5 @@
-//! Forgetting: the operator moves the cut-off, and what lies before it decides nothing any more.
+//! The operator's command that advances the retention cut-off. Records before the cut-off no longer
+//! affect any outcome.
 
 use crate::history::retention::RETENTION_MS;
 use crate::ledger::Ledger;
@@ -18,7 +19,8 @@ impl Ledger {
         }
 
         self.retention.forget(before);
-        // The digest counts what ever was: what is forgotten in memory counts like what a volume may have dropped.
+        // The digest covers every record ever written, so records dropped from memory count as if
+        // they were in a volume.
         self.sealed = self.sealed.wrapping_add(self.recent.forget(&self.retention));
         Ok(())
     }

@@ -1,6 +1,8 @@
-//! What never changes again and no volume has yet: outcomes, postings, events, ended holds and orders, reversals.
+//! Immutable records that are not in a volume yet: outcomes, postings, events, ended holds and
+//! orders, and reversals.
 //!
-//! It is frozen in a moment and written at leisure, with an image or without one. Once a volume has it, it leaves memory.
+//! Freezing is instant, and the volume is written in the background, with or without a checkpoint.
+//! The records are then evicted.
 
 use std::sync::Arc;
 
@@ -12,7 +14,7 @@ use crate::model::id::Time;
 mod grouping;
 mod records;
 
-/// The records of one volume: all that memory had at a log index.
+/// The records of one volume: all history that was in memory at a log index.
 #[derive(Debug)]
 pub struct History {
     shard: u16,
@@ -25,21 +27,21 @@ pub struct History {
 /// About how much memory a ledger's history takes. It differs between replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HistoryBytes {
-    /// What has gathered since the last freeze.
+    /// Added since the last freeze.
     pub open: u64,
-    /// What is frozen and not yet evicted.
+    /// Frozen and not yet evicted.
     pub frozen: u64,
 }
 
 impl Ledger {
-    /// About how much memory its history takes.
     pub fn history_bytes(&self) -> HistoryBytes {
         self.recent.bytes()
     }
 
-    /// Freezes all history that memory has. What happens from now on gathers in a new chunk.
+    /// Freezes all history in memory. Later records go into a new chunk.
     ///
-    /// What was frozen before and is not [evicted](Self::evict) is part of it again: whoever has written a volume evicts before he freezes.
+    /// Chunks that were frozen but not [evicted](Self::evict) are included again, so evict a
+    /// written volume before the next freeze.
     pub fn freeze_history(&mut self) -> History {
         let number = self.recent.open_number();
         let (accounts, is_packed) = (self.accounts.len(), self.directory.level() >= LEVEL_3);
@@ -52,7 +54,8 @@ impl Ledger {
         }
     }
 
-    /// Lets go of a history by its [number](History::number), once look-ups find it in a volume.
+    /// Drops a frozen history by its [number](History::number). Lookups must already find it in a
+    /// volume.
     pub fn evict(&mut self, history: u64) {
         self.evictions = self.evictions.saturating_add(1);
         self.sealed = self.sealed.wrapping_add(self.recent.evict(history));
@@ -64,7 +67,7 @@ impl History {
         Self { chunks: std::mem::take(&mut self.chunks), ..*self }
     }
 
-    /// What to tell [`Ledger::evict`].
+    /// The argument for [`Ledger::evict`].
     #[must_use]
     pub const fn number(&self) -> u64 {
         self.number

@@ -1,8 +1,8 @@
 //! Journals: balanced sets of postings, and the only way to write accounts.
 //!
-//! A journal is a list of legs, each one debit and one credit of the same amount, so it cannot be unbalanced (I1). Its
-//! legs carry the accounts as they will be: whoever builds a journal has checked everything, and writing it cannot
-//! fail.
+//! A journal is a list of legs, each one debit and one credit of the same amount, so it cannot be
+//! unbalanced (I1). A leg carries both accounts in their new state. All checks happen while a
+//! journal is built, so writing it cannot fail.
 
 mod backfilled;
 mod blocks;
@@ -22,22 +22,22 @@ use crate::accounts::account::{Account, AccountKind};
 use crate::model::amount::Amount;
 use crate::model::id::{AccountId, Time, TransferId};
 
-/// Why money moved. Encoded: kinds are only ever added at the end (A10).
+/// Why money moved. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum JournalKind {
     /// An opening balance.
     Opening,
-    /// A transfer, of one leg or many.
+    /// A transfer with one or more legs.
     Transfer,
     /// Held money that was posted.
     Post,
-    /// The undoing of a transfer.
+    /// The reversal of a transfer.
     Reversal,
-    /// Money that another shard refused, back from it.
+    /// The return of a payment that another shard refused.
     Return,
-    /// Money for an order, or from one.
+    /// A payment to or from an order.
     Order,
-    /// Money from an order, back with whoever had paid it. No freeze stops it.
+    /// A refund from an order to its payer. Freezes do not block it.
     Refund,
     /// One shard's part of a transaction. From feature level 3.
     Transaction,
@@ -59,22 +59,21 @@ impl JournalKind {
     }
 }
 
-/// One leg: both accounts as they are after it.
+/// One leg, with both accounts in their state after it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PostedLeg {
     pub(crate) debit: Account,
     pub(crate) credit: Account,
     pub(crate) amount: Amount,
-    /// What a due account stands for here.
+    /// The remote account, if one side is a due account.
     pub(crate) remote: Option<Remote>,
 }
 
-/// What stands on another shard: a due account is there for it.
+/// The account on another shard that a due account stands in for.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Remote {
-    /// The account.
     pub(crate) account: AccountId,
-    /// The transfer, where it does not have its name from this journal.
+    /// The transfer's id, if it differs from this journal's.
     pub(crate) transfer: Option<TransferId>,
 }
 
@@ -84,17 +83,16 @@ impl PostedLeg {
     }
 }
 
-/// What a row of history knows of elsewhere.
+/// A row's references to other transfers and shards.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Links {
-    /// The transfer that it undoes.
+    /// The transfer that it reverses.
     pub(crate) reverses: Option<TransferId>,
-    /// What a due account stands for.
     pub(crate) remote: Option<Remote>,
 }
 
 impl Links {
-    /// Who is on the other side of a line: not the due account, but whom it stands for.
+    /// The counterparty of a line. A due account is replaced by the remote account.
     fn counter(&self, side: AccountId) -> AccountId {
         let remote = self.remote.map(|remote| remote.account);
         remote.filter(|_| AccountKind::reserves(side)).unwrap_or(side)
@@ -119,10 +117,10 @@ impl<'a> Journal<'a> {
     }
 }
 
-/// A leg as history keeps it in memory: both its postings in one row.
+/// A leg in memory, with both of its postings in one row.
 ///
-/// `debit_before` and `credit_before` are the places of the same accounts' previous lines, so that a statement walks
-/// one account's lines without an index.
+/// `debit_before` and `credit_before` link to each account's previous line, so that a statement can
+/// walk one account's lines without an index.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Row {
     pub(crate) debit: AccountId,
@@ -134,7 +132,7 @@ pub(crate) struct Row {
     pub(crate) index: u64,
     pub(crate) debit_before: LinePlace,
     pub(crate) credit_before: LinePlace,
-    /// Which of its chunk's remotes a due account stands for here, from 1 on; the chunk says that when it takes the row.
+    /// A 1-based index into the chunk's `remotes`, set when the chunk stores the row.
     pub(crate) remote: Option<NonZeroU32>,
     pub(crate) position: u16,
     pub(crate) leg: u8,
@@ -142,7 +140,7 @@ pub(crate) struct Row {
 }
 
 impl Row {
-    /// Where the same account's line before this row's lies.
+    /// The same account's previous line.
     pub(crate) const fn line_before(&self, is_credit: bool) -> LinePlace {
         if is_credit { self.credit_before } else { self.debit_before }
     }
@@ -190,7 +188,7 @@ impl Row {
     }
 }
 
-/// Where a line lies in the rows in memory: the row's number and the side. Zero is nowhere.
+/// A line's location in memory: its row number and side. Zero means none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LinePlace(u64);
 
@@ -205,7 +203,7 @@ impl LinePlace {
         Self(row.wrapping_add(1).wrapping_mul(2).wrapping_add(1))
     }
 
-    /// How many lines lie between the start of a row and this one. `None` if it is before that row.
+    /// The number of lines from the start of `row` to this one. `None` if it is before that row.
     pub(crate) fn number_from(self, row: u64) -> Option<usize> {
         self.0.checked_sub(Self::debit(row).0)?.try_into().ok()
     }
@@ -219,21 +217,19 @@ impl LinePlace {
     }
 }
 
-/// Where a posting stands: its account, and its place in the log.
+/// Identifies a posting by its account and its position in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct PostingKey {
-    /// The account.
     pub account: AccountId,
     /// The log index of the batch.
     pub index: u64,
-    /// The request's place in the batch.
+    /// The request's position in the batch.
     pub position: u16,
     /// The line in the journal: twice the leg, plus one for a credit.
     pub line: u8,
 }
 
 impl PostingKey {
-    /// Whether it is a credit.
     #[must_use]
     pub const fn is_credit(&self) -> bool {
         self.line % 2 == 1
@@ -243,27 +239,25 @@ impl PostingKey {
 /// One debit or credit line on one account, with the balance after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Posting {
-    /// Where it stands.
     pub key: PostingKey,
-    /// The account on the other side.
+    /// The counterparty.
     pub counter: AccountId,
-    /// How much, in minor units.
+    /// In minor units.
     pub amount: u64,
     /// The account's balance after it, in minor units on its normal side.
     pub balance: i128,
-    /// When, in log time.
+    /// The log time.
     pub at: Time,
-    /// Why.
     pub kind: JournalKind,
-    /// The transfer that it undoes, if it does.
+    /// The transfer that it reverses, if any.
     pub reverses: Option<TransferId>,
-    /// The transfer that it is part of, where that does not have its name from this journal: money from another shard,
-    /// or back from it.
+    /// The transfer's id, if it differs from this journal's: for money from another shard, or
+    /// returned by one.
     pub part_of: Option<TransferId>,
 }
 
 impl Hash for Posting {
-    /// A posting that is part of its own journal hashes as it did before there were others.
+    /// `part_of` is hashed only if present, which keeps stored digests valid.
     fn hash<H: Hasher>(&self, state: &mut H) {
         let Self { key, counter, amount, balance, at, kind, reverses, part_of } = self;
         (key, counter, amount, balance, at, kind, reverses).hash(state);
@@ -274,7 +268,8 @@ impl Hash for Posting {
 }
 
 impl Posting {
-    /// The transfer that it is part of, of a posting in this shard's books: both sides of a transfer call it the same.
+    /// The id of the posting's transfer, which is the same on both sides. `shard` is the shard that
+    /// holds the posting.
     #[must_use]
     pub fn transfer(&self, shard: u16) -> TransferId {
         let PostingKey { index, position, .. } = self.key;

@@ -1,10 +1,12 @@
-//! Records that never change: outcomes, journals, events, ended holds and orders, and child records.
+//! Records that never change: outcomes, journals, events, ended holds and orders, and child
+//! records.
 //!
-//! History grows without bound, so it leaves memory. Apply appends to `recent`. From time to time that is `frozen`, written
-//! to a volume as `cold` records, and evicted. Apply does no IO: the records that a batch needs are `fetched` before it runs.
+//! History grows without bound, so it leaves memory. Apply appends to `recent`. From time to time
+//! that is `frozen`, written to a volume as `cold` records, and evicted. Apply does no IO: the
+//! records that a batch needs are `fetched` before it runs.
 //!
-//! Invariant: neither an answer nor the digest depends on whether a record is in memory or in a volume. Each replica can
-//! thus write its volumes when it likes.
+//! Invariant: neither an answer nor the digest depends on whether a record is in memory or in a
+//! volume. Each replica can thus write its volumes on its own schedule.
 
 mod annotate;
 pub(crate) mod annotated;

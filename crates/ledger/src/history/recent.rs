@@ -1,11 +1,12 @@
-//! What has happened since the last volumes, still in memory: outcomes, rows of history, events, ended holds and
-//! orders, reversals.
+//! History that is still in memory: outcomes, journal rows, events, ended holds and orders, and
+//! reversals.
 //!
-//! Records here never change. They gather in an open *chunk*; somebody freezes it, writes it into a volume, and
-//! then lets it go. A look-up asks the open chunk, then the frozen ones; what none of them has may be in a volume.
+//! These records never change. They are appended to an open *chunk*, which is later frozen, written
+//! to a volume and evicted. A lookup tries the open chunk and then the frozen ones. A record that
+//! is in neither may be in a volume.
 //!
-//! Outcomes, ended holds and ended orders that are forgotten before any volume has them are taken out, so that their names can be used
-//! anew and no volume ever has a name twice.
+//! Outcomes, ended holds and ended orders that pass the retention cut-off while still in memory are
+//! removed. Their keys can then be reused without appearing twice in a volume.
 
 use std::collections::VecDeque;
 use std::num::NonZeroU32;
@@ -33,10 +34,10 @@ use crate::model::key::{Key, Operation, ScopedKey};
 use crate::model::outcome::Outcome;
 use crate::orders::order::Order;
 
-/// Rows that are looked at for an account's line near by.
+/// How many rows to scan backwards for an account's line.
 const ROWS_NEAR: usize = 4_096;
 
-/// A key with its outcome, laid out without gaps: there are millions.
+/// A key with its outcome, laid out without padding because there are millions.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OutcomeRow {
     key: Key,
@@ -74,26 +75,26 @@ impl OutcomeRow {
 #[derive(Clone, Debug)]
 struct Outcomes {
     rows: List<OutcomeRow>,
-    /// Rows before this one are forgotten.
+    /// Rows before this one are past retention.
     first: usize,
     index: Index,
-    /// When the youngest key was made, of those that tell.
+    /// The latest timestamp among the keys that have one.
     newest: Option<Time>,
 }
 
 impl Outcomes {
-    /// With room for `expected` keys in the index: growing means hashing all anew.
+    /// Preallocates the index for `expected` keys, to avoid rehashing.
     fn new(expected: usize) -> Self {
         Self { rows: List::new(), first: 0, index: Index::new(expected), newest: None }
     }
 
-    /// Whether a key that was made then, or does not tell, may be here. Of a frozen chunk that is hardly ever so for a new key, which then
-    /// need not wait for its index.
+    /// Whether a key with this timestamp, or with none, may be here. A new key is nearly always
+    /// newer than a frozen chunk, which saves a cache miss on its index.
     fn may_have(&self, made: Option<Time>) -> bool {
         made <= self.newest
     }
 
-    /// The outcome of a key, whose place in any index this is.
+    /// The outcome of a key. `place` is the key's hash.
     fn get(&self, scoped: &ScopedKey, place: Place) -> Option<KeptOutcome> {
         if !self.may_have(scoped.key.time()) {
             return None;
@@ -111,7 +112,8 @@ impl Outcomes {
         self.index.insert(place, number);
     }
 
-    /// Takes out the rows that are forgotten, which are the first ones, and returns their parts of the digest.
+    /// Removes the leading rows that are past retention, and returns their contribution to the
+    /// digest.
     fn forget(&mut self, retention: &Retention) -> u128 {
         let end = self.rows.partition_point(|row| retention.forgets(row.at));
         let forgotten = self.iter().take(end.saturating_sub(self.first));
@@ -138,8 +140,8 @@ fn order_part(order: &Order) -> u128 {
     cold_part(ColdName::Order(order.id), ColdValue::Order(order.clone()))
 }
 
-/// Payments from other shards, by their names there. Each shard's come in the order of their names, which is that of its log,
-/// so they need no index; one that did not would be kept apart.
+/// Payments from other shards, by their transfer ids there. Each shard's arrive in id order, so
+/// they need no index. Any that arrive out of order go into `others`.
 #[derive(Clone, Debug, Default)]
 struct Arrivals {
     /// By the sender's number.
@@ -149,7 +151,7 @@ struct Arrivals {
 
 #[derive(Clone, Debug, Default)]
 struct ArrivalsFrom {
-    /// Kept apart from its row, which has long left the processor's cache.
+    /// A copy of the last row's id, which saves a cache miss.
     last: Option<TransferId>,
     rows: List<(TransferId, Incoming)>,
 }
@@ -197,7 +199,7 @@ impl Arrivals {
     }
 }
 
-/// What happened between two freezes.
+/// The history between two freezes.
 #[derive(Clone, Debug)]
 pub(crate) struct Chunk {
     pub(crate) number: u64,
@@ -210,7 +212,7 @@ pub(crate) struct Chunk {
     pub(crate) events: Series<AccountId, EventPlace, Event>,
     pub(crate) children: Series<Parent, Sequence, SmallBytes>,
     incoming: Arrivals,
-    /// What due accounts stand for, as their rows number it.
+    /// The remote accounts that `Row::remote` refers to.
     remotes: List<Remote>,
     pub(crate) multi_leg_journals: usize,
     pub(crate) times: Option<(Time, Time)>,
@@ -257,7 +259,7 @@ impl Chunk {
         bytes.chain([self.events.bytes(), self.children.bytes(), self.value_bytes]).sum()
     }
 
-    /// A bound on its filter items, in a ledger with so many accounts.
+    /// An upper bound on its filter items, given the ledger's number of accounts.
     pub(crate) fn filter_items_max(&self, accounts: usize) -> usize {
         let with_postings = self.rows.len().saturating_mul(2).min(accounts);
         let others = [
@@ -273,7 +275,7 @@ impl Chunk {
         others.into_iter().fold(with_postings, usize::saturating_add)
     }
 
-    /// The outcomes that are not forgotten, in the order of their execution.
+    /// The retained outcomes, in execution order.
     pub(crate) fn outcomes(&self) -> impl Iterator<Item = &OutcomeRow> {
         self.outcomes.iter()
     }
@@ -282,12 +284,12 @@ impl Chunk {
         self.outcomes.rows.len().saturating_sub(self.outcomes.first)
     }
 
-    /// One of [`Self::outcomes`], by its place among them.
+    /// One of [`Self::outcomes`], by position.
     pub(crate) fn outcome_at(&self, place: usize) -> Option<&OutcomeRow> {
         self.outcomes.rows.get(self.outcomes.first.checked_add(place)?)
     }
 
-    /// What a row of this chunk knows of elsewhere.
+    /// A row's references to other transfers and shards.
     #[inline]
     pub(crate) fn links(&self, row: &Row) -> Links {
         let reverses = match row.kind {
@@ -308,7 +310,7 @@ impl Chunk {
         self.remotes.get(usize::try_from(row.remote?.get()).ok()?.checked_sub(1)?)
     }
 
-    /// Payments that other shards sent, by their names there, in no order that means anything.
+    /// Payments from other shards, by their transfer ids there, in arbitrary order.
     pub(crate) fn incoming(&self) -> impl Iterator<Item = (TransferId, &Incoming)> {
         self.incoming.iter()
     }
@@ -336,8 +338,8 @@ impl Chunk {
         self.times.is_some_and(|(first, _)| retention.forgets(first))
     }
 
-    /// Takes out outcomes, holds and orders that are forgotten, and returns their parts of the digest. Postings and
-    /// events stay: they are history, and are looked up no more.
+    /// Removes the outcomes, holds and orders that are past retention, and returns their
+    /// contribution to the digest. Postings and events stay, because apply no longer looks them up.
     fn forget(&mut self, retention: &Retention) -> u128 {
         let mut digest = self.outcomes.forget(retention);
         self.holds.retain(|id, hold| {
@@ -366,12 +368,11 @@ impl Chunk {
     }
 }
 
-/// The recent records.
 #[derive(Debug)]
 pub(crate) struct Recent {
     frozen: VecDeque<Arc<Chunk>>,
     open: Chunk,
-    /// Lines of customers' accounts that came in, wherever they are now.
+    /// The number of lines written to customers' accounts, including evicted ones.
     lines: u64,
 }
 
@@ -389,7 +390,8 @@ impl Recent {
         self.chunks().find_map(|chunk| chunk.outcomes.get(scoped, place))
     }
 
-    /// Brings near where some keys are looked for, and where they will be kept. `oldest` is when the oldest was made, if all tell.
+    /// Prefetches the index slots of some keys. `oldest` is their earliest timestamp, or `None` if
+    /// any has none.
     pub(crate) fn prefetch(&self, keys: &[Place], oldest: Option<Time>) {
         self.open.outcomes.index.prefetch(keys);
         for chunk in self.frozen.iter().filter(|chunk| chunk.outcomes.may_have(oldest)) {
@@ -437,9 +439,9 @@ impl Recent {
         numbers.map_while(|number| self.row(number))
     }
 
-    /// The newest line of an account before a place in its statement, as far as memory has it. Where the place is one of its lines, that
-    /// says which came before; else one near by does. `None` where neither is: then the account has few lines there, and they are
-    /// followed from the newest on.
+    /// An account's newest line in memory before a position in its statement. It is found through
+    /// the line at that position, or by a short backward scan. On `None`, the account has few lines
+    /// there, and the caller follows the links from its newest line.
     pub(crate) fn line_before(&self, before: &PostingKey) -> Option<LinePlace> {
         let PostingKey { account, index, position, line } = *before;
         let (number, chunk) =
@@ -462,7 +464,7 @@ impl Recent {
             number = number.saturating_add(1);
         }
         if self.row(number.wrapping_sub(1)).is_none() {
-            // What came before lies in volumes.
+            // Earlier lines are in volumes.
             return Some(LinePlace::NOWHERE);
         }
         let near = (0..number).rev().take(ROWS_NEAR);
@@ -485,7 +487,8 @@ impl Recent {
         Some(((row.index, row.position), self.row(number.wrapping_sub(1)).is_some()))
     }
 
-    /// The number of the first row of which this is so, as it then is of all after it, and its chunk.
+    /// The number and chunk of the first row for which `is_after` is true. The predicate must be
+    /// monotonic.
     fn first_at(&self, is_after: impl Fn(&Row) -> bool) -> Option<(u64, &Chunk)> {
         let chunks = self.frozen.iter().map(Arc::as_ref).chain([&self.open]);
         chunks.into_iter().find_map(|chunk| {
@@ -501,7 +504,7 @@ impl Recent {
         self.open.first_row.saturating_add(rows)
     }
 
-    /// The sum of the records' parts of the digest.
+    /// The records' contribution to the digest.
     pub(crate) fn digest(&self) -> u128 {
         self.chunks().fold(0, |sum: u128, chunk| sum.wrapping_add(chunk.digest))
     }
@@ -535,7 +538,7 @@ impl Recent {
         self.open.events.insert(key.account, key.place, event);
     }
 
-    /// An account's events after a place that memory has, the oldest first.
+    /// An account's events in memory after a place, oldest first.
     pub(crate) fn events(
         &self,
         account: AccountId,
@@ -602,13 +605,13 @@ impl Recent {
         self.open.rows.push(row);
     }
 
-    /// Counts the record that a journal of several legs will have of its own.
+    /// Adds a multi-leg journal's extra record to the digest and the counts.
     pub(crate) fn keep_legs(&mut self, at: Time, name: ColdName, value: ColdValue) {
         self.open.count(at, cold_part(name, value));
         self.open.multi_leg_journals = self.open.multi_leg_journals.saturating_add(1);
     }
 
-    /// Freezes the open chunk, and says which chunks the next volume must have.
+    /// Freezes the open chunk, and returns the chunks for the next volume.
     pub(crate) fn freeze(&mut self) -> Vec<Arc<Chunk>> {
         // The next one will hold about as much as this one.
         let outcomes = self.open.outcomes.rows.len();
@@ -620,7 +623,7 @@ impl Recent {
         self.frozen.iter().cloned().collect()
     }
 
-    /// Lets go of the frozen chunks up to `number`, and says what they were worth in the digest.
+    /// Drops the frozen chunks up to `number`, and returns their contribution to the digest.
     pub(crate) fn evict(&mut self, number: u64) -> u128 {
         let mut digest = 0_u128;
         while let Some(chunk) = self.frozen.front().filter(|chunk| chunk.number <= number) {
@@ -630,8 +633,8 @@ impl Recent {
         digest
     }
 
-    /// Takes out what is forgotten, and says what it was worth in the digest. An image that is being written keeps what
-    /// it had.
+    /// Removes the records that are past retention, and returns their contribution to the digest.
+    /// An image that is being written is not affected.
     pub(crate) fn forget(&mut self, retention: &Retention) -> u128 {
         let mut digest = self.open.forget(retention);
         for chunk in self.frozen.iter_mut().filter(|chunk| chunk.has_forgotten(retention)) {
@@ -650,12 +653,11 @@ impl Recent {
         self.chunks().filter_map(|chunk| chunk.times).map(|(first, _)| first).min()
     }
 
-    /// The number of the chunk that is gathering.
     pub(crate) const fn open_number(&self) -> u64 {
         self.open.number
     }
 
-    /// Begins the numbers of chunks where an image left off.
+    /// Continues the chunk numbering of an image.
     pub(crate) fn begin_at(&mut self, number: u64) {
         self.open.number = number;
     }

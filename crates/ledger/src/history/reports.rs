@@ -17,7 +17,7 @@ use crate::orders::order::Order;
 use crate::orders::step::Report;
 
 impl Command {
-    /// Whether products are asked what to report when it is done.
+    /// Whether the products may report an event when this command succeeds.
     pub(crate) const fn is_reported(&self) -> bool {
         matches!(
             self.detached(),
@@ -34,7 +34,8 @@ impl Command {
 }
 
 impl Ledger {
-    /// Nobody has anything reported to another tenant's account or order by asking for its money.
+    /// Checks that the payer belongs to the tenant, so that a request cannot cause events on
+    /// another tenant's account or order.
     #[cold]
     pub(crate) fn check_payer(&self, tenant: TenantId, payer: AccountId) -> Result<(), Rejection> {
         let Some(order) = OrderId::of_payee(payer) else {
@@ -45,7 +46,7 @@ impl Ledger {
         order.map(drop).ok_or(Rejection::OrderNotFound)
     }
 
-    /// A request is done, or its money is on its way.
+    /// Records the events of a request that has succeeded or is pending.
     #[cold]
     pub(crate) fn report_done(
         &mut self,
@@ -70,15 +71,17 @@ impl Ledger {
         }
     }
 
-    /// An order of any shard has paid an account of this one. The money is the notice, so nothing more goes over the channel.
+    /// Records the event for an order's payout to an account of this shard. The payment itself
+    /// serves as the notice, so no further message is sent.
     pub(crate) fn report_received(&mut self, order: OrderId, payout: Payout) {
         if let Some(report) = self.products.received(order, payout) {
             self.report_here(order, report);
         }
     }
 
-    /// The same where the account could not take the money. An event is read in its account's currency, so another has none.
-    /// An account that is hidden from the paying tenant gets no event either.
+    /// Records the event for a payout that the account could not accept. There is none if the
+    /// currencies differ, because an event is read in its account's currency, or if the account is
+    /// hidden from the paying tenant.
     #[cold]
     pub(crate) fn report_not_received(
         &mut self,
@@ -92,7 +95,7 @@ impl Ledger {
         }
     }
 
-    /// Something has happened to so much of a hold, in minor units. Nothing has happened to none.
+    /// Records the event for a change to `minor` units of a hold. A zero amount has no event.
     pub(crate) fn report_hold(&mut self, hold: &Hold, change: HoldChange, minor: u64) {
         if let Ok(amount) = Amount::from_minor(minor)
             && let Some(Report { to, what, .. }) = self.products.held(hold, change, amount)

@@ -1,15 +1,16 @@
-//! How long the ledger remembers, and from when on it has forgotten.
+//! Retention: how long the ledger remembers keys and transfers.
 //!
-//! Keys, ended holds and what a reversal needs are kept for 400 days. Then a logged command may move the *cut-off*
-//! forward: what was decided before it decides nothing any more. That is a rule of the ledger, not of the disk: one
-//! replica's volumes end elsewhere than another's and go at another moment, and both must answer alike. So whoever keeps
-//! the volumes may drop those records at any time, or never. Child records must stay: one can be the current version of something.
+//! Keys, ended holds and the data for reversals are kept for 400 days. After that, a logged command
+//! may advance the *cut-off*, and records before it are *forgotten*: they no longer affect any
+//! outcome. The ledger enforces this itself, because replicas have different volumes and must still
+//! give the same answers. Storage may thus delete those records at any time, or never. Child
+//! records must stay, because one can be the current version of an object.
 //!
-//! A forgotten UUIDv7 key is refused, because its time says that it may have been used. A forgotten free-form key is a
-//! new key; so is a forgotten hold's id. A forgotten transfer is past retention.
+//! A forgotten UUIDv7 key is refused, because its timestamp shows that it may have been used. A
+//! forgotten free-form key or hold id counts as new. A forgotten transfer cannot be reversed.
 //!
-//! Invariant: the cut-off is the beginning of a day (UTC), never moves back, and lies 400 days before log time at the
-//! least.
+//! Invariant: the cut-off is the start of a UTC day, never moves back, and is at least 400 days
+//! before log time.
 
 use std::collections::VecDeque;
 
@@ -17,7 +18,8 @@ use bincode::{Decode, Encode};
 
 use crate::model::id::Time;
 
-/// How long keys, ended holds and transfers are remembered at the least: 400 days, a year and a month to notice.
+/// The minimum retention of keys, ended holds and transfers: 400 days, which is a year plus a
+/// month's margin.
 pub const RETENTION_MS: u64 = 400 * DAY_MS;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -29,7 +31,7 @@ struct Day {
     index: u64,
 }
 
-/// The cut-off, and where in the log the days from it on began.
+/// The cut-off, and the first log index of each day since.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub(crate) struct Retention {
     cut_off: Time,
@@ -37,22 +39,23 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
-    /// What was decided before this is forgotten. The beginning of time: nothing is.
+    /// Records before this time are forgotten. Zero if none are.
     pub(crate) const fn cut_off(&self) -> Time {
         self.cut_off
     }
 
-    /// Whether what was decided at this log time is forgotten.
+    /// Whether a record of this log time is forgotten.
     pub(crate) fn forgets(&self, at: Time) -> bool {
         at < self.cut_off
     }
 
-    /// Whether what was decided at this log index is forgotten: exactly when its log time was before the cut-off.
+    /// Whether a record of this log index is forgotten, that is, whether its log time is before the
+    /// cut-off.
     pub(crate) fn forgets_index(&self, index: u64) -> bool {
         self.cut_off > Time(0) && self.days.front().is_some_and(|day| index < day.index)
     }
 
-    /// Notes that log time has come to `now` with the entry at `index`.
+    /// Records that the entry at `index` has advanced log time to `now`.
     pub(crate) fn passes(&mut self, now: Time, index: u64) {
         let begins = day_of(now);
         if self.days.back().is_none_or(|last| last.begins < begins) {
@@ -60,7 +63,7 @@ impl Retention {
         }
     }
 
-    /// Moves the cut-off forward to the beginning of the day of `before`. An earlier one changes nothing.
+    /// Advances the cut-off to the start of the day of `before`. It never moves back.
     pub(crate) fn forget(&mut self, before: Time) {
         self.cut_off = self.cut_off.max(day_of(before));
         while self.days.front().is_some_and(|day| day.begins < self.cut_off) {

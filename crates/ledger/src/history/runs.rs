@@ -21,25 +21,23 @@ const RUN_RECORDS_MAX: usize = 128;
 /// Fewer records are stored singly, which is faster and hardly larger.
 const RUN_RECORDS_MIN: usize = 3;
 
-/// What a volume is given next.
+/// The next item to write to a volume.
 #[derive(Clone, Copy, Debug)]
 pub enum Stored<'a> {
-    /// A single record.
     Record(&'a ColdRecord),
-    /// Several.
+    /// A packed run of records.
     Run {
-        /// The key of the first.
+        /// The first record's key.
         first: &'a [u8],
-        /// The key of the last.
+        /// The last record's key.
         last: &'a [u8],
-        /// How many there are.
         records: u16,
         /// What [`unpack`] reads.
         packed: &'a [u8],
     },
 }
 
-/// Writes records singly or as runs, always in the same memory.
+/// Writes records singly or as runs, reusing its buffers.
 pub(super) struct Packer<F> {
     take: F,
     is_on: bool,
@@ -57,7 +55,7 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
         (self.take)(Stored::Record(&self.record))
     }
 
-    /// Stores records that are in the order of their names.
+    /// Stores records, which must be in key order.
     pub(super) fn pack<T: Packed>(&mut self, all: &[T]) -> Result<(), E> {
         for related in all.chunk_by(|one, next| next.continues(one)) {
             for run in related.chunks(RUN_RECORDS_MAX) {
@@ -89,12 +87,13 @@ impl<E, F: FnMut(Stored<'_>) -> Result<(), E>> Packer<F> {
     }
 }
 
-/// Shows the keys and values of a run. `None` if the bytes are no run.
+/// Calls `each` with the keys and values of a run. `None` if the bytes are not a valid run.
 pub fn unpack(first: &[u8], packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -> Option<()> {
     unpack_any(ColdName::parse(first).ok()?, packed, true, each)
 }
 
-/// Shows the keys that a filter needs, without values. An account's postings share one filter item, so their first key is enough.
+/// Calls `each` with the keys that a filter needs, without values. An account's postings share one
+/// filter item, so their first key is enough.
 pub fn filter_keys(first: &[u8], packed: &[u8], each: &mut dyn FnMut(&[u8], &[u8])) -> Option<()> {
     let name = ColdName::parse(first).ok()?;
     if let ColdName::Posting(_) = name {

@@ -1,7 +1,8 @@
-//! Amounts and currencies. Decimals stop here.
+//! Amounts and currencies.
 //!
-//! Decimals have many spellings of one value (`1.0`, `1.00`), and replicas compare bytes. So decimals live at the
-//! edge, and everything behind it counts whole minor units: fen, cents, yen.
+//! A decimal has many spellings of one value (`1.0`, `1.00`), and replicas compare bytes. So
+//! decimals are converted at the API, and everything behind it counts whole minor units: fen,
+//! cents, yen.
 
 use std::fmt;
 use std::num::NonZeroU64;
@@ -15,8 +16,8 @@ use rust_decimal::prelude::ToPrimitive;
 use crate::model::rejection::ReleasedRejection;
 use crate::model::{asset, currencies};
 
-/// The largest amount a request may name, in minor units: ten trillion yuan. It leaves room for nine thousand of them
-/// in an `i64`, so that no sum of one batch can overflow.
+/// The largest amount in a request, in minor units: ten trillion yuan. Nine thousand of them fit an
+/// `i64`, so no sum over one batch can overflow.
 pub const AMOUNT_MAX: u64 = 1_000_000_000_000_000;
 
 /// A positive amount of money in minor units, 1 … [`AMOUNT_MAX`].
@@ -24,7 +25,7 @@ pub const AMOUNT_MAX: u64 = 1_000_000_000_000_000;
 pub struct Amount(NonZeroU64);
 
 impl Amount {
-    /// Reads whole minor units.
+    /// An amount from minor units.
     ///
     /// # Errors
     /// [`ReleasedRejection::InvalidAmount`] outside 1 … [`AMOUNT_MAX`].
@@ -35,10 +36,11 @@ impl Amount {
             .ok_or(ReleasedRejection::InvalidAmount)
     }
 
-    /// Reads an amount a person wrote. Too many digits is a refusal, never a rounding.
+    /// An amount from a decimal in major units. It is never rounded.
     ///
     /// # Errors
-    /// [`ReleasedRejection::InvalidAmount`] when it is not positive, too large, or finer than the currency's minor unit.
+    /// [`ReleasedRejection::InvalidAmount`] when it is not positive, too large, or finer than the
+    /// currency's minor unit.
     pub fn from_decimal(written: Decimal, currency: Currency) -> Result<Self, ReleasedRejection> {
         let minor = written
             .checked_mul(Decimal::from(currency.minor_units()))
@@ -75,10 +77,10 @@ bincode::impl_borrow_decode!(Amount);
 pub struct Currency(u16);
 
 impl Currency {
-    /// The renminbi yuan, the currency of the worked examples.
+    /// The Chinese yuan.
     pub const CNY: Self = Self(156);
 
-    /// Sorts before every currency, and is none.
+    /// Not a currency, but a lower bound for ranges.
     pub(crate) const MIN: Self = Self(0);
 
     /// Reads a code in capitals: a currency's, such as `CNY`, or an asset's with its scale, such as `PTS/0`.
@@ -95,7 +97,7 @@ impl Currency {
     /// # Errors
     /// [`ReleasedRejection::UnknownCurrency`] as for [`Self::from_code`].
     pub fn from_number(number: u16) -> Result<Self, ReleasedRejection> {
-        // The one that nearly every record names costs no look-up.
+        // Skip the lookup for the most common currency.
         if number == Self::CNY.0 {
             return Ok(Self::CNY);
         }
@@ -140,7 +142,7 @@ impl Currency {
         10_u64.pow(self.exponent())
     }
 
-    /// Writes minor units as a person reads them: `-12.05` for −1,205 fen.
+    /// Formats minor units as a decimal: `-12.05` for −1,205 fen.
     #[must_use]
     pub fn display(self, minor: i128) -> String {
         let units = u128::from(self.minor_units());
@@ -213,7 +215,7 @@ mod tests {
             ("-1", "CNY"),
             ("10000000000000.01", "CNY"),
             ("79228162514264337593543950335", "CNY"),
-            // More digits than a product of decimals can keep.
+            // More digits than a `Decimal` multiplication preserves.
             ("1.0000000000000000000000000001", "CNY"),
             ("0.0000000000000000000000000001", "CNY"),
         ] {

@@ -83,13 +83,11 @@ impl Annotation {
         &self.memo
     }
 
-    /// The metadata.
     #[must_use]
     pub const fn metadata(&self) -> &BTreeMap<String, String> {
         &self.metadata
     }
 
-    /// The value of one metadata key.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&str> {
         self.metadata.get(key).map(String::as_str)

@@ -1,9 +1,9 @@
 //! The numbers and codes of tenants' own assets, such as points.
 //!
-//! An asset's code is three letters and its scale: `PTS/0`. Its number is computed from both, and lies
-//! above those of ISO 4217. So an asset takes the two bytes of any currency, and no reader needs a
-//! table to show an amount. The price is the short code, and that only codes which begin with `X`
-//! have room for a scale above 2.
+//! An asset's code is three letters and its scale: `PTS/0`. Its number is computed from both, and
+//! lies above those of ISO 4217. So an asset takes two bytes like any currency, and no reader needs
+//! a table to format an amount. The price is the short code, and that only codes beginning with `X`
+//! can have a scale above 2.
 //!
 //! The numbering is part of the data format.
 
@@ -47,7 +47,7 @@ pub(crate) fn number_of(code: &str) -> Option<u16> {
 
 /// The code, and the digits after the decimal point.
 pub(crate) fn by_number(number: u16) -> Option<(&'static str, u32)> {
-    // `Currency::code` has promised a static text. This takes 290 kB in a process that meets an asset.
+    // `Currency::code` returns a static string. The table takes 290 kB, and is built on first use.
     static ALL: OnceLock<Vec<[u8; CODE_BYTES]>> = OnceLock::new();
     let all = ALL.get_or_init(|| (FIRST..END).map(spell).collect());
     let code @ [.., scale] = all.get(usize::from(number.checked_sub(FIRST)?))?;

@@ -1,15 +1,17 @@
-//! The log's vocabulary: request, command, batch. Append-only: an old log must load for ever (A10).
+//! The format of the log: commands, requests and batches. It is append-only, because every later
+//! release must read old logs (A10).
 //!
-//! A request is encoded once, by the gateway, into a *record*; a batch in the log is a head and the records as they
-//! came. Nobody encodes them again: the bytes that a client's gateway wrote are the bytes that every replica applies.
+//! The gateway encodes a request once, as a *record*. A batch in the log is a header followed by
+//! those records, unchanged. Every replica thus applies exactly the bytes that the gateway wrote.
 //!
 //! ```text
-//! batch    version 1 · stamp 8 · count 4 · then `count` records
-//! record   length 2 · key 16 · tenant 4 · command's number 4 · subject 16 · the command's other fields
+//! batch    version 1 · timestamp 8 · count 4 · then `count` records
+//! record   length 2 · key 16 · tenant 4 · command number 4 · subject 16 · the command's other fields
 //! ```
 //!
-//! Integers are little-endian. Because every command begins with its subject (the account or hold that it is about),
-//! a shard reads key, tenant, operation and subject at fixed places ([`Head::peek`]) and leaves the rest alone.
+//! The numbers are sizes in bytes, and integers are little-endian. Every command begins with its
+//! *subject*: the account, hold or order that it acts on. So a shard can read the key, tenant and
+//! subject at fixed offsets ([`Head::peek`]) without decoding the rest.
 
 mod allowed;
 mod attachments;
@@ -39,10 +41,10 @@ use crate::orders::product::{Input, Products};
 use crate::transactions::command::TransactionAction;
 use crate::treasury::income::IncomePayout;
 
-/// Requests in one batch at the most: where the price of a log entry has become small, and its delay has not yet.
+/// Large enough to amortize the cost of a log entry, and small enough to keep its latency low.
 pub const BATCH_REQUESTS_MAX: usize = 2_048;
 
-/// Legs of one transfer at the most.
+/// The most legs in one transfer.
 pub const LEGS_MAX: usize = 64;
 
 /// The longest encoded request: 64 legs take about 2.7 kB, and so does a full annotation.
@@ -51,261 +53,241 @@ pub const RECORD_BYTES_MAX: usize = 8_192;
 /// The longest encoded request without attachments. The first release reads nothing longer.
 pub(crate) const PLAIN_RECORD_BYTES_MAX: usize = 4_096;
 
-/// Bytes of chance that an order is made with. They are the last of its record.
+/// The length of an order's random seed, which is the last field of its record.
 const SEED_BYTES: usize = 32;
 
-/// How long a hold may last at the most: as long as keys are remembered.
+/// The longest hold timeout. It equals the retention of keys.
 pub const HOLD_MS_MAX: u64 = RETENTION_MS;
 
 /// One debit and one credit of a transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub struct Leg {
-    /// Who pays.
+    /// The payer.
     pub debit: AccountId,
-    /// Who is paid.
+    /// The payee.
     pub credit: AccountId,
-    /// How much.
+    /// The amount that moves.
     pub amount: Amount,
 }
 
-/// What is asked of the ledger. Every variant's first field is its subject.
+/// An operation on the ledger. Every variant's first field is its subject.
+///
+/// A `books` field is not an account. It only routes a command that has no account or order to a
+/// shard.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Command {
-    /// Opens an account; an opening balance comes from the shard's opening account.
+    /// Opens an account. An opening balance is debited to the shard's opening account.
     Open {
-        /// The new account.
         account: AccountId,
-        /// Its currency, for ever.
+        /// Cannot be changed later.
         currency: Currency,
-        /// What kind of account.
         kind: AccountKind,
-        /// Its opening balance, if any.
+        /// The opening balance, if any.
         opening: Option<Amount>,
     },
-    /// Freezes an account on somebody's authority. Freezing again replaces that authority's freeze.
+    /// Freezes an account. Freezing it again replaces the same authority's freeze.
     Freeze {
-        /// The account.
         account: AccountId,
-        /// What it may no longer do.
         scope: FreezeScope,
-        /// Who says so.
         authority: Authority,
     },
     /// Lifts the freeze of one authority.
     Unfreeze {
-        /// The account.
         account: AccountId,
-        /// Whose freeze.
         authority: Authority,
     },
-    /// Closes an account with no balance and no holds.
+    /// Closes an account that has no [blockers](crate::Blocker).
     Close {
-        /// The account.
         account: AccountId,
     },
     /// Moves money from one account to another.
     Transfer {
-        /// Who pays.
+        /// The payer.
         debit: AccountId,
-        /// Who is paid.
+        /// The payee.
         credit: AccountId,
-        /// How much.
         amount: Amount,
-        /// In what; both accounts must have it.
+        /// Must be the currency of both accounts.
         currency: Currency,
     },
     /// Moves money by up to [`LEGS_MAX`] legs, all or nothing. All debits share a slot.
     MultiTransfer {
-        /// The account on whose behalf: one of those that are debited.
+        /// One of the debited accounts.
         initiator: AccountId,
-        /// In what; all accounts must have it.
+        /// Must be the currency of all accounts.
         currency: Currency,
-        /// The legs, at least one.
+        /// At least one.
         legs: Vec<Leg>,
     },
-    /// Sets money aside until it is posted, voided, or the hold expires.
+    /// Reserves money until the hold is posted, is voided or expires.
     Hold {
-        /// Who will pay.
+        /// The payer.
         debit: AccountId,
         /// The hold's id, in the debit account's slot.
         hold: HoldId,
-        /// Who will be paid.
+        /// The payee.
         credit: AccountId,
-        /// How much at the most.
+        /// The most that can be posted.
         amount: Amount,
-        /// In what; both accounts must have it.
+        /// Must be the currency of both accounts.
         currency: Currency,
-        /// How long it lasts in log time, 1 … [`HOLD_MS_MAX`].
+        /// The lifetime in log time, 1 … [`HOLD_MS_MAX`].
         timeout_ms: u64,
     },
-    /// Moves held money. May be done several times while something is left.
+    /// Pays held money to the payee. A hold can be posted in several parts.
     Post {
-        /// The hold.
         hold: HoldId,
-        /// How much; all that is left when absent.
+        /// `None` posts the whole remainder.
         amount: Option<Amount>,
-        /// Whether what is then left is released at once. Otherwise it stays held.
+        /// Whether to release the remainder afterwards. Otherwise it stays held.
         release_rest: bool,
     },
-    /// Releases what is left of a hold.
+    /// Releases the remainder of a hold.
     Void {
-        /// The hold.
         hold: HoldId,
     },
-    /// Undoes a transfer, whole, once. Runs on the shard of the account that was credited.
+    /// Reverses a transfer in full, at most once. Runs on the shard of the credited account.
     Reverse {
         /// An account that the transfer credited.
         credit: AccountId,
-        /// The transfer.
         transfer: TransferId,
     },
-    /// Housekeeping, by the operator alone: what was decided before a time decides nothing any more. The time is cut to
-    /// the beginning of its day, and one that lies before the present cut-off changes nothing.
+    /// Advances the retention cut-off to the start of the day of `before`. It never moves back.
+    /// Operator only.
     ForgetKeys {
-        /// Any id in a slot of the shard: it says whose books are meant, and is no account.
+        /// Any id in a slot of the shard.
         books: AccountId,
         /// The new cut-off: at least [`RETENTION_MS`] before log time.
         before: Time,
     },
-    /// A message from another shard, carried by its relay: no client's. It has no key, for its number is its name.
+    /// A message from another shard, proposed by the relay. It needs no key, because its number
+    /// deduplicates it.
     Deliver {
-        /// Any id in a slot of this shard, and no account.
+        /// Any id in a slot of the receiving shard.
         books: AccountId,
-        /// From which shard.
+        /// The sending shard.
         from: u16,
-        /// The last message of this shard's that the other one has applied.
+        /// The last of this shard's messages that the sender has applied.
         acked: u64,
-        /// The message's number, and what it says; without one it only acknowledges.
+        /// The message and its number. `None` is a bare acknowledgement.
         message: Option<(u64, Message)>,
     },
-    /// Begins a consistent cut of all shards for the live audit, by the operator alone.
+    /// Starts a consistent cut of all shards for the live audit. Operator only.
     Cut {
-        /// Any id in a slot of the shard: it says whose books are meant, and is no account.
+        /// Any id in a slot of the shard.
         books: AccountId,
-        /// Its number: greater than that of any cut before it.
+        /// Must be greater than the number of any earlier cut.
         cut: u64,
     },
-    /// Writes into the directory, or takes out of it: the operator's, and a tenant's for its own aliases. Only the meta
-    /// group does it.
+    /// Writes or deletes a directory record in the meta group. The operator may write any, and a
+    /// tenant its own aliases, assets and settings.
     Direct {
-        /// Any id, and no account: the meta group has no slot.
+        /// Ignored, because the meta group has no slot.
         books: AccountId,
-        /// Under which name.
         name: Name,
-        /// What is known from now on.
         record: Record,
     },
-    /// What a node says of itself, or of a shard that it leads, to the meta group: no client's. It has no key, because it
-    /// may be said any number of times.
+    /// A node's report to the meta group about itself or a group that it leads. It has no key,
+    /// because repeating it is harmless.
     Report {
-        /// Any id, and no account: the meta group has no slot.
+        /// Ignored, because the meta group has no slot.
         books: AccountId,
-        /// Under which name.
         name: Name,
-        /// What is so.
         record: Record,
     },
-    /// Begins a cut of which every shard keeps its accounts and holds too, by the operator alone.
+    /// Starts a cut for which every shard also keeps its accounts and holds. Operator only.
     WholeCut {
-        /// Any id in a slot of the shard: it says whose books are meant, and is no account.
+        /// Any id in a slot of the shard.
         books: AccountId,
-        /// Its number: greater than that of any cut before it.
+        /// Must be greater than the number of any earlier cut.
         cut: u64,
     },
-    /// Begins a cut at which every shard, and the meta group, keeps all of its state for a backup; by the operator alone.
+    /// Starts a cut for a backup, for which every shard and the meta group keep all of their state.
+    /// Operator only.
     StateCut {
-        /// Any id in a slot of the shard: it says whose books are meant, and is no account.
+        /// Any id in a slot of the shard.
         books: AccountId,
-        /// Its number: greater than that of any cut before it.
+        /// Must be greater than the number of any earlier cut.
         cut: u64,
     },
-    /// Makes an order, which then waits to be paid or asked.
+    /// Creates an order.
     Make {
-        /// The order's id.
         order: OrderId,
-        /// In what.
         currency: Currency,
-        /// On which terms, as the product writes them.
+        /// In the product's encoding.
         terms: Vec<u8>,
-        /// 32 bytes of an operating system's chance. A retry may draw anew: the first one's count.
+        /// Random bytes from the operating system. They are not part of the fingerprint, so a retry
+        /// may have others. The first request's are used.
         seed: [u8; SEED_BYTES],
     },
-    /// Asks something of an order.
+    /// Runs an action on an order.
     Act {
-        /// The order.
         order: OrderId,
-        /// What, as its product writes it.
+        /// In the product's encoding.
         action: Vec<u8>,
     },
-    /// Refuses a request on the word of the risk department: if its key has no outcome yet, this is the one. Whoever repeats a request that
-    /// was done hears of that.
+    /// Stores the risk engine's denial as a request's outcome. If the key already has an outcome,
+    /// that one is replayed instead.
     Deny {
-        /// What the request is about, as its 16 bytes.
+        /// The denied request's subject.
         subject: u128,
-        /// What it would do, as far as keys are concerned.
+        /// The denied request's operation.
         operation: Operation,
-        /// What its business fields hash to.
+        /// The denied request's fingerprint.
         fingerprint: u128,
     },
-    /// Does what the risk department has allowed, and reports the verdict in the same entry.
+    /// Runs a command that the risk engine allowed, and reports the verdict in the same entry.
     Allow(Box<Allowed>),
-    /// Reports to a payer that the risk department lets his payment wait. Moves nothing.
+    /// Reports to a payer that the risk engine has deferred a payment. Moves no money.
     Defer(Box<Deferred>),
     /// Sets or lifts a risk freeze as the operator. A tenant cannot lift it. Needs feature level 2.
     OperatorFreeze {
-        /// The account.
         account: AccountId,
-        /// What it may no longer do; `None` lifts the freeze.
+        /// `None` lifts the freeze.
         scope: Option<FreezeScope>,
     },
     /// Another command with [`Attachments`]. Needs feature level 2.
     Attached(Box<Attached>),
     /// Replaces an account's metadata with the attached one. Needs feature level 2.
     SetMetadata {
-        /// The account.
         account: AccountId,
     },
     /// Indexes a part of the history of level 1. Only a shard's leader proposes it, without a key.
     Backfill {
-        /// Any id, and no account.
+        /// Ignored.
         books: AccountId,
         /// The records to add.
         step: Box<BackfillStep>,
     },
     /// Writes an audit record or a seal, for the operator alone. Needs feature level 2.
     Audit {
-        /// Any id, and no account. Gateways send it to the meta group, and nodes to any group.
+        /// Ignored. Gateways send the command to the meta group, and nodes to any group.
         books: AccountId,
-        /// What to write.
         entry: Box<AuditEntry>,
     },
     /// Sets how far an overdraft or external account may go below zero. Needs feature level 3.
     SetLimit {
-        /// The account.
         account: AccountId,
         /// The limit in minor units, up to [`crate::AMOUNT_MAX`].
         limit: u64,
     },
     /// Pays out income from fees and interest, for the operator alone. Needs feature level 3.
     PayIncome {
-        /// Any id in a slot of the first shard, and no account.
+        /// Any id in a slot of the first shard.
         books: AccountId,
-        /// What to pay.
         payout: Box<IncomePayout>,
     },
     /// Creates, posts, voids or reverses a transaction. [`TransactionAction::command`] makes one. Needs feature level 3.
     Transaction {
         /// An id in a slot of the coordinator.
         subject: u128,
-        /// What to do.
         action: Box<TransactionAction>,
     },
-    /// Gives an active hold another deadline, counted from now. Known from feature level [`LEVEL_EXTEND`] on.
+    /// Sets an active hold's deadline, counted from now. Needs feature level [`LEVEL_EXTEND`].
     #[cfg(next_level)]
     Extend {
-        /// The hold.
         hold: HoldId,
-        /// How long it lasts from now on in log time, 1 … [`crate::HOLD_MS_AT_ONCE_MAX`].
+        /// The new lifetime in log time, 1 … [`crate::HOLD_MS_AT_ONCE_MAX`].
         timeout_ms: u64,
     },
 }
@@ -341,7 +323,7 @@ impl Command {
             )
     }
 
-    /// What it does, as far as keys are concerned.
+    /// The operation that scopes its idempotency key.
     #[must_use]
     #[inline]
     pub const fn operation(&self) -> Operation {
@@ -374,7 +356,7 @@ impl Command {
         }
     }
 
-    /// Whether only the cluster itself asks for it: at no door is it anybody's request.
+    /// Whether only the cluster itself may propose it. No API accepts it from a caller.
     #[must_use]
     pub const fn is_internal(&self) -> bool {
         match self {
@@ -409,7 +391,7 @@ impl Command {
             | Self::Transaction { .. }
             | Self::OperatorFreeze { .. } => false,
             Self::Attached(attached) => attached.command.is_internal(),
-            // Nobody is asked about anything else.
+            // The risk engine judges only these operations.
             Self::Deny { operation, .. } => {
                 !matches!(operation, Operation::Transfer | Operation::Hold | Operation::Act)
             }
@@ -418,7 +400,7 @@ impl Command {
         }
     }
 
-    /// The feature level that it needs. Below that level, nobody proposes it.
+    /// The feature level that it needs. It is not proposed below that level.
     #[must_use]
     pub fn level(&self, products: &dyn Products) -> u32 {
         match self {
@@ -476,13 +458,13 @@ impl Command {
         }
     }
 
-    /// Whether the meta group does it, and no shard.
+    /// Whether it runs in the meta group instead of a shard.
     #[must_use]
     pub const fn is_for_meta(&self) -> bool {
         matches!(self.detached(), Self::Direct { .. } | Self::Report { .. } | Self::Audit { .. })
     }
 
-    /// Whether what it does depends on tables: what charges and money between accounts and cards cost, and how much of it may move.
+    /// Whether its result depends on the directory's tables of fees and limits.
     #[must_use]
     pub fn asks_tables(&self) -> bool {
         match self {
@@ -523,7 +505,8 @@ impl Command {
         }
     }
 
-    /// The account, hold or order that it is about, as its 16 bytes: part of the key's scope, and what routing reads.
+    /// The id of the account, hold or order that it acts on. It scopes the key and determines the
+    /// shard.
     #[must_use]
     #[inline]
     pub const fn subject(&self) -> u128 {
@@ -560,14 +543,11 @@ impl Command {
     }
 }
 
-/// A key and a command: what a client wants done, once.
+/// A tenant's command with its idempotency key.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Request {
-    /// The client's name for it.
     pub key: Key,
-    /// Whose request it is.
     pub tenant: TenantId,
-    /// What to do.
     pub command: Command,
 }
 
@@ -584,10 +564,10 @@ impl Request {
         }
     }
 
-    /// The request that refuses this one, under its own key ([`Command::Deny`]).
+    /// The [`Command::Deny`] for this request, under the same key.
     ///
     /// # Errors
-    /// [`BatchError::TooLarge`] when this one is too long for a record.
+    /// [`BatchError::TooLarge`] if this request does not fit a record.
     pub fn denied(&self) -> Result<Self, BatchError> {
         let mut record = Vec::with_capacity(96);
         put_record(self, &mut record)?;
@@ -598,34 +578,35 @@ impl Request {
     }
 }
 
-/// Why bytes are no batch or no record. In the log this means corruption, at a door it means a bad caller.
+/// Why bytes are not a valid batch or record. In the log this means corruption, and at an API a
+/// faulty caller.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
     /// Written by a newer release, or not a batch at all.
     #[error("batch of format {0}, this release reads up to {format}", format = codec::FORMAT)]
     Format(u8),
-    /// The bytes end in the middle of something.
+    /// The bytes are truncated.
     #[error("the bytes end in the middle of a record")]
     Short,
-    /// More requests than a batch may carry, or a longer record than a request may have.
+    /// Too many requests, or a record that is too long.
     #[error(
         "a batch carries at most {BATCH_REQUESTS_MAX} requests of at most {RECORD_BYTES_MAX} bytes"
     )]
     TooLarge,
-    /// A record that is no request.
-    #[error("record {position} is no request: {why}")]
+    /// A record does not decode.
+    #[error("record {position} is not a valid request: {why}")]
     Record {
-        /// Which one, counted from 0.
+        /// The record's index, from 0.
         position: usize,
-        /// What the codec said.
+        /// The decoder's error.
         why: String,
     },
 }
 
-/// Appends a request to a run of records.
+/// Appends a request as a length-prefixed record.
 ///
 /// # Errors
-/// [`BatchError::TooLarge`] when the request has too many legs for a record; nothing was appended.
+/// [`BatchError::TooLarge`] if it does not fit a record. Nothing is appended then.
 pub fn put_record(request: &Request, to: &mut Vec<u8>) -> Result<(), BatchError> {
     let start = to.len();
     to.extend_from_slice(&[0, 0]);
@@ -651,7 +632,7 @@ fn fits(length: usize, bytes: &[u8]) -> bool {
         || (length <= RECORD_BYTES_MAX && bytes.get(NAME_BYTES..).is_some_and(is_attached))
 }
 
-/// The records in a run, each without its length; an error ends the run.
+/// Splits bytes into records, without their length prefixes. An error ends the iteration.
 pub fn records(mut bytes: &[u8]) -> impl Iterator<Item = Result<&[u8], BatchError>> {
     std::iter::from_fn(move || {
         if bytes.is_empty() {
@@ -672,29 +653,24 @@ fn split_record(bytes: &[u8]) -> Result<(&[u8], &[u8]), BatchError> {
     rest.split_at_checked(length).ok_or(BatchError::Short)
 }
 
-/// Reads one record.
-///
-/// # Errors
-/// [`BatchError::Record`] when it is no request, or a request whose fields are out of their ranges.
+/// Decodes one record. `position` is used only in the error.
 #[inline]
 pub fn get_record(record: &[u8], position: usize) -> Result<Request, BatchError> {
     let read = transfer::get(record).map_or_else(|| codec::get_hot(record), Ok);
     read.map_err(|error| BatchError::Record { position, why: error.to_string() })
 }
 
-/// What stands at fixed places in every record.
+/// The fields at fixed offsets in every record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Head {
-    /// The client's key.
     pub key: Key,
-    /// Whose request it is.
     pub tenant: TenantId,
-    /// The account or hold that it is about, as its 16 bytes.
+    /// See [`Command::subject`].
     pub subject: u128,
 }
 
 impl Head {
-    /// Reads the head of a record without reading the record.
+    /// Reads them without decoding the rest of the record.
     #[must_use]
     pub fn peek(record: &[u8]) -> Option<Self> {
         let (key, rest) = record.split_first_chunk::<16>()?;
@@ -709,7 +685,7 @@ impl Head {
     }
 }
 
-/// What one flush carries: a stamp and requests, in the order in which they are decided.
+/// The content of one log entry: a timestamp, and requests in execution order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Batch {
     at: Time,
@@ -717,11 +693,11 @@ pub struct Batch {
     fingerprints: Vec<u128>,
 }
 
-/// Bytes in front of a batch's records.
+/// The size of a batch's header.
 pub const BATCH_HEAD_BYTES: usize = 13;
 
 impl Batch {
-    /// The head of a batch of `count` records; the records follow it as they are.
+    /// Encodes the header for `count` records, which follow it unchanged.
     #[must_use]
     pub fn head(at: Time, count: u32) -> [u8; BATCH_HEAD_BYTES] {
         let mut head = [0; BATCH_HEAD_BYTES];
@@ -733,10 +709,9 @@ impl Batch {
         head
     }
 
-    /// A batch of requests, stamped. A batch without any only lets time pass.
-    ///
     /// # Errors
-    /// [`BatchError::TooLarge`] with more than [`BATCH_REQUESTS_MAX`] requests, or too long a request.
+    /// [`BatchError::TooLarge`] with more than [`BATCH_REQUESTS_MAX`] requests, or one that does
+    /// not fit a record.
     pub fn new(at: Time, requests: Vec<Request>) -> Result<Self, BatchError> {
         if requests.len() > BATCH_REQUESTS_MAX {
             return Err(BatchError::TooLarge);
@@ -750,13 +725,13 @@ impl Batch {
         Ok(Self { at, requests, fingerprints })
     }
 
-    /// A batch that only lets time pass.
+    /// A batch that only advances log time.
     #[must_use]
     pub const fn empty(at: Time) -> Self {
         Self { at, requests: Vec::new(), fingerprints: Vec::new() }
     }
 
-    /// Empties it for another stamp, and keeps its memory.
+    /// Clears the batch for a new timestamp, and keeps its allocations.
     pub fn reset(&mut self, at: Time) {
         self.at = at;
         self.requests.clear();
@@ -775,7 +750,8 @@ impl Batch {
         self.requests.get(place).zip(self.fingerprints.get(place).copied())
     }
 
-    /// Appends as many deliveries as fit, and says whether all did. They have no key, and so need no fingerprint.
+    /// Appends as many deliveries as fit, and returns whether all did. They have no key, and so
+    /// need no fingerprint.
     pub fn add_deliveries(&mut self, mut deliveries: impl Iterator<Item = Request>) -> bool {
         let room = BATCH_REQUESTS_MAX.saturating_sub(self.requests.len());
         self.requests.extend(deliveries.by_ref().take(room));
@@ -783,13 +759,12 @@ impl Batch {
         deliveries.next().is_none()
     }
 
-    /// The leader's proposal for log time; apply takes the maximum of it and what it had.
+    /// The leader's timestamp. Apply takes the maximum of this and the current log time.
     #[must_use]
     pub const fn at(&self) -> Time {
         self.at
     }
 
-    /// The requests.
     #[must_use]
     pub fn requests(&self) -> &[Request] {
         &self.requests
@@ -800,10 +775,8 @@ impl Batch {
         self.requests.iter().zip(self.fingerprints.iter().copied())
     }
 
-    /// Encodes the whole. The hot path does not: it puts a head before records that are there already.
-    ///
-    /// # Errors
-    /// [`BatchError::TooLarge`].
+    /// Encodes the batch. The hot path instead puts [`Self::head`] before records that are already
+    /// encoded.
     pub fn encode(&self) -> Result<Vec<u8>, BatchError> {
         let count = u32::try_from(self.requests.len()).map_err(|_| BatchError::TooLarge)?;
         let mut bytes = Self::head(self.at, count).to_vec();
@@ -813,10 +786,7 @@ impl Batch {
         Ok(bytes)
     }
 
-    /// Reads a batch, head and records.
-    ///
-    /// # Errors
-    /// When the bytes are no batch, to the last one.
+    /// Decodes a batch, which must span all of `bytes`.
     pub fn decode(bytes: &[u8]) -> Result<Self, BatchError> {
         let (at, count, records) = Self::decode_head(bytes)?;
         let mut batch = Self {
@@ -830,7 +800,7 @@ impl Batch {
         Ok(batch)
     }
 
-    /// A batch's stamp, its count, and its records.
+    /// A batch's timestamp, count and encoded records.
     pub(crate) fn decode_head(bytes: &[u8]) -> Result<(Time, usize, &[u8]), BatchError> {
         let (version, rest) = bytes.split_first().ok_or(BatchError::Short)?;
         if *version != codec::FORMAT {
@@ -864,16 +834,16 @@ impl Batch {
     }
 }
 
-/// Bytes of a record that are its name, not its business: key and tenant.
+/// The length of a record's key and tenant, which the fingerprint excludes.
 const NAME_BYTES: usize = 20;
 
-/// What a request's business fields hash to: those that whoever repeats it repeats.
+/// The hash of a request's business fields, which a retry must repeat exactly.
 fn fingerprint(request: &Request, record: &[u8]) -> u128 {
     command_fingerprint(&request.command, record.get(NAME_BYTES..).unwrap_or(&[]))
 }
 
 fn command_fingerprint(command: &Command, encoded: &[u8]) -> u128 {
-    // A message has no key, so nothing is compared with it.
+    // A delivery has no key, so its fingerprint is never compared.
     if let Command::Deliver { .. } = command {
         return 0;
     }

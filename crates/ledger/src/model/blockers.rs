@@ -1,34 +1,35 @@
-//! What keeps an account from being closed.
+//! The reasons why an account cannot be closed.
 
 use std::fmt;
 
 use bincode::{Decode, Encode};
 
-/// Something that has to be over before an account is closed: its money would have nowhere to go.
+/// A reason why an account cannot be closed: it has money, or may still receive some.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Blocker {
-    /// It has money.
+    /// Its balance is not zero.
     Balance,
     /// It has active holds.
     Holds,
-    /// What it has paid to other shards may still come back, or a prepared transaction names it.
+    /// A payment to another shard may still be returned, or a prepared transaction names the
+    /// account.
     Payments,
-    /// Its own charges that are unpaid or not yet settled.
+    /// It has charges that are unpaid or not yet settled.
     Charges,
-    /// Repayments, withdrawals or top-ups that may still pay it.
+    /// Repayments, withdrawals or top-ups may still credit it.
     Repayments,
-    /// Offers that wait for its word.
+    /// It has offers to accept or decline.
     Offers,
-    /// Money that it could not take, and that it is offered again.
+    /// Unclaimed funds are waiting to be credited to it.
     Unclaimed,
-    /// Buckets. Its shard cannot know what is pending in them, so this is never over.
+    /// It has buckets. Its shard cannot know what is pending in them, so this blocker is permanent.
     Buckets,
-    /// Envelopes and offers that it has paid, and that are not over: they may come back.
+    /// Envelopes or offers that it has paid are still open, and may be refunded.
     Sent,
 }
 
 impl Blocker {
-    /// All of them, in the order of their bits.
+    /// Every variant, in bit order.
     pub const ALL: [Self; 9] = [
         Self::Balance,
         Self::Holds,
@@ -41,7 +42,7 @@ impl Blocker {
         Self::Sent,
     ];
 
-    /// What programs call it.
+    /// Its name in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -57,7 +58,7 @@ impl Blocker {
         }
     }
 
-    /// Its place in the set: bits are only ever added at the end (A10).
+    /// Bits are stored, so new ones go at the end (A10).
     const fn bit(self) -> u16 {
         match self {
             Self::Balance => 1,
@@ -73,7 +74,7 @@ impl Blocker {
     }
 }
 
-/// For a person: what the account still has.
+/// Completes the sentence "the account still has …".
 impl fmt::Display for Blocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -83,21 +84,21 @@ impl fmt::Display for Blocker {
             Self::Charges => "charges that are unpaid or not settled",
             Self::Repayments => "repayments under way",
             Self::Offers => "offers to answer",
-            Self::Unclaimed => "money that it could not take",
+            Self::Unclaimed => "unclaimed funds",
             Self::Buckets => "buckets",
             Self::Sent => "envelopes or offers that it has sent",
         })
     }
 }
 
-/// Some of them, a bit for each.
+/// A set of blockers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Blockers(u16);
 
 impl Blockers {
     /// Unpaid credit. [`Blocker`] is a closed enum of the SDK, so newer blockers are constants.
     pub const DEBT: Self = Self(1 << 9);
-    /// Service orders that are not over.
+    /// Open service orders.
     pub const SERVICE_ORDERS: Self = Self(1 << 10);
     /// A court's freeze. It blocks only a forced close.
     pub const COURT_ORDER: Self = Self(1 << 11);
@@ -138,7 +139,7 @@ impl Blockers {
         Self::each().filter(move |(one, _)| self.contains(*one)).map(|(_, name)| name)
     }
 
-    /// Whether nothing is in the way.
+    /// Whether the set is empty.
     #[must_use]
     pub const fn is_empty(self) -> bool {
         self.0 == 0
@@ -149,7 +150,7 @@ impl Blockers {
         Blocker::ALL.into_iter().filter(move |blocker| self.0 & blocker.bit() != 0)
     }
 
-    /// As a number.
+    /// The set as a bitmask.
     #[must_use]
     pub const fn bits(self) -> u16 {
         self.0

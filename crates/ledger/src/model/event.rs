@@ -1,14 +1,15 @@
-//! Events: what has happened to accounts and to their orders, in the order of the log.
+//! Events: the changes to accounts and their orders, in log order.
 //!
-//! Whoever owns an account wants to hear what becomes of what he has charged, repaid or sent, and not ask for it. So a step of an order
-//! may report something to accounts, and the ledger keeps that for ever beside their postings. Each posting is an event too, which is not
-//! kept a second time.
+//! Events let an account's owner follow charges, repayments and envelopes without polling. An
+//! order's step may *report* to accounts, and the ledger stores each report permanently beside the
+//! account's postings. Each posting also counts as an event, without being stored twice.
 //!
-//! To an account of another shard a report goes over the channel, like money and behind it: it joins the channel in the entry in which the
-//! order changes, and is kept there once.
+//! A report to an account on another shard travels over the channel, behind any money. It enters
+//! the channel in the entry that changes the order, and is stored exactly once.
 //!
-//! An event is named by its place: shard, log index, and its number among the events of that entry. Whoever has seen it asks for those
-//! after it, and misses none. Its time is part of its name, too: where a restored log begins anew, no other event has this one.
+//! An event's id is its position: the shard, the log index, and its number within that entry. A
+//! reader resumes after the last id that it saw, and misses nothing. The id also contains the time,
+//! which keeps it unique when a restored cluster reuses log indexes.
 
 use std::fmt;
 use std::str::FromStr;
@@ -20,39 +21,41 @@ use crate::history::journal::PostingKey;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, IdError, OrderId, TenantId, Time};
 
-/// Bytes of a report at the most.
+/// The largest encoded report.
 pub const REPORT_BYTES_MAX: usize = 256;
 
-/// Where a journal's events are numbered from: one more than its position, shifted by so many bits.
+/// A journal's event numbers start at its position plus one, shifted left by this many bits.
 const POSITION_SHIFT: u32 = 16;
 
-/// So many numbers from there on are its lines'; those up to the next journal's are for reports.
+/// The first 256 of those numbers are for the journal's lines. The rest, up to the next journal's,
+/// are for reports.
 const LINES: u32 = 256;
 
 /// Selects among an account's events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum EventFilter {
-    /// Every one.
+    /// All events.
     #[default]
     All,
-    /// Only what was reported.
+    /// Only reports, and no postings.
     WithoutPostings,
 }
 
 impl EventFilter {
-    /// The one that leaves postings out, or does not.
+    /// [`Self::WithoutPostings`] if the flag is set, and otherwise [`Self::All`].
     #[must_use]
     pub const fn new(without_postings: bool) -> Self {
         if without_postings { Self::WithoutPostings } else { Self::All }
     }
 }
 
-/// Where an event stands in its shard's log. In the order of the log.
+/// An event's position in its shard's log. Places sort in log order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct EventPlace {
     /// The log index of the batch.
     pub index: u64,
-    /// Its number in that batch. Numbers rise, with gaps: a posting's follows from its position and line.
+    /// Its number in that batch. Numbers increase, with gaps. A posting's is derived from its
+    /// position and line.
     pub number: u32,
 }
 
@@ -74,13 +77,13 @@ impl EventPlace {
         }
     }
 
-    /// Where a posting stands among the events.
+    /// A posting's place among the events.
     #[must_use]
     pub fn of_posting(PostingKey { index, position, line, .. }: PostingKey) -> Self {
         Self { index, number: first_line(position) | u32::from(line) }
     }
 
-    /// The first posting that an account could have here or later.
+    /// The account's first possible posting key at or after this place.
     #[must_use]
     pub fn first_posting(self, account: AccountId) -> PostingKey {
         let [high, low, gap, line] = self.number.to_be_bytes();
@@ -95,14 +98,14 @@ fn first_line(position: u16) -> u32 {
     u32::from(position.saturating_add(1)) << POSITION_SHIFT
 }
 
-/// Numbers the reports of one entry: between its postings, as they happen.
+/// Numbers one entry's reports so that they interleave with its postings in order of occurrence.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Numbering {
     next: u32,
 }
 
 impl Numbering {
-    /// A journal was written at a position.
+    /// Advances past the journal at `position`.
     pub(crate) fn pass(&mut self, position: u16) {
         self.next = self.next.max(first_line(position));
     }
@@ -117,14 +120,14 @@ impl Numbering {
     }
 }
 
-/// An event's name: where it stands, and when it happened.
+/// An event's id: its position in a shard's log, and its time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct EventId {
     /// The shard whose log has it.
     pub shard: u16,
-    /// Where it stands there.
+    /// Its position in that log.
     pub place: EventPlace,
-    /// When, in log time.
+    /// The log time.
     pub at: Time,
 }
 
@@ -146,45 +149,40 @@ impl FromStr for EventId {
             let (shard, index, number, at) = (next()?, next()?, next()?, Time(next()?));
             let place = EventPlace { index, number: u32::try_from(number).ok()? };
             let id = Self { shard: u16::try_from(shard).ok()?, place, at };
-            // One spelling for each.
+            // Accept only the canonical spelling.
             (parts.next().is_none() && id.to_string() == format!("evt_{text}")).then_some(id)
         };
         read(numbers).ok_or(IdError::Event)
     }
 }
 
-/// An event's name among the records: whose it is, and where it stands.
+/// An event's storage key: its account and its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct EventKey {
-    /// The account that it was reported to.
     pub account: AccountId,
-    /// Where it stands.
     pub place: EventPlace,
 }
 
-/// What an order has reported to an account, or one of its postings.
+/// An order's report to an account, or one of the account's postings.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Event {
-    /// The order; of a posting, and where a request is reported that names none, the account.
+    /// The reporting order. For a posting, or a request without an order, this is the account's id.
     pub order: OrderId,
-    /// When, in log time.
+    /// The log time.
     pub at: Time,
-    /// What, as its product writes it: [`REPORT_BYTES_MAX`] at the most.
+    /// The content in the product's encoding, at most [`REPORT_BYTES_MAX`] bytes.
     pub what: Arc<[u8]>,
 }
 
-/// What an order says to an account, on its way there: over a channel, where the account lives on another shard.
+/// An order's report on its way to an account. It uses a channel if the account is on another
+/// shard.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Notice {
-    /// The order.
     pub order: OrderId,
-    /// Whose the order is.
     pub tenant: TenantId,
-    /// In what its money is.
     pub currency: Currency,
-    /// To whom.
     pub to: AccountId,
-    /// What, as its product writes it: [`REPORT_BYTES_MAX`] at the most.
+    /// The content in the product's encoding, at most [`REPORT_BYTES_MAX`] bytes.
     pub what: Arc<[u8]>,
 }
 
@@ -205,7 +203,7 @@ mod tests {
         }
         assert!(places.is_sorted_by(|one, next| one < next), "{places:?}");
 
-        // So many that they reach the places of later journals.
+        // Enough reports to reach the numbers of later journals.
         for _ in 0..200_000 {
             let place = EventPlace { index: 7, number: numbering.take() };
             assert!(EventPlace::of_posting(place.first_posting(account)) > place);

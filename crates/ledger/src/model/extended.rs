@@ -1,8 +1,8 @@
 //! Adds an optional field to a stored struct without changing the bytes or the digest of values
 //! that lack it.
 //!
-//! The struct's last released field must be an `Option`. Its tag byte was 0 or 1, and the second
-//! bit now says whether the added field follows. The next bits do so for two more, or with `codec` for three.
+//! The struct's last released field must be an `Option`. The second bit of its tag byte marks that
+//! the added field follows. The next bits mark two more fields, or three with `codec`.
 
 /// Implements `Encode`, `Decode` and `Hash` for `Name { released fields; last option + added option }`.
 /// With `codec` in front it leaves out `Hash`, and one more released field may follow.

@@ -1,8 +1,9 @@
 //! Which shards share a Raft log.
 //!
-//! A *group* is a run of neighbouring shards, and keeps that run for its whole life. A split or a merge ends groups and starts
-//! others, in a higher *epoch*. A group's id is its run and its epoch. So ids need no allocator, are never reused, and of two
-//! groups that share a shard, anyone can tell which has replaced the other.
+//! A *group* is a run of neighbouring shards, and keeps that run for its whole life. A split or a
+//! merge ends groups and starts others, in a higher *epoch*. A group's id is its run and its epoch.
+//! So ids need no allocator and are never reused, and of two groups that share a shard, the one
+//! with the higher epoch has replaced the other.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -43,13 +44,11 @@ impl GroupId {
         self.first as u16
     }
 
-    /// Its last shard.
     #[must_use]
     pub const fn last(self) -> u16 {
         self.first().saturating_add(self.more as u16)
     }
 
-    /// Its shards.
     #[must_use]
     pub const fn shards(self) -> RangeInclusive<u16> {
         self.first()..=self.last()
@@ -61,7 +60,6 @@ impl GroupId {
         self.epoch
     }
 
-    /// Whether it carries a shard.
     #[must_use]
     pub const fn has(self, shard: u16) -> bool {
         self.first() <= shard && shard <= self.last()
@@ -88,7 +86,7 @@ impl GroupId {
         }
     }
 
-    /// As the log and messages have it. In epoch 0 this is the shard's number.
+    /// The encoding in the log and in messages. In epoch 0 this is the shard's number.
     #[must_use]
     pub const fn to_bits(self) -> u32 {
         let [low, high] = self.epoch.to_le_bytes();
@@ -114,7 +112,7 @@ impl fmt::Display for GroupId {
 }
 
 impl Shards {
-    /// The shards in so many even runs. `None` unless each run gets a shard.
+    /// Divides the shards into `groups` even runs. `None` unless each run gets a shard.
     #[must_use]
     pub fn runs(self, groups: u16) -> Option<Vec<RangeInclusive<u16>>> {
         let start = |group: u16| group.saturating_mul(self.count()).div_ceil(groups);
@@ -135,7 +133,8 @@ impl Shards {
     }
 }
 
-/// Levels 1 and 2 encode a group as its shard's number. This value, which is no shard's, announces a whole id.
+/// Levels 1 and 2 encode a group as its shard's number. This value is not a shard number, and marks
+/// that a whole id follows.
 const WHOLE_ID: u16 = u16::MAX;
 
 /// For bincode, which writes nothing around a tuple.

@@ -1,7 +1,7 @@
-//! Names of things: 16 bytes, shaped like a UUIDv7, the owner's slot in the last 12 bits.
+//! Ids: 16 bytes in the shape of a UUIDv7, with the owner's slot in the last 12 bits.
 //!
-//! Routing reads the id and nothing else: id → slot → shard. An owner's accounts and holds share the slot, so they
-//! share the shard, and what concerns one owner is one entry on one log.
+//! Routing needs only the id: id → slot → shard. An owner's accounts and holds share a slot and
+//! thus a shard, so a change to one owner takes one entry in one log.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,18 +12,18 @@ use crate::accounts::account::AccountKind;
 use crate::model::order_kind::{OrderKind, SubKind};
 use crate::model::slots::{SLOT_BITS, Slot};
 
-/// Log time: milliseconds since 1970-01-01 UTC, as stamped by leaders and decided by apply.
+/// Log time: milliseconds since 1970-01-01 UTC, from the leaders' timestamps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Time(pub u64);
 
 impl Time {
-    /// This time and `ms` milliseconds; the end of time when that overflows.
+    /// Adds milliseconds, saturating.
     #[must_use]
     pub const fn plus_ms(self, ms: u64) -> Self {
         Self(self.0.saturating_add(ms))
     }
 
-    /// This time less `ms` milliseconds; the beginning of time when that underflows.
+    /// Subtracts milliseconds, saturating.
     #[must_use]
     pub const fn minus_ms(self, ms: u64) -> Self {
         Self(self.0.saturating_sub(ms))
@@ -37,16 +37,16 @@ pub struct TenantId(pub u32);
 /// Why a text is not a valid id.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
-    /// Write the prefix of the kind of thing that is meant, such as `acc_`.
+    /// The id lacks its prefix, such as `acc_`.
     #[error("the id must begin with `{0}`")]
     Prefix(&'static str),
-    /// After the prefix stand 32 hexadecimal digits; hyphens are allowed.
+    /// The prefix is not followed by 32 hexadecimal digits. Hyphens are allowed.
     #[error("the id must have 32 hexadecimal digits after its prefix")]
     Digits,
-    /// A transfer's id has three numbers: shard, log index, position.
+    /// A transfer id needs three numbers: shard, log index and position.
     #[error("a transfer id must have the form `tr_SHARD-INDEX-POSITION`")]
     Transfer,
-    /// An event's id has four numbers: shard, log index, its number among the events of that entry, and its time.
+    /// An event id needs four numbers: shard, log index, number within the entry, and time.
     #[error("an event id must have the form `evt_SHARD-INDEX-NUMBER-TIME`")]
     Event,
 }
@@ -58,13 +58,13 @@ macro_rules! id {
         pub struct $name(u128);
 
         impl $name {
-            /// Takes the 16 bytes as they are. Any value is an id; which exist, the ledger knows.
+            /// Wraps any 128 bits, without validation.
             #[must_use]
             pub const fn from_u128(bits: u128) -> Self {
                 Self(bits)
             }
 
-            /// Gives a fresh UUIDv7's bits the owner's slot.
+            /// Replaces the last 12 bits of a UUIDv7 with the owner's slot.
             #[must_use]
             pub fn in_slot(uuid: u128, slot: Slot) -> Self {
                 Self(uuid & !((1 << SLOT_BITS) - 1) | u128::from(slot.number()))
@@ -76,7 +76,7 @@ macro_rules! id {
                 self.0
             }
 
-            /// Where it lives.
+            /// The slot, which determines the shard.
             #[must_use]
             pub fn slot(self) -> Slot {
                 Slot::of(self.0)
@@ -107,43 +107,45 @@ macro_rules! id {
 }
 
 id! {
-    /// An account.
+    /// An account's id.
     AccountId, "acc_"
 }
 id! {
-    /// A hold. It shares its debit account's slot.
+    /// A hold's id. It has the slot of its debit account.
     HoldId, "hold_"
 }
 
 id! {
-    /// An order. Whoever pays it names it as the payee, so it has the shape of no account: that of a UUIDv8 ("custom").
+    /// An order's id. A transfer can name it as the payee, so it is a UUIDv8, which no account's id
+    /// is.
     OrderId, "ord_"
 }
 
-/// The version digit and the variant of a UUIDv8, and where they stand.
+/// The version and variant bits of a UUIDv8.
 const ORDER_MARK: u128 = 8 << 76 | 0b10 << 62;
 const ORDER_MARK_BITS: u128 = 0xf << 76 | 0b11 << 62;
 
-/// Behind the version stands the number of the control account that has the order's money.
+/// The four bits after the version hold the number of the order's control account.
 const CONTROL_SHIFT: u32 = 72;
 const CONTROL_BITS: u128 = 0xf << CONTROL_SHIFT;
 
-/// In the place of a charge's control number: the money is a share that comes back. No control account has this number.
+/// Replaces a charge's control number to mark a returned profit share. No control account has this
+/// number.
 const RETURN_MARK: u128 = CONTROL_BITS;
 
-/// The same where a merchant funds a refund.
+/// Replaces a charge's control number to mark a merchant's funding of a refund.
 const REFUND_MARK: u128 = 0xe << CONTROL_SHIFT;
 
-/// In the place of a control number: a [`SubKind`] follows.
+/// Replaces the control number to mark that a [`SubKind`] follows.
 const SUB_KIND_MARK: u128 = 0xd << CONTROL_SHIFT;
 const SUB_KIND_SHIFT: u32 = 64;
 const SUB_KIND_BITS: u128 = 0xff << SUB_KIND_SHIFT;
 
 impl OrderId {
-    /// The id of an order of this kind that is made of these bits, in a slot.
+    /// Builds the id of an order of this kind from `bits` and a slot.
     ///
     /// # Panics
-    /// When no order is of this kind ([`AccountKind::control`]).
+    /// If the kind is not a control account ([`AccountKind::control`]).
     #[must_use]
     pub fn new(kind: AccountKind, bits: u128, slot: Slot) -> Self {
         let control = kind.control().expect("only control accounts have orders");
@@ -168,7 +170,7 @@ impl OrderId {
         self.kind().map(OrderKind::Main).or_else(sub)
     }
 
-    /// The order that a payee's id names, if it is none of an account.
+    /// The order that a payee id refers to. `None` for an account.
     #[must_use]
     pub fn of_payee(payee: AccountId) -> Option<Self> {
         let is_order = payee.0 & ORDER_MARK_BITS == ORDER_MARK && !AccountKind::reserves(payee);
@@ -178,13 +180,14 @@ impl OrderId {
         is_order.then_some(Self(payee.0))
     }
 
-    /// What a transfer names as its payee that gives a share back to this charge. So what money is for travels with it to any shard.
+    /// The payee id of a transfer that returns a profit share to this charge. The id carries the
+    /// purpose to any shard.
     #[must_use]
     pub const fn return_payee(self) -> AccountId {
         AccountId(self.0 | RETURN_MARK)
     }
 
-    /// The same of a transfer by which its merchant funds a refund.
+    /// The payee id of a transfer by which the merchant funds a refund.
     #[must_use]
     pub const fn refund_payee(self) -> AccountId {
         AccountId(self.0 & !CONTROL_BITS | REFUND_MARK)
@@ -204,7 +207,7 @@ impl OrderId {
         Some(if is_deposit { Self::new(AccountKind::Charge, payee.0, payee.slot()) } else { order })
     }
 
-    /// What a transfer that pays it names as its payee.
+    /// The payee id of a transfer that pays this order.
     #[must_use]
     pub const fn payee(self) -> AccountId {
         AccountId(self.0)
@@ -225,26 +228,26 @@ fn read_hex(text: &str) -> Result<u128, IdError> {
         if !byte.is_ascii_hexdigit() {
             return Err(IdError::Digits);
         }
-        // Letters have bit 6. A branch would be guessed wrongly for every other digit of an id.
+        // Letters have bit 6 set. A branch here would be mispredicted for every other digit.
         bits = bits << 4 | u128::from((byte & 0xf).wrapping_add((byte >> 6).wrapping_mul(9)));
         digits = digits.saturating_add(1);
     }
     if digits == 32 { Ok(bits) } else { Err(IdError::Digits) }
 }
 
-/// A transfer, named by where its journal stands: it says itself which shard's log to ask, and where.
+/// A transfer's id: the position of its journal in a shard's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct TransferId {
     /// The shard whose log holds the journal.
     pub shard: u16,
     /// The log index of the batch.
     pub index: u64,
-    /// The request's place in the batch.
+    /// The request's position in the batch.
     pub position: u16,
 }
 
 impl TransferId {
-    /// Its three numbers as one, of 96 bits.
+    /// The three numbers packed into 96 bits.
     pub(crate) fn packed(self) -> u128 {
         u128::from(self.shard) << 80 | u128::from(self.index) << 16 | u128::from(self.position)
     }

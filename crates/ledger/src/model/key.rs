@@ -1,18 +1,20 @@
-//! Idempotency keys: the client's name for a request, for ever.
+//! Idempotency keys.
 //!
-//! A key is either a UUIDv7 as the client gave it, whose time lets a look-up skip what is older than the key, or the
-//! hash of a free-form text, which never gets a time. Both are 16 bytes; the UUID version digit tells them apart.
+//! A key is either the client's UUIDv7 or the hash of a free-form text. Both are 16 bytes, and the
+//! UUID version digit distinguishes them. Only a UUIDv7 has a timestamp, which lets a lookup skip
+//! older history.
 //!
-//! A key's scope is (tenant, operation, subject): the same text for another account, or for another operation, is
-//! another key. Within its scope the ledger keeps key → (fingerprint of the business fields, outcome).
+//! A key's scope is (tenant, operation, subject), so the same text for another account or operation
+//! is a different key. For each scoped key, the ledger stores the outcome and a *fingerprint* of
+//! the request's business fields.
 
 use bincode::{Decode, Encode};
 
 use crate::model::id::{TenantId, Time};
 use crate::model::released::growing_enum;
 
-/// How far the clock of whoever made a UUIDv7 may be ahead of log time, and how far its time is believed: 10 minutes.
-/// A key further ahead is not proposed.
+/// How far a UUIDv7 key's timestamp may be ahead of log time: 10 minutes. A key further ahead is
+/// not proposed.
 pub const KEY_SKEW_MS: u64 = 10 * 60 * 1_000;
 
 const VERSION_SHIFT: u32 = 76;
@@ -27,22 +29,22 @@ const TIME_SHIFT: u32 = 80;
 pub struct Key(u128);
 
 impl Key {
-    /// A UUIDv7's 128 bits; `None` when they are no UUIDv7.
+    /// `None` if the bits are not a UUIDv7.
     #[must_use]
     pub fn from_uuid_v7(bits: u128) -> Option<Self> {
         let is_v7 = bits & VERSION_MASK == 7 << VERSION_SHIFT && bits & VARIANT_MASK == VARIANT;
         is_v7.then_some(Self(bits))
     }
 
-    /// The first 16 bytes of a cryptographic hash of a free-form key. The version digit becomes 8 ("custom"), so that
-    /// no hash is ever taken for a UUIDv7.
+    /// A key from the first 16 bytes of a cryptographic hash of a free-form text. The version digit
+    /// is set to 8, so that a hash is never mistaken for a UUIDv7.
     #[must_use]
     pub fn from_digest(digest: [u8; 16]) -> Self {
         let bits = u128::from_be_bytes(digest) & !VERSION_MASK & !VARIANT_MASK;
         Self(bits | 8 << VERSION_SHIFT | VARIANT)
     }
 
-    /// When the key was made, if it says so.
+    /// The timestamp of a UUIDv7 key.
     #[must_use]
     pub fn time(self) -> Option<Time> {
         let is_v7 = self.0 & VERSION_MASK == 7 << VERSION_SHIFT;
@@ -55,7 +57,7 @@ impl Key {
         self.0
     }
 
-    /// Takes 16 bytes as they are stored, where they were a key before.
+    /// The inverse of [`Self::to_u128`], without validation.
     #[must_use]
     pub const fn from_u128(bits: u128) -> Self {
         Self(bits)
@@ -69,7 +71,8 @@ impl std::fmt::Debug for Key {
 }
 
 growing_enum! {
-    /// What a request wants done, as far as keys are concerned: the same key may name a transfer and a hold.
+    /// The kind of a request, which is part of its key's scope. The same key may thus be used for a
+    /// transfer and for a hold.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
     pub enum Operation, released as ReleasedOperation {
         /// Opening an account.
@@ -80,7 +83,7 @@ growing_enum! {
         Unfreeze,
         /// Closing an account.
         Close,
-        /// Moving money, by one leg or many.
+        /// A transfer with one or more legs.
         Transfer,
         /// Placing a hold.
         Hold,
@@ -90,27 +93,27 @@ growing_enum! {
         Void,
         /// Reversing a transfer.
         Reverse,
-        /// Moving the cut-off before which keys are forgotten.
+        /// Advancing the retention cut-off.
         ForgetKeys,
-        /// Carrying a message from another shard. It has no key.
+        /// Delivering a message from another shard. It has no key.
         Deliver,
-        /// Beginning a cut for the live audit.
+        /// Starting a consistent cut.
         Cut,
         /// Writing into the directory.
         Direct,
         /// Reporting to the directory. It has no key.
         Report,
-        /// Making an order.
+        /// Creating an order.
         Make,
         /// Acting on an order, or setting an account's metadata.
         Act,
-        /// Noting that a payment waits for its payer's proof.
+        /// Recording that a payment waits for the payer's identity check.
         Challenge,
         /// Recording that a payment waits for a risk review.
         Review,
     }
     added {
-        /// Giving a hold another deadline.
+        /// Extending a hold.
         #[cfg(next_level)]
         Extend,
     }
@@ -122,16 +125,13 @@ impl Operation {
     }
 }
 
-/// A key within its scope: what the ledger looks up.
+/// A key with its scope, under which the ledger stores an outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct ScopedKey {
-    /// The client's key.
     pub key: Key,
-    /// The account (or hold) that the request is about, as its 16 bytes.
+    /// The id of the account, hold or order that the request acts on.
     pub subject: u128,
-    /// Whose it is.
     pub tenant: TenantId,
-    /// What it does.
     pub operation: Operation,
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use bincode::{Decode, Encode};
 
-/// Which limit was reached: of all that apply, the one that leaves least.
+/// The limit that was reached: of all that apply, the one with the least remaining.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum Limit {
     /// The limit for one order.
@@ -17,16 +17,16 @@ pub enum Limit {
     Year,
     /// The customer's own daily limit.
     User,
-    /// What may be paid by a merchant's printed code in a day.
+    /// The daily limit for payments by a merchant's static QR code.
     StaticQr,
-    /// What may be paid by other codes in a day.
+    /// The daily limit for payments by other QR codes.
     Code,
     /// The lifetime limit.
     Ever,
 }
 
 impl Limit {
-    /// All of them.
+    /// Every variant.
     pub const ALL: [Self; 8] = [
         Self::Single,
         Self::Day,
@@ -38,7 +38,7 @@ impl Limit {
         Self::Ever,
     ];
 
-    /// What programs call it.
+    /// Its name in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -54,7 +54,7 @@ impl Limit {
     }
 }
 
-/// For a person: when, or how.
+/// The phrase that ends the rejection's message.
 impl fmt::Display for Limit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

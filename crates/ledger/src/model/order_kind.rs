@@ -1,7 +1,8 @@
-//! Which product an order belongs to, as its id says.
+//! An order's product, as encoded in its id.
 //!
-//! Four bits of the id hold the number of a control account, which stands for the product too. That
-//! leaves room for few products, so one number means that the next eight bits hold a *sub-kind*.
+//! Four bits of the id hold the number of a control account, which also identifies the product.
+//! That leaves room for few products, so one number means that the next eight bits hold a
+//! *sub-kind*.
 
 use crate::accounts::account::AccountKind;
 
@@ -41,7 +42,6 @@ pub enum SubKind {
 }
 
 impl SubKind {
-    /// Every sub-kind.
     pub const ALL: [Self; 10] = [
         Self::Bookmark,
         Self::Closure,

@@ -1,4 +1,4 @@
-//! What became of a request: posted or rejected, replicated, final.
+//! The results of applying requests. An outcome is posted or rejected, replicated, and final.
 
 use bincode::{Decode, Encode};
 
@@ -11,21 +11,21 @@ use crate::model::order_kind::OrderKind;
 use crate::model::rejection::Rejection;
 use crate::model::slots::Slot;
 
-/// What the ledger did.
+/// A successful outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub struct Posted {
-    /// Where it stands in the log; the name of the transfer, if it moved money.
+    /// The request's position in the log, which is the transfer's id if it moved money.
     pub transfer: TransferId,
-    /// When, in log time.
+    /// The log time.
     pub at: Time,
 }
 
 impl Posted {
-    /// The order of this kind that another one has made with the request, in its slot. No other order ever has this id, also where a log
-    /// begins anew after a restoration: a bank may be asked under it.
+    /// The id of an order that another order creates during this request. It is unique even if a
+    /// restored cluster reuses log indexes, so it can identify a call to a bank.
     ///
     /// # Panics
-    /// When no order is of this kind.
+    /// If no order can be of this kind.
     #[must_use]
     pub fn made(&self, kind: impl Into<OrderKind>, slot: Slot) -> OrderId {
         let mut name = Vec::with_capacity(32);
@@ -34,47 +34,51 @@ impl Posted {
     }
 }
 
-/// Posted or rejected. Once given under a key, it is the only outcome that key will ever have (A4).
+/// Posted or rejected. A key's first outcome is its only one (A4).
 pub type Outcome = Result<Posted, Rejection>;
 
-/// What one batch brought.
+/// The result of applying one batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Decided {
-    /// What is said to each request, in order.
+    /// One for each request, in order.
     pub answers: Vec<Said>,
-    /// The requests that were pending, and have their outcome now.
+    /// The outcomes of earlier requests that were pending until this batch.
     pub finals: Vec<(ScopedKey, Outcome)>,
-    /// The peers for which messages have joined their channels.
+    /// The peers that have new messages to be relayed.
     pub sent_to: PeerSet,
-    /// What orders gave of their own choosing, in minor units, by the place of the request in the batch: shares of envelopes.
+    /// The envelope shares that were claimed: the request's position in the batch, and the amount
+    /// in minor units.
     pub shares: Vec<(u16, u32)>,
-    /// Orders that were due, got a message or became dormant. They add history that the entry's size does not show.
+    /// The number of orders that were due, got a message or became dormant. They add history that
+    /// the entry's size does not show.
     pub settled: u16,
     /// About how much memory its child records take, without the journal. That can be far more than its
     /// size in the log: a short request that posts a hold copies and indexes the hold's metadata.
     pub child_bytes: usize,
     /// The orders whose external calls the leader must make.
     pub external_calls: Vec<OrderId>,
-    /// Who has new events, each with his tenant: once for each report, and for each posting of an account that an order follows.
+    /// The accounts with new events: once for each report, and for each posting of an account that
+    /// an order follows.
     pub reported: Vec<(TenantId, AccountId)>,
-    /// The first order whose step failed with no caller to hear of it, and why.
+    /// The first order whose background step failed, and why.
     pub failed_step: Option<(OrderId, Rejection)>,
 }
 
-/// What a batch says to one request.
+/// A batch's result for one request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Said {
-    /// Its outcome.
+    /// The outcome is final.
     Now(Answer),
-    /// That its outcome waits for another shard: it will be among the `finals` of a later batch.
+    /// The request is pending on another shard. Its outcome will be in the `finals` of a later
+    /// batch.
     Later {
-        /// Whether this is a repetition: an earlier batch has begun it.
+        /// Whether the request was already pending.
         replayed: bool,
     },
 }
 
 impl Said {
-    /// The answer, if it was given now.
+    /// `None` if the request is pending.
     #[must_use]
     pub const fn now(&self) -> Option<Answer> {
         match self {
@@ -84,11 +88,10 @@ impl Said {
     }
 }
 
-/// An outcome, and whether it had been given before.
+/// An outcome, and whether it is a replay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Answer {
-    /// The outcome.
     pub outcome: Outcome,
-    /// Whether this is a repetition: the ledger changed nothing now.
+    /// Whether the key already had this outcome, so that nothing changed.
     pub replayed: bool,
 }

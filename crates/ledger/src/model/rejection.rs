@@ -25,9 +25,10 @@ use crate::transactions::command::LegCause;
 use crate::transactions::record::TransactionState;
 
 generate::rejections! {
-    /// A deterministic "no". Each variant says what its reader can do about it.
+    /// The ledger's deterministic refusal of a request. Each variant documents what the caller can
+    /// do.
     ///
-    /// Encoded in the log's outcomes: variants are only ever added at the end (A10).
+    /// Outcomes store this enum, so new variants go at the end (A10).
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, thiserror::Error, Hash)]
     pub enum Rejection, released as ReleasedRejection {
         #[code("INVALID_AMOUNT", 0, INVALID)]
@@ -66,9 +67,9 @@ generate::rejections! {
         #[error("{available} available, {requested} requested")]
         #[action("Top up the account or lower the amount, then retry with a new idempotency key.")]
         Insufficient {
-            /// What the account could have paid, in minor units.
+            /// The available balance, in minor units.
             available: u64,
-            /// What was asked of it, in minor units.
+            /// The requested amount, in minor units.
             requested: u64,
         },
         #[code("BALANCE_LIMIT", 9, PRECONDITION)]
@@ -95,9 +96,9 @@ generate::rejections! {
         #[error("{remaining} left of the hold, {requested} requested")]
         #[action("Post no more than the hold's remaining amount, with a new idempotency key.")]
         HoldExceeded {
-            /// What is left of the hold, in minor units.
+            /// The hold's remainder, in minor units.
             remaining: u64,
-            /// What was asked of it, in minor units.
+            /// The requested amount, in minor units.
             requested: u64,
         },
         #[code("TOO_MANY_HOLDS", 15, PRECONDITION)]
@@ -128,7 +129,7 @@ generate::rejections! {
         #[error("keys made before {} ms may have been forgotten", .cut_off.0)]
         #[action("Check the account's statement to see whether the request was applied before you resend it with a new idempotency key.")]
         KeyTooOld {
-            /// Keys made before this are no longer known.
+            /// Keys created before this time are forgotten.
             cut_off: Time,
         },
         // Only old logs have this outcome. Newer ones have `AccountInUse`.
@@ -148,16 +149,16 @@ generate::rejections! {
         #[error("refused by the payee's shard, and returned: {}", .why.rejection())]
         #[action("The payee could not be credited, so the money was returned to the payer. Fix the cause, then resend only what was returned, with a new idempotency key. In a multi-leg transfer that is the legs in `returned_legs`. The others stay paid, and sending them again would pay them twice.")]
         Returned {
-            /// Why the first of them was refused.
+            /// Why the first returned leg was refused.
             why: Refusal,
-            /// The legs that came back, a bit for each, the lowest for the first.
+            /// A bitmask of the returned legs. Bit 0 is the first leg.
             legs: u64,
         },
         #[code("TABLE_TOO_SOON", 26, PRECONDITION)]
         #[error("a table must be published or withdrawn at least an hour ahead; the earliest effective time is {} (Unix ms)", .earliest.0)]
         #[action("Use a later effective time and a new idempotency key. A table must be published or withdrawn at least one hour before it takes effect.")]
         TableTooSoon {
-            /// When it may take effect.
+            /// The earliest effective time.
             earliest: Time,
         },
         #[code("NAME_TAKEN", 27, PRECONDITION)]
@@ -176,9 +177,10 @@ generate::rejections! {
         #[error("node {node} does not know feature level {level}")]
         #[action("Upgrade the node named in the error or remove it from the cluster, then retry with a new idempotency key.")]
         LevelNotReady {
-            /// The level that was asked for.
+            /// The requested level.
             level: u64,
-            /// The first node whose release does not know it; 0 when no node has reported itself yet.
+            /// The first node whose release does not know the level, or 0 if no node has reported
+            /// yet.
             node: u64,
         },
         #[code("ORDER_NOT_FOUND", 31, NOT_FOUND)]
@@ -221,18 +223,18 @@ generate::rejections! {
         #[error("{left} left of what may be moved {limit}")]
         #[action("Lower the amount to fit the limit named in the error, and use a new idempotency key.")]
         LimitExceeded {
-            /// What would have been allowed, in minor units.
+            /// The amount still allowed, in minor units.
             left: u64,
-            /// By which limit.
+            /// The limit that was reached.
             limit: Limit,
         },
         #[code("REFUND_EXCEEDED", 41, PRECONDITION)]
         #[error("{left} of the payment can still be refunded, {requested} requested")]
         #[action("Refund no more than the amount that has not been refunded yet.")]
         RefundExceeded {
-            /// What has not gone back yet, in minor units.
+            /// The amount not yet refunded, in minor units.
             left: u64,
-            /// What was asked for, in minor units.
+            /// The requested amount, in minor units.
             requested: u64,
         },
         #[code("TOO_MANY_REFUNDS", 42, PRECONDITION)]
@@ -247,9 +249,9 @@ generate::rejections! {
         #[error("{left} of the payment can still be shared, {requested} requested")]
         #[action("Share no more than what remains under the charge's profit-sharing cap.")]
         ShareCapExceeded {
-            /// What may still be shared, in minor units.
+            /// The amount that can still be shared, in minor units.
             left: u64,
-            /// What was asked for, in minor units.
+            /// The requested amount, in minor units.
             requested: u64,
         },
         #[code("TOO_MANY_SHARES", 45, PRECONDITION)]
@@ -284,14 +286,14 @@ generate::rejections! {
         #[error("the password is wrong; {left} more may be tried")]
         #[action("Ask the customer to re-enter the payment password, and send it with a new idempotency key. Five wrong attempts in a row lock the password for three hours.")]
         PasswordWrong {
-            /// How many more wrong ones lock it.
+            /// The attempts left before the password is locked.
             left: u64,
         },
         #[code("PASSWORD_LOCKED", 53, PRECONDITION)]
         #[error("the password is locked after too many wrong attempts, until {} (Unix ms)", .until.0)]
         #[action("Wait until the time given in the error, or ask an operator to reset the payment password.")]
         PasswordLocked {
-            /// Until when, in log time.
+            /// The end of the lock, in log time.
             until: Time,
         },
         #[code("PASSWORD_NOT_SET", 54, PRECONDITION)]
@@ -368,7 +370,7 @@ generate::rejections! {
             /// Its position in that entry.
             position: u64,
         },
-        // A gateway deposits the missing amount and asks again.
+        // A gateway deposits the missing amount and retries.
         #[code("REFUND_UNFUNDED", 138, PRECONDITION)]
         #[error("the charge lacks {missing} minor units for the refund")]
         #[action("The merchant's deposits for the refund kept expiring. Check the cluster's health, then send the refund under a new key.")]
@@ -743,7 +745,7 @@ generate::rejections! {
         #[error("{used} minor units of the limit or cap are in use")]
         #[action("Ask for at least that much. Or first repay the overdraft, or lower the limits under the cap.")]
         LimitInUse {
-            /// What is in use, in minor units.
+            /// The amount in use, in minor units.
             used: u64,
         },
         #[code("OVERDRAFT_CAP_EXCEEDED", 423, PRECONDITION)]
@@ -829,7 +831,7 @@ generate::rejections! {
         #[error("the transaction is {state}, and only a held one can be posted or voided")]
         #[action("Do not retry. To undo a posted transaction, reverse it.")]
         TransactionEnded {
-            /// Its state.
+            /// The transaction's state.
             state: TransactionState,
         },
         #[code("TRANSACTION_BUSY", 563, PRECONDITION)]
@@ -846,7 +848,7 @@ generate::rejections! {
         ReversalExceeded {
             /// What has not been reversed, in minor units.
             left: u64,
-            /// What was asked for, in minor units.
+            /// The requested amount, in minor units.
             requested: u64,
         },
         #[code("BORROWER_IN_ARREARS", 230, PRECONDITION)]

@@ -90,7 +90,7 @@ impl ReleasedAccountKind {
         Self::Endpoint,
     ];
 
-    /// The side that makes such an account grow.
+    /// The account's normal side.
     #[must_use]
     pub const fn side(self) -> Side {
         self.widen().side()
@@ -102,7 +102,7 @@ impl ReleasedAccountKind {
         self.widen().is_bounded()
     }
 
-    /// Whether the shard owns it.
+    /// Whether it is a system account.
     #[must_use]
     pub const fn is_system(self) -> bool {
         self.widen().is_system()
@@ -114,7 +114,7 @@ impl ReleasedAccountKind {
         self.widen().control()
     }
 
-    /// The id of the shard's own account of this kind.
+    /// The id of the shard's system account of this kind.
     #[must_use]
     pub fn system_id(self, currency: Currency, slot: Slot) -> AccountId {
         self.widen().system_id(currency, slot)

@@ -20,7 +20,6 @@ pub enum ServiceOrderState {
 }
 
 impl ServiceOrderState {
-    /// All of them.
     pub const ALL: [Self; 6] =
         [Self::Created, Self::Confirmed, Self::Completed, Self::Done, Self::Revoked, Self::Expired];
 

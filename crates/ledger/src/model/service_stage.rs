@@ -29,7 +29,6 @@ pub enum ServiceStage {
 }
 
 impl ServiceStage {
-    /// Every stage.
     pub const ALL: [Self; 9] = [
         Self::Applied,
         Self::Auditing,

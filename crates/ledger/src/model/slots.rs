@@ -1,81 +1,80 @@
-//! Account → slot → shard: a fixed table, the same on every node and in every gateway.
+//! Routing: account → slot → shard, by a fixed formula that every node and gateway shares.
 //!
-//! There are 4,096 slots. A cluster is made with a number of shards and keeps it; it grows by moving shards onto new
-//! nodes, never by moving slots between shards.
+//! An id's last 12 bits select one of 4,096 slots, and each shard owns a contiguous range of slots.
+//! The number of shards is fixed when the cluster is created. A cluster scales by moving shards to
+//! new nodes, never by moving slots between shards.
 
 use std::fmt;
 
-/// Bits of an id that name its slot.
+/// The low bits of an id that hold its slot.
 pub(crate) const SLOT_BITS: u32 = 12;
 
-/// Number of slots.
 pub const SLOTS: u16 = 1 << SLOT_BITS;
 
 /// The most shards a cluster may have.
 pub const SHARDS_MAX: u16 = 64;
 
-/// A unit of placement, 0 … 4,095: everything of one owner shares one.
+/// A unit of placement, 0 … 4,095. All accounts of one owner share a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Slot(u16);
 
 impl Slot {
-    /// A slot by its number; `None` from 4,096 on.
+    /// `None` for 4,096 and above.
     #[must_use]
     pub fn new(number: u16) -> Option<Self> {
         (number < SLOTS).then_some(Self(number))
     }
 
-    /// The slot of an owner without an id: its hash's last bits.
+    /// The slot in the low 12 bits of an id or of an owner's hash.
     #[must_use]
     pub fn of(bits: u128) -> Self {
         let last = bits & u128::from(SLOTS.wrapping_sub(1));
         Self(u16::try_from(last).expect("12 bits fit"))
     }
 
-    /// The slot's number.
     #[must_use]
     pub const fn number(self) -> u16 {
         self.0
     }
 }
 
-/// How many shards a cluster has: 1 … [`SHARDS_MAX`].
+/// A cluster's shard count: 1 … [`SHARDS_MAX`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shards(u16);
 
 impl Shards {
-    /// A number of shards; `None` outside 1 … [`SHARDS_MAX`].
+    /// `None` outside 1 … [`SHARDS_MAX`].
     #[must_use]
     pub fn new(count: u16) -> Option<Self> {
         (1..=SHARDS_MAX).contains(&count).then_some(Self(count))
     }
 
-    /// How many.
     #[must_use]
     pub const fn count(self) -> u16 {
         self.0
     }
 
-    /// The number of the meta group: the one after the shards'. It has a ledger and channels like theirs, and no slot.
+    /// The meta group's number, which follows the last shard's. It has a ledger and channels like a
+    /// shard, but no slots.
     #[must_use]
     pub const fn meta(self) -> u16 {
         self.0
     }
 
-    /// The numbers of all ledgers: the shards', and the meta group's.
+    /// The numbers of all ledgers: the shards and then the meta group.
     pub fn groups(self) -> impl Iterator<Item = u16> {
         0..=self.0
     }
 
-    /// The shard of a slot: slots are dealt out in even runs.
+    /// The shard that owns a slot. The ranges differ in size by at most one slot.
     #[must_use]
     pub fn shard(self, slot: Slot) -> u16 {
-        // 4,095 × 64 at the most.
+        // At most 4,095 × 64, so this cannot overflow.
         let shard = u32::from(slot.0).wrapping_mul(u32::from(self.0)) >> SLOT_BITS;
         u16::try_from(shard).expect("below the number of shards")
     }
 
-    /// The first slot of a shard: where the shard's own system accounts live.
+    /// The first slot of a shard, which holds its system accounts.
     #[must_use]
     pub fn first_slot(self, shard: u16) -> Slot {
         let slots = u32::from(SLOTS);

@@ -20,7 +20,7 @@ impl ValueDate {
     /// The last date that it can hold.
     pub const MAX: Self = Self(NonZeroU16::MAX);
 
-    /// The date so many days after 1970-01-01, or the nearest one in range.
+    /// The date `days` days after 1970-01-01, clamped to the valid range.
     #[must_use]
     pub fn from_days(days: u64) -> Self {
         let days = u16::try_from(days).unwrap_or(u16::MAX);
@@ -80,7 +80,7 @@ impl fmt::Debug for ValueDate {
 /// A text that is not a [`ValueDate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ValueDateError {
-    /// It has another form.
+    /// It is not of the form YYYY-MM-DD.
     #[error("is not a date; write it as YYYY-MM-DD, such as 2026-12-31, without a time")]
     Form,
     /// The month has no such day, or the year no such month.

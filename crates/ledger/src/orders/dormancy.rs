@@ -1,16 +1,17 @@
 //! Dormant orders: open orders that wait on disk.
 //!
 //! A settled charge can be refunded for a year, and nearly never is. An order that its product
-//! [allows to](crate::Product::may_sleep), and that is not due soon, becomes a child record at the end
-//! of an entry. It is woken at the start of an entry that names it or has a message for it, and at its deadline.
-//! Everything in between sees an ordinary open order.
+//! [allows to sleep](crate::Product::may_sleep), and that is not due soon, becomes a child record
+//! at the end of an entry. It is woken at the start of an entry that names it or has a message for
+//! it, and at its deadline. The rest of the ledger sees an ordinary open order.
 //!
 //! Invariants:
 //! - An order is dormant exactly if its newest [`Family::DORMANT`] child is not empty.
 //! - A dormant order has no money, so control accounts are still audited from memory.
-//! - An order that watches another one's refunds is awake while that one is. If it slept before that one
-//!   was made, it is woken by the first entry that names that one.
-//! - An order is awake while its transfer to another shard, or a request that it must answer, is pending.
+//! - An order that watches another order's refunds is awake while the watched order is. If it slept
+//!   before the watched order was created, the first entry that names the watched order wakes it.
+//! - An order is awake while its transfer to another shard, or a request that it must answer, is
+//!   pending.
 
 mod deadlines;
 
@@ -79,17 +80,14 @@ impl DormantOrder {
 }
 
 impl Order {
-    /// Reads a child of [`OrderId::dormant`]. `None` if it says that the order was woken.
-    ///
-    /// # Errors
-    /// When the bytes are no order.
+    /// Decodes a child of [`OrderId::dormant`]. `None` if it marks that the order was woken.
     pub fn from_dormant(value: &[u8]) -> Result<Option<Self>, Corrupt> {
         Ok(DormantOrder::read(value)?.map(|dormant| dormant.order))
     }
 }
 
 impl Ledger {
-    /// The numbers of open orders that are in memory, and that are dormant.
+    /// The numbers of open orders in memory and of dormant ones.
     #[must_use]
     pub fn open_orders(&self) -> (u64, u64) {
         (u64::try_from(self.orders.len()).unwrap_or(u64::MAX), self.dormant_orders)
@@ -117,7 +115,7 @@ impl Ledger {
         named.into_iter().filter_map(|parent| self.wake_at(parent, fetched)).collect()
     }
 
-    /// Where the orders that a batch can reach would be, if they were dormant.
+    /// The parents under which the orders that a batch can reach would be stored if dormant.
     fn named_dormant_orders(&self, batch: &Batch) -> Vec<Parent> {
         let mut parents = Vec::new();
         if self.dormant_orders == 0 {
@@ -212,7 +210,7 @@ impl Ledger {
         self.write_dormant(&order, &[]);
         self.dormant_orders = self.dormant_orders.saturating_sub(1);
         self.count_dormant_debt(&order, i128::saturating_sub);
-        // An order that another one has made may have taken the id of this empty one.
+        // An order created by another order may have taken the id of this empty one.
         if self.orders.get(&order.id).is_none() {
             self.orders.put(order);
             if let Some(entry) = listed {

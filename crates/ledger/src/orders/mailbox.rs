@@ -70,7 +70,7 @@ impl OrderMessage {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Mailbox(pub(crate) VecDeque<OrderMessage>);
 
-/// One entry's way through the mailbox.
+/// One entry's pass over the mailbox.
 #[derive(Debug)]
 pub(crate) struct Round {
     /// How many messages at the front had their records fetched for this entry.

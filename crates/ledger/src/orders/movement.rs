@@ -12,7 +12,6 @@ use crate::orders::execution::FinancedPayment;
 pub struct Payout {
     /// An account on any shard.
     pub receiver: AccountId,
-    /// The amount.
     pub amount: Amount,
 }
 
@@ -21,7 +20,6 @@ pub struct Payout {
 pub struct Draw {
     /// An account of the order's shard and tenant.
     pub payer: AccountId,
-    /// The amount.
     pub amount: Amount,
 }
 
@@ -33,7 +31,6 @@ pub struct Clearing {
     pub debit: Option<AccountKind>,
     /// The account that is credited. `None` is the order.
     pub credit: Option<AccountKind>,
-    /// The amount.
     pub amount: Amount,
 }
 
@@ -87,7 +84,8 @@ impl Movement {
         Self { is_strict: true, ..self }
     }
 
-    /// Says when the payouts were agreed. They still reach a tenant whose permission was withdrawn since.
+    /// Sets when the payouts were agreed. They still reach a tenant whose permission was withdrawn
+    /// since.
     pub fn agreed_at(self, time: Time) -> Self {
         Self { agreed_at: Some(time), ..self }
     }

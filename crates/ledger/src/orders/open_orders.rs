@@ -1,4 +1,5 @@
-//! The orders that have not ended: what falls due of them, in log time, and whose accounts have to stay open for them.
+//! The open orders in memory, with indexes by deadline and by the accounts that must stay open for
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -16,7 +17,7 @@ use crate::model::id::{AccountId, OrderId, TenantId, Time};
 use crate::orders::order::Order;
 use crate::orders::product::{Links, NoProducts, Products, RefundWatch};
 
-/// An order in memory: beside what it is, its part of the digest, so that a change need not hash what was before.
+/// An order with its cached digest contribution, so that a change need not rehash the old state.
 #[derive(Clone, Debug)]
 pub(crate) struct StoredOrder {
     pub(crate) order: Order,
@@ -31,32 +32,34 @@ impl Record for StoredOrder {
     }
 }
 
-/// An account that orders wait for, whose they are, and of which kind.
+/// An account that orders may still pay, with those orders' tenant and kind.
 type Awaited = (AccountId, TenantId, AccountKind);
 
-/// How many orders wait for each account, and with how much: memory for each account that has some, and none for each order.
+/// The number and total balance of the orders for each such account. It takes memory per account,
+/// not per order.
 type Counts = HashMap<Awaited, Unsettled, Fixed>;
 
-/// The orders that have not ended. The order by deadline and the accounts that they wait for are derived from the table and always agree
-/// with it.
+/// The open orders. All indexes are derived from the table.
 #[derive(Debug)]
 pub(crate) struct Orders {
     open: Table<StoredOrder>,
     by_deadline: BTreeSet<(Time, OrderId)>,
     linked: Linked,
-    /// Those that hold unclaimed money, so that listing them scans no others.
+    /// The orders that hold unclaimed money, so that listing them scans no others.
     unclaimed: BTreeSet<OrderId>,
     /// The webhook endpoints, for the same reason. They never end or become dormant.
     endpoints: BTreeSet<OrderId>,
-    /// Those that may become dormant, by deadline.
+    /// The orders that may become dormant, by deadline.
     idle: BTreeSet<(Time, OrderId)>,
-    /// Those that stay awake for pending requests, and how many each has: derived from the channels.
+    /// The orders that stay awake for pending requests, with the number of those. Derived from the
+    /// channels.
     pinned: HashMap<OrderId, u32, Fixed>,
-    /// Those that were found to have no annotation. It only saves asking the volumes again, and replicas may differ in it.
+    /// A cache of the orders known to have no annotation, which saves volume lookups. It may differ
+    /// between replicas.
     unannotated: HashSet<OrderId, Fixed>,
     products: &'static dyn Products,
     digest: u128,
-    /// What they have together, in minor units: added up from the orders, and not from what was posted.
+    /// Total balances in minor units, summed from the orders independently of the postings.
     balances: Balances,
 }
 
@@ -99,7 +102,7 @@ impl Linked {
 
 type Balances = BTreeMap<(Currency, AccountKind), i128>;
 
-/// Counts an order's money and receivables in, or out.
+/// Adds or subtracts an order's balance and receivables.
 fn count_balance(balances: &mut Balances, order: &Order, count: fn(i128, i128) -> i128) {
     order.count_debt(balances, count);
     if order.balance > 0 {
@@ -169,7 +172,7 @@ impl Orders {
         self.unannotated.contains(id)
     }
 
-    /// Remembers whether an order has an annotation, for as long as it is here.
+    /// Caches whether an order has an annotation, while the order is in memory.
     pub(crate) fn note_annotated(&mut self, id: OrderId, is_annotated: bool) {
         if is_annotated {
             self.unannotated.remove(&id);
@@ -178,7 +181,7 @@ impl Orders {
         }
     }
 
-    /// An order has entered or left memory, which decides whether its watchers may sleep.
+    /// Updates which watchers may sleep, after the watched order has entered or left memory.
     fn review_watchers(&mut self, of: OrderId) {
         let first = RefundWatch { of, to: AccountId::from_u128(0), is_pending: false };
         let later = self.linked.watching.range((first, OrderId::from_u128(0))..);
@@ -217,16 +220,16 @@ impl Orders {
         self.linked.grouped.range(all).filter_map(|(_, id)| self.get(id))
     }
 
-    /// The order that is told when another refunds an account.
+    /// The order that is notified when order `of` refunds account `to`.
     pub(crate) fn watcher(&self, of: OrderId, to: AccountId) -> Option<OrderId> {
         let first = (RefundWatch { of, to, is_pending: false }, OrderId::from_u128(0));
         let (watch, id) = self.linked.watching.range(first..).next()?;
         (watch.of == of && watch.to == to).then_some(*id)
     }
 
-    /// Whether orders of a kind wait for an account.
+    /// Whether open orders of a kind may still pay an account.
     pub(crate) fn await_account(&self, account: &Account, kind: AccountKind) -> bool {
-        // What somebody could not take is kept by the ledger itself.
+        // Unclaimed funds belong to the operator's tenant.
         let is_own = kind == AccountKind::Unclaimed;
         let tenant = if is_own { TenantId(0) } else { account.tenant };
         self.linked.awaited.contains_key(&(account.id, tenant, kind))
@@ -244,7 +247,7 @@ impl Orders {
         self.open.values().map(|kept| &kept.order)
     }
 
-    /// What the orders of each currency and kind have together, in minor units.
+    /// The orders' total balance by currency and kind, in minor units.
     pub(crate) const fn balances(&self) -> &Balances {
         &self.balances
     }
@@ -263,7 +266,7 @@ impl Orders {
         self.open.image()
     }
 
-    /// Writes an order that has not ended.
+    /// Inserts or updates an open order.
     pub(crate) fn put(&mut self, order: Order) {
         let (id, len, is_idle) = (order.id, self.len(), self.is_idle(&order));
         let Self { open, idle, by_deadline, linked, unclaimed, products, digest, balances, .. } =
@@ -298,7 +301,7 @@ impl Orders {
         }
     }
 
-    /// Takes out an order that ends or becomes dormant.
+    /// Removes an order that ends or becomes dormant.
     pub(crate) fn remove(&mut self, id: &OrderId) {
         if let Some(StoredOrder { order, part }) = self.open.remove(id) {
             count_balance(&mut self.balances, &order, i128::saturating_sub);
@@ -314,28 +317,27 @@ impl Orders {
         }
     }
 
-    /// An order whose deadline has come, the oldest first.
+    /// The due order with the earliest deadline.
     pub(crate) fn first_due(&self, now: Time) -> Option<OrderId> {
         let (deadline, id) = self.by_deadline.first()?;
         (*deadline <= now).then_some(*id)
     }
 
-    /// Whether more than so many orders are due.
+    /// Whether more than `count` orders are due.
     pub(crate) fn has_more_due(&self, count: usize, now: Time) -> bool {
         self.by_deadline.iter().take_while(|(due, _)| *due <= now).nth(count).is_some()
     }
 
-    /// The next deadline and order, in that order.
+    /// The next entry of the deadline index.
     pub(crate) fn next_after(&self, last: (Time, OrderId)) -> Option<(Time, OrderId)> {
         self.by_deadline.range((Bound::Excluded(last), Bound::Unbounded)).next().copied()
     }
 
-    /// When the next order falls due.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
         self.by_deadline.first().map(|(deadline, _)| *deadline)
     }
 
-    /// Whether each deadline is in its place, and no other.
+    /// Whether the deadline index matches the orders.
     pub(crate) fn is_in_order(&self) -> bool {
         let mut deadlines = 0_usize;
         let is_there = self.values().filter_map(|order| Some((order.due?, order.id))).all(|due| {
@@ -345,12 +347,12 @@ impl Orders {
         is_there && deadlines == self.by_deadline.len()
     }
 
-    /// Whether each account that they wait for or follow, each group and each refund that they watch is counted, and no other.
+    /// Whether the link and idle indexes match the orders.
     pub(crate) fn are_counted(&self) -> bool {
         self.linked == self.link_all() && self.idle == self.all_idle()
     }
 
-    /// Their part in the digest.
+    /// The orders' contribution to the digest.
     pub(crate) const fn digest(&self) -> u128 {
         self.digest
     }
@@ -360,7 +362,7 @@ fn idle_key(order: &Order) -> (Time, OrderId) {
     (order.due.unwrap_or(Time(u64::MAX)), order.id)
 }
 
-/// An order has waited for one account, and now waits for another, or for none.
+/// Moves an order's count and balance from one awaited account to another.
 fn change(counts: &mut Counts, before: Option<(Awaited, u64)>, after: Option<(Awaited, u64)>) {
     if before == after {
         return;

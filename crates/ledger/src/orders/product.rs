@@ -41,8 +41,8 @@ pub trait Product {
     /// Bytes that cannot be decoded need the first level.
     fn level(&self, input: Input<'_>) -> u32;
 
-    /// Calls `each` with the accounts that an input says will be paid or notified. The leader holds
-    /// the request back while the channel to one of their shards is full.
+    /// Calls `each` with the accounts that an input will pay or notify. The leader holds the
+    /// request back while the channel to one of their shards is full.
     fn recipients(&self, _input: Input<'_>, _each: &mut dyn FnMut(AccountId)) {}
 
     /// Calls `each` with the parents whose newest child the decision on an input needs. They are
@@ -78,7 +78,7 @@ pub trait Product {
         Vec::new()
     }
 
-    /// What the ledger indexes an open order by.
+    /// An open order's entries in the ledger's indexes.
     fn links(&self, _order: &Order) -> Links {
         Links::default()
     }
@@ -93,7 +93,7 @@ pub trait Product {
         None
     }
 
-    /// When a listed order of feature level 1 was created, as far as its body tells.
+    /// When a listed order of feature level 1 was created, if its body records that.
     fn level_1_time(&self, _order: &Order) -> Option<Time> {
         None
     }
@@ -109,7 +109,7 @@ pub trait Product {
     /// The result of creating an existing order under another idempotency key. Nothing changes.
     ///
     /// # Errors
-    /// Unless the product takes the currency and terms for a repetition.
+    /// Unless the product treats this currency and these terms as a repeat of the original.
     fn made_again(
         &self,
         _order: &Order,
@@ -124,8 +124,8 @@ pub trait Product {
         None
     }
 
-    /// The audit record for an input that succeeded, if only an operator may send it. `is_attributed`
-    /// says that the request names its actor.
+    /// The audit record for an input that succeeded, if only an operator may send it.
+    /// `is_attributed` is true if the request names its actor.
     fn privileged(
         &self,
         _order: &Order,
@@ -179,7 +179,7 @@ pub trait EventRules {
         LEVEL_FIRST
     }
 
-    /// Whether an event says that its order has ended. See [`Product::keeps_payer`].
+    /// Whether an event marks the end of its order. See [`Product::keeps_payer`].
     fn is_last(&self, _event: &[u8]) -> bool {
         false
     }
@@ -214,7 +214,7 @@ pub trait EventRules {
         None
     }
 
-    /// A transfer's posting as an event. It is made on each read, and never stored.
+    /// A transfer's posting as an event. It is built on each read, and never stored.
     fn posted(&self, _posting: &Posting, _transfer: TransferId) -> Vec<u8> {
         Vec::new()
     }
@@ -255,7 +255,6 @@ pub enum Trigger<'a> {
     Paid {
         /// The paying account.
         payer: AccountId,
-        /// The amount.
         amount: Amount,
         /// What the money is for.
         purpose: Purpose,
@@ -268,23 +267,20 @@ pub enum Trigger<'a> {
     Received {
         /// The sender. Callers cannot forge it.
         from: OrderId,
-        /// The message.
         message: &'a [u8],
     },
-    /// A message that it sent has changed nothing, and comes back.
+    /// A message that it sent had no effect, and is returned.
     Undelivered {
-        /// The target.
         to: OrderId,
-        /// The message.
         message: &'a [u8],
         /// The rejection of the target's step, or [`Rejection::OrderNotFound`] if the target is missing or has ended.
         why: Rejection,
     },
-    /// Its deadline has come.
+    /// Its deadline has passed.
     Due,
     /// The step at its deadline was dropped, because its transfer or its new order was rejected.
     Refused(Rejection),
-    /// A transfer that it made is final. This comes once for each [`crate::Effect::Spend`].
+    /// A transfer that it made is final. This occurs once for each [`crate::Effect::Spend`].
     Spent {
         /// The transfer's [`crate::Spending::note`].
         note: &'a [u8],
@@ -333,7 +329,7 @@ pub struct Links {
     pub follows: Option<AccountId>,
     /// The group in which other orders can read this one ([`Present::group`]).
     pub group: Option<u128>,
-    /// The refunds that the order is told of.
+    /// The refunds that the order is notified of.
     pub watches: Option<RefundWatch>,
 }
 
@@ -344,16 +340,16 @@ pub struct RefundWatch {
     pub of: OrderId,
     /// The account that is refunded, on the watching order's shard.
     pub to: AccountId,
-    /// Whether the watcher's own payment may still be refused. Only one watcher is told, and these come last.
+    /// Whether the watcher's own payment may still be refused. Only one watcher is notified, and
+    /// pending ones have the lowest priority.
     pub is_pending: bool,
 }
 
 /// What a product may read besides its order.
 #[derive(Clone, Copy, Debug)]
 pub struct Present<'a> {
-    /// Log time.
     pub now: Time,
-    /// The tables that the operator has published, as far as the shard was told.
+    /// This shard's copy of the directory, with the published tables.
     pub directory: &'a Directory,
     /// Whether the operator sends the action for the order's tenant. Never below feature level 3.
     pub is_operator: bool,
@@ -369,9 +365,9 @@ impl<'a> Present<'a> {
         self.directory.level()
     }
 
-    /// The name of the request and of its journal. It has a meaning only for a caller's terms or action, a
-    /// deadline, [`Trigger::Received`] and [`Trigger::Undelivered`]. For [`Trigger::Paid`] it is the payer's
-    /// transfer, which can be another shard's.
+    /// The id of the request and of its journal. It is meaningful only for a caller's terms or
+    /// action, a deadline, [`Trigger::Received`] and [`Trigger::Undelivered`]. For
+    /// [`Trigger::Paid`] it is the payer's transfer, which can be another shard's.
     #[must_use]
     pub const fn transfer(self) -> TransferId {
         self.transfer

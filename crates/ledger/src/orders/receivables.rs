@@ -2,11 +2,12 @@
 //!
 //! A [`Clearing`] to or from a receivable account also changes the order's own receivable, so the
 //! orders are the sub-ledger of those accounts. A dormant order takes its receivables to disk, and
-//! only their sum stays in memory. Waking takes off that sum what the stored order says.
+//! only their sum stays in memory. Waking an order subtracts its receivables from that sum.
 //!
 //! Invariants:
 //! - No receivable is negative, and an order that has ended has none.
-//! - A receivable account has the sum of the orders' receivables, dormant or not, at every log index.
+//! - A receivable account equals the sum of the orders' receivables, dormant or not, at every log
+//!   index.
 
 use std::sync::Arc;
 
@@ -20,7 +21,6 @@ use crate::orders::order::Order;
 /// The debt on one order, in minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Receivables {
-    /// The principal.
     pub principal: u64,
     /// Interest that was posted.
     pub interest: u64,
@@ -70,7 +70,7 @@ impl Order {
         self.debt.as_deref().copied().unwrap_or_default()
     }
 
-    /// Adds its receivables to sums, or takes them off. A sum of zero is not kept.
+    /// Adds or subtracts its receivables. A sum of zero is removed.
     pub(crate) fn count_debt(&self, sums: &mut Totals, count: fn(i128, i128) -> i128) {
         let Some(&Receivables { principal, interest, fees }) = self.debt.as_deref() else { return };
         for (kind, minor) in Receivables::ACCOUNTS.into_iter().zip([principal, interest, fees]) {

@@ -1,8 +1,10 @@
-//! What accounts have sent and may get back: the envelopes and offers that they have paid, wherever these live.
+//! The open envelopes and offers that this shard's accounts have paid. They may be refunded, so
+//! they block closing the sender's account.
 //!
-//! Such an order is written down on its sender's shard in the entry in which he pays it, and struck out when the payment is refused or he
-//! hears how the order ended. That report travels behind the money that goes back, and channels lose nothing: so this needs neither a
-//! message nor a deadline of its own, and an account is never closed before the money is home.
+//! An order is recorded on the sender's shard in the entry that pays it. It is removed when the
+//! payment is refused, or when the order's final report arrives. That report follows any refund in
+//! the same lossless channel. So no extra message or deadline is needed, and an account is never
+//! closed before its refund has arrived.
 
 use std::sync::Arc;
 
@@ -14,12 +16,13 @@ use crate::collections::table::{Page, Record, Table};
 use crate::hash::{self, Fixed};
 use crate::model::id::{AccountId, OrderId};
 
-/// An order that an account has paid, and of whose end it has not heard.
+/// An order that an account has paid, and whose final report has not arrived.
 #[derive(Clone, Copy, Debug, Hash, Encode, Decode)]
 pub(crate) struct SentOrder {
     sender: AccountId,
     order: OrderId,
-    /// His payments of it that were not refused so far: the refusal of a second one must not strike out the first.
+    /// The sender's payments that were not refused. A refused second payment must not remove the
+    /// record of the first.
     payments: u32,
 }
 
@@ -35,7 +38,7 @@ impl Record for SentOrder {
 #[derive(Debug)]
 pub(crate) struct Sent {
     sent_orders: Table<SentOrder>,
-    /// How many each sender has: derived.
+    /// The number of orders per sender. Derived.
     by_sender: HashMap<AccountId, u32, Fixed>,
     digest: u128,
 }
@@ -45,24 +48,22 @@ impl Sent {
         Self { sent_orders: Table::new(), by_sender: HashMap::default(), digest: 0 }
     }
 
-    /// Whether an account has any.
     pub(crate) fn has_any(&self, sender: &AccountId) -> bool {
         self.by_sender.contains_key(sender)
     }
 
-    /// Whether an account has this one.
     pub(crate) fn has(&self, sender: AccountId, order: OrderId) -> bool {
         self.sent_orders.contains(&(sender, order))
     }
 
-    /// A payment has reached the order, or is on its way there.
+    /// Records a payment that has reached the order or is in transit.
     pub(crate) fn paid(&mut self, sender: AccountId, order: OrderId) {
         let before =
             self.sent_orders.get(&(sender, order)).map_or(0, |sent_order| sent_order.payments);
         self.put(SentOrder { sender, order, payments: before.saturating_add(1) });
     }
 
-    /// The order's shard has refused a payment.
+    /// Records that the order's shard refused a payment.
     pub(crate) fn refused(&mut self, sender: AccountId, order: OrderId) {
         if let Some(sent_order) = self.remove(sender, order)
             && sent_order.payments > 1
@@ -71,7 +72,6 @@ impl Sent {
         }
     }
 
-    /// Writes one, new or not.
     pub(crate) fn put(&mut self, sent_order: SentOrder) {
         self.remove(sent_order.sender, sent_order.order);
         let count = self.by_sender.entry(sent_order.sender).or_default();
@@ -80,7 +80,6 @@ impl Sent {
         self.sent_orders.put(sent_order);
     }
 
-    /// Strikes one out, if it is there.
     pub(crate) fn remove(&mut self, sender: AccountId, order: OrderId) -> Option<SentOrder> {
         let sent_order = self.sent_orders.remove(&(sender, order))?;
         self.digest = self.digest.wrapping_sub(hash::part(&sent_order));
@@ -97,7 +96,7 @@ impl Sent {
         self.sent_orders.image()
     }
 
-    /// Whether each is counted for its sender, and no other.
+    /// Whether `by_sender` matches the table.
     pub(crate) fn are_counted(&self) -> bool {
         let mut counts: HashMap<AccountId, u32, Fixed> = HashMap::default();
         for sent_order in self.sent_orders.values() {
@@ -107,7 +106,7 @@ impl Sent {
         counts == self.by_sender
     }
 
-    /// Their part in the digest: nothing while there are none, as in an image that has no page of them.
+    /// The contribution to the digest, which is zero while the table is empty.
     pub(crate) const fn digest(&self) -> u128 {
         self.digest
     }

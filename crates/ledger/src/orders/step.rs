@@ -28,7 +28,7 @@ pub struct Step {
     pub body: Option<Vec<u8>>,
     /// Whether the order stays open.
     pub next: Next,
-    /// The effects. Money moves first, then events are recorded, and other orders are told last.
+    /// Money moves first, then events are recorded, and other orders are notified last.
     pub effects: Vec<Effect>,
 }
 
@@ -52,7 +52,8 @@ pub enum Effect {
     Meter(AccountId),
     /// Counts a payment with credit on the borrower's meter, if there is one. Below feature level 3 it is dropped.
     CountPayment(AccountId),
-    /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's money has moved.
+    /// Freezes, unfreezes or closes a wallet of the order's shard and tenant, after the step's
+    /// money has moved.
     Closing(AccountId, crate::Closing),
     /// Moves money into and out of the order.
     Post(Movement),
@@ -93,7 +94,6 @@ pub struct Spending {
     pub payer: AccountId,
     /// An account or another order, on any shard.
     pub payee: AccountId,
-    /// The amount.
     pub amount: Amount,
     /// As in [`Movement::agreed_at`]. `None` means now.
     pub agreed_at: Option<Time>,
@@ -104,7 +104,6 @@ pub struct Spending {
 /// An order that another one creates, with the same shard, tenant and currency.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Making {
-    /// Its kind.
     pub kind: OrderKind,
     /// Its encoded terms.
     pub terms: Vec<u8>,

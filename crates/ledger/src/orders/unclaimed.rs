@@ -1,7 +1,8 @@
-//! Unclaimed money: what an order paid to an account that could not take it.
+//! Unclaimed money: an order's payout that its receiver's account could not accept.
 //!
-//! It waits in an order of the ledger's own, whose body is the receiver. While he is frozen or full it stays his, and is offered again each
-//! day. If he can never take it, the operator may release it to another account. That ends the order, so it is paid once.
+//! The money waits in a built-in order whose body is the receiver. While that account is frozen or
+//! at its balance limit, the credit is retried daily. If it can never succeed, the operator may
+//! release the money to another account. That ends the order, so the money is paid once.
 
 use bincode::{Decode, Encode};
 
@@ -20,15 +21,16 @@ use crate::orders::order::{Order, RETRY_MS};
 use crate::orders::product::{Input, Links, Present, Product, Trigger};
 use crate::orders::step::Step;
 
-/// What the operator asks of unclaimed money. Encoded: it only grows at the end (A10).
+/// An operator's action on unclaimed money. The enum is encoded, so new variants go at the end
+/// (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Action {
-    /// To pay all of it to this account.
+    /// Pays all of it to this account.
     Release(AccountId),
 }
 
 impl Action {
-    /// As a command carries it.
+    /// The bytes for a command's `action` field.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
@@ -38,7 +40,7 @@ impl Action {
 }
 
 impl Ledger {
-    /// The orders that hold unclaimed money, in the order of their ids, from behind `after` on.
+    /// The orders that hold unclaimed money, in id order, starting after `after`.
     pub fn unclaimed(&self, after: OrderId) -> impl Iterator<Item = &Order> {
         self.orders.unclaimed(after)
     }
@@ -60,19 +62,19 @@ impl Ledger {
     }
 }
 
-/// Whom an action pays.
+/// The payee of an encoded action.
 #[must_use]
 pub fn payee(action: &[u8]) -> Option<AccountId> {
     codec::get_hot(action).ok().map(|Action::Release(payee)| payee)
 }
 
-/// Who could not take the money of an unclaimed order.
+/// The intended receiver of an unclaimed order.
 #[must_use]
 pub fn receiver(order: &Order) -> Option<AccountId> {
     codec::get_hot(&order.body).ok()
 }
 
-/// The ledger's own product.
+/// The built-in product for unclaimed money.
 pub(crate) struct Unclaimed;
 
 impl Product for Unclaimed {
@@ -120,7 +122,8 @@ impl Product for Unclaimed {
     }
 }
 
-/// Only a temporary refusal is retried. A closed account stays closed, and a missing one may be opened by a stranger.
+/// Only a temporary refusal is retried. A closed account stays closed, and a missing id might later
+/// be opened by a different owner.
 fn retry_at(why: Rejection, now: Time) -> Option<Time> {
     matches!(why, Rejection::AccountFrozen | Rejection::BalanceLimit).then(|| now.plus_ms(RETRY_MS))
 }

@@ -1,7 +1,7 @@
-//! An account's events: what was reported to it, and its postings, as one sequence.
+//! An account's events: its reports and its postings, merged into one sequence.
 //!
-//! Reports are records of their own. A posting is one already, so its event is made when somebody asks for it, and a transfer writes nothing
-//! for it.
+//! Reports are stored as records. A posting's event is built from the posting on each read, so a
+//! transfer writes no extra record.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -14,12 +14,12 @@ use crate::model::id::{AccountId, OrderId};
 use crate::orders::order::Order;
 use crate::query::lists::{Slice, Window};
 
-/// Rows that are looked at one after the other in about the time of one that is jumped to.
+/// Scanning this many rows sequentially costs about as much as following one link.
 const ROWS_PER_JUMP: usize = 8;
 
 impl Ledger {
-    /// Up to `limit` of an account's events after a place, the oldest first, as far as memory has them. Those that lie in volumes are older
-    /// than all of these.
+    /// Up to `limit` of an account's events in memory after a place, oldest first. Those in volumes
+    /// are all older.
     #[must_use]
     pub fn events(
         &self,
@@ -45,7 +45,7 @@ impl Ledger {
         window.take(events.map(|(place, event)| (place.position(event.at), event.clone())))
     }
 
-    /// The event that a posting of these books is.
+    /// Converts a posting of this shard into an event.
     #[must_use]
     pub fn event_of(&self, posting: &Posting) -> (EventPlace, Event) {
         let what = self.products.posted(posting, posting.transfer(self.books.shard)).into();
@@ -53,10 +53,10 @@ impl Ledger {
         (EventPlace::of_posting(posting.key), Event { order, at: posting.at, what })
     }
 
-    /// Up to `limit` of an account's postings in memory from one on, the oldest first.
+    /// Up to `limit` of an account's postings in memory from `first` on, oldest first.
     ///
-    /// An account's lines are linked from the newest back, which is a long way where it has many; and all rows from the first on are a long
-    /// way where it has few. So both are gone in turns, until one ends.
+    /// Following the account's links backwards is slow if it has many lines, and scanning all rows
+    /// forwards is slow if it has few. So both searches run alternately until one finishes.
     #[must_use]
     pub fn postings_from(&self, first: PostingKey, limit: usize) -> Vec<Posting> {
         let account = first.account;
@@ -83,7 +83,8 @@ impl Ledger {
         self.orders.endpoints(after)
     }
 
-    /// Tells the leader of a new posting, if the account or its tenant has a webhook endpoint for postings.
+    /// Notifies the leader of a new posting, if the account or its tenant has a webhook endpoint
+    /// for postings.
     pub(crate) fn note_posting(&mut self, account: &Account) {
         if self.orders.is_followed(&account.id) {
             self.output.reported.push((account.tenant, account.id));

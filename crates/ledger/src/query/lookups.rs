@@ -1,4 +1,4 @@
-//! Reads of one account, hold, outcome or statement, as far as memory has it.
+//! Reads of one account, hold, outcome or statement from memory.
 
 use crate::accounts::account::Account;
 use crate::accounts::hold::{Hold, HoldState};
@@ -10,7 +10,7 @@ use crate::model::outcome::Outcome;
 use crate::plant::Plant;
 
 impl Ledger {
-    /// An account as of log time: what has expired is no longer held.
+    /// An account as of log time. Overdue holds count as released.
     #[must_use]
     pub fn account(&self, id: &AccountId) -> Option<Account> {
         let mut account = self.accounts.get(id)?.account;
@@ -22,7 +22,7 @@ impl Ledger {
         Some(account)
     }
 
-    /// A hold as of log time, if memory has it: an active one always, an ended one until it lies in a volume.
+    /// A hold as of log time, if it is in memory. An ended hold is in memory until it is evicted.
     #[must_use]
     pub fn hold(&self, id: &HoldId) -> Option<Hold> {
         let hold = *self.holds.get(id).or_else(|| self.recent.hold(id))?;
@@ -38,14 +38,14 @@ impl Ledger {
         self.recent.outcome(scoped).map(|kept| kept.outcome)
     }
 
-    /// The transfer under way that a key names, if its outcome waits for other shards.
+    /// The pending transfer of a key whose outcome waits for other shards.
     #[must_use]
     pub fn pending(&self, scoped: &ScopedKey) -> Option<TransferId> {
         self.channels.by_key(scoped).map(|(transfer, _)| transfer)
     }
 
-    /// An account's postings that memory has, newest first, older than `before`. The rest lie in volumes, and all of
-    /// them are older than these.
+    /// An account's postings in memory that are older than `before`, newest first. Those in volumes
+    /// are all older.
     #[must_use]
     pub fn postings(
         &self,
@@ -63,7 +63,7 @@ impl Ledger {
         self.accounts.get(account).map_or(LinePlace::NOWHERE, |stored| stored.last_line)
     }
 
-    /// A line, and those of its account before it that memory has.
+    /// A line, and then its account's earlier lines in memory.
     pub(crate) fn lines_from(&self, mut place: LinePlace) -> impl Iterator<Item = Posting> {
         std::iter::from_fn(move || {
             let (number, is_credit) = place.row()?;
@@ -73,8 +73,8 @@ impl Ledger {
         })
     }
 
-    /// The place in the log of the first journal in memory at or after a log time: log index and position; and whether memory has any from
-    /// before it. `None` when all are older.
+    /// The log index and position of the first journal in memory at or after a log time, and
+    /// whether memory has an earlier one. `None` if all are older.
     #[must_use]
     pub fn place_at(&self, at: Time) -> Option<((u64, u16), bool)> {
         self.recent.place_at(at)

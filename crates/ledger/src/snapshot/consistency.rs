@@ -1,10 +1,13 @@
-//! What the groups' states say of one another, for whoever has the states of all of them: a backup.
+//! Checks that the shards' states in a backup are mutually consistent.
 //!
-//! A ledger alone can be sound and yet not fit the others. Of all together, as one cut found them, must hold, for every
-//! channel from one group to another:
-//! - what the receiver has applied was sent, and what the sender has dropped was applied;
-//! - every payment is settled, or its answer is on its way, or it is itself: exactly one of them (A6);
-//! - due-to less due-from is the money under way (I3), which [`crate::compare`] checks over [`parts`].
+//! Each ledger can pass its own audit and still not fit the others. In the states of one cut, every
+//! channel must satisfy:
+//! - Every message that the receiver has applied was sent, and every message that the sender has
+//!   dropped was applied.
+//! - Every payment is in exactly one state: in flight, answered with the answer in flight, or
+//!   settled (A6).
+//! - Due-to less due-from equals the money in flight (I3). [`crate::compare`] checks that over
+//!   [`parts`].
 
 use std::collections::BTreeMap;
 
@@ -15,7 +18,7 @@ use crate::model::amount::Currency;
 use crate::model::id::Time;
 use crate::snapshot::cuts::Cut;
 
-/// What one group's state says of its sums and its channels.
+/// One shard's totals and channels.
 #[derive(Clone, Debug)]
 pub struct Standing {
     books: Books,
@@ -25,41 +28,35 @@ pub struct Standing {
     channels: BTreeMap<u16, Channel>,
 }
 
-/// Two states that do not belong together.
+/// An inconsistency between two shards' states.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Disagreement {
-    /// The receiver has applied what was not sent.
+    /// The receiver has applied a message that was not sent.
     #[error("group {to} has applied {applied} messages of group {from}, which has sent {sent}")]
     NotSent {
-        /// Who sent.
         from: u16,
-        /// To whom.
         to: u16,
         /// The last message that the receiver has applied.
         applied: u64,
         /// The last message that was sent.
         sent: u64,
     },
-    /// The sender takes something for applied that the receiver has not.
+    /// The sender counts a message as acknowledged that the receiver has not applied.
     #[error(
-        "group {from} takes {acked} messages for applied by group {to}, which has applied {applied}"
+        "group {from} counts {acked} messages as applied by group {to}, which has applied {applied}"
     )]
     NotApplied {
-        /// Who sent.
         from: u16,
-        /// To whom.
         to: u16,
-        /// The last message that the sender takes for applied, or has dropped.
+        /// The last message that the sender counts as acknowledged, or has dropped.
         acked: u64,
         /// The last message that the receiver has applied.
         applied: u64,
     },
-    /// A payment was applied, and nobody will ever say what became of it.
+    /// A payment was applied, but it is not settled and no answer is in flight.
     #[error("payment {number} from group {from} to group {to} was applied, and has no answer")]
     NoAnswer {
-        /// Who paid.
         from: u16,
-        /// Whom.
         to: u16,
         /// The payment's number in the channel.
         number: u64,
@@ -67,7 +64,7 @@ pub enum Disagreement {
 }
 
 impl Ledger {
-    /// What this ledger says of its sums and its channels. It copies the messages that are kept.
+    /// Copies the totals and channels, including the retained messages.
     #[must_use]
     pub fn standing(&self) -> Standing {
         Standing {
@@ -85,7 +82,7 @@ impl Ledger {
 }
 
 impl Standing {
-    /// The log index of the last batch in it.
+    /// The index of the last batch applied.
     #[must_use]
     pub const fn index(&self) -> u64 {
         self.index
@@ -97,12 +94,12 @@ impl Standing {
         &self.totals
     }
 
-    /// The last message of a peer's that was applied.
+    /// The number of the last message from a peer that was applied.
     fn inbox(&self, peer: u16) -> u64 {
         self.channels.get(&peer).map_or(0, |channel| channel.cursors().inbox)
     }
 
-    /// What was sent to a peer and is kept, with its numbers.
+    /// The retained messages to a peer, with their numbers.
     fn kept(&self, peer: u16) -> impl Iterator<Item = (u64, &Message)> {
         self.channels
             .get(&peer)
@@ -110,7 +107,7 @@ impl Standing {
             .flat_map(|channel| (channel.cursors().dropped.saturating_add(1)..).zip(channel.kept()))
     }
 
-    /// Runs of payments from a peer, of which this group has said what became, and the peer has not heard it.
+    /// The answers to a peer's payments that the peer has not applied yet.
     fn answers<'a>(
         &'a self,
         peer: &'a Self,
@@ -137,7 +134,7 @@ impl Standing {
         )
     }
 
-    /// The payments to a peer that are kept.
+    /// The retained payments to a peer.
     fn payments(&self, peer: u16) -> impl Iterator<Item = (u64, &Payment)> {
         self.kept(peer).filter_map(|(number, message)| match message {
             Message::Pay(payment) => Some((number, payment)),
@@ -159,7 +156,7 @@ impl Standing {
     }
 }
 
-/// The states of one cut as its finished parts, with the money that is under way.
+/// Converts the states of one cut into finished [`Cut`] parts, including the money in flight.
 #[must_use]
 pub fn parts(standings: &BTreeMap<u16, Standing>) -> BTreeMap<u16, Cut> {
     let part = |(number, standing): (&u16, &Standing)| {
@@ -190,7 +187,7 @@ pub fn parts(standings: &BTreeMap<u16, Standing>) -> BTreeMap<u16, Cut> {
     standings.iter().map(part).collect()
 }
 
-/// Where the states of one cut do not belong together: nowhere, if they are of one cut.
+/// The inconsistencies between the states. Empty if they are from one cut.
 #[must_use]
 pub fn disagreements(standings: &BTreeMap<u16, Standing>) -> Vec<Disagreement> {
     let pairs = standings.values().flat_map(|from| standings.values().map(move |to| (from, to)));

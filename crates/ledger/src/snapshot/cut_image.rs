@@ -1,14 +1,15 @@
-//! What a whole cut keeps of a shard beside the totals: every account and every active hold, as the cut found them.
+//! What a whole cut keeps of a shard in addition to the totals: every account and every active
+//! hold.
 //!
-//! The pages are the ledger's own, which writes beside them. So keeping an image stops nobody: it is a copy of
-//! the pages' handles, and then of what is written while it is kept. Records are read in the order of
-//! their ids, which is the same on every replica: a reader may go on at another one. That order is made by the first
-//! reader, on its own thread, and not by `apply`.
+//! The image shares its pages with the ledger, so taking it blocks nothing. It costs the page
+//! handles and the rows that are written while it is kept. Records are read in id order, which is
+//! the same on every replica, so a reader can continue on another replica. The first reader sorts
+//! them on its own thread, outside apply.
 //!
 //! Invariants:
-//! - An image is memory, not state. Nothing that is decided looks at it; it is in no digest and in no checkpoint. A replica
-//!   that met the cut's marker has it, one that was restored behind the marker does not.
-//! - A shard keeps one image at a time, the latest cut's, for [`CUT_IMAGE_MS_MAX`] at the most.
+//! - An image is not replicated state. Apply never reads it, and it is in no digest or checkpoint.
+//!   A replica has it only if it applied the cut's marker itself.
+//! - A shard keeps only the latest cut's image, for at most [`CUT_IMAGE_MS_MAX`].
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -22,11 +23,11 @@ use crate::model::id::{AccountId, HoldId, Time};
 use crate::snapshot::cuts::{Cut, Discrepancy};
 use crate::treasury::overdraft::{LimitedAccount, Limits};
 
-/// How long an image is kept, in log time: as long as a call that reads it may take. Its cut may go before: who reads an
-/// image has the sums by then.
+/// How long an image is kept, in log time: the longest that a call may take to read it. The cut
+/// itself may expire earlier, since the reader already has its totals.
 pub const CUT_IMAGE_MS_MAX: u64 = 60_000;
 
-/// One shard's accounts and active holds as a whole cut found them.
+/// One shard's accounts and active holds at a whole cut.
 #[derive(Debug)]
 pub struct CutImage {
     number: u64,
@@ -34,17 +35,18 @@ pub struct CutImage {
     accounts: Vec<Arc<Page<StoredAccount>>>,
     holds: Vec<Arc<Page<Hold>>>,
     limits: Limits,
-    /// What transactions hold, by account. They are not among the holds, so the image shows it as not held.
+    /// The amounts that transactions hold, by account. They are not among the holds, so the image
+    /// shows them as not held.
     prepared: BTreeMap<AccountId, u64>,
     order: OnceLock<Order>,
 }
 
-/// The rows of an image in the order of their ids: four bytes for each, and some thirty while they are sorted.
+/// The image's row numbers in id order: four bytes per row, and about thirty during the sort.
 #[derive(Debug)]
 struct Order {
     accounts: Vec<u32>,
     holds: Vec<u32>,
-    /// What holds say that had expired when the cut was made, and that nobody had touched: it is not held any more.
+    /// The remainders of holds that were overdue at the cut. They no longer count as held.
     expired: BTreeMap<AccountId, Vec<u64>>,
 }
 
@@ -59,7 +61,6 @@ impl CutImage {
         Self { number, at, accounts, holds, limits, prepared, order: OnceLock::new() }
     }
 
-    /// The cut's number.
     #[must_use]
     pub const fn number(&self) -> u64 {
         self.number
@@ -69,10 +70,10 @@ impl CutImage {
         self.at.plus_ms(CUT_IMAGE_MS_MAX) <= now
     }
 
-    /// The accounts after an id, the shard's own included, in the order of their ids; fewer than `limit` are the last.
-    /// An account is shown as of the cut: what had expired by then is not held.
+    /// The accounts after an id in id order, including system accounts. Fewer than `limit` means
+    /// the end. Holds that were overdue at the cut count as released.
     ///
-    /// The first call of this or of [`Self::holds_after`] sorts, in proportion to the number of records.
+    /// The first call of this or of [`Self::holds_after`] sorts all records.
     #[must_use]
     pub fn accounts_after(&self, after: Option<AccountId>, limit: usize) -> Vec<Account> {
         let Order { accounts, expired, .. } = self.order();
@@ -88,13 +89,13 @@ impl CutImage {
         .collect()
     }
 
-    /// One of its accounts, with the limit that it had.
+    /// Pairs an account with its overdraft limit at the cut.
     #[must_use]
     pub fn with_limit(&self, account: Account) -> LimitedAccount {
         LimitedAccount { account, limit: self.limits.of(&account.id) }
     }
 
-    /// The active holds after an id, in the order of their ids; fewer than `limit` are the last.
+    /// The active holds after an id, in id order. Fewer than `limit` means the end.
     #[must_use]
     pub fn holds_after(&self, after: Option<HoldId>, limit: usize) -> Vec<Hold> {
         let Order { holds, .. } = self.order();
@@ -121,20 +122,20 @@ impl CutImage {
 fn sorted<K: Ord>(rows: impl Iterator<Item = (K, u32)>) -> Vec<u32> {
     let mut named: Vec<(K, u32)> = rows.collect();
     named.sort_unstable();
-    // Not collected in place: that would keep the memory of the names.
+    // Collecting in place would keep the larger allocation of the keys.
     let mut order = Vec::with_capacity(named.len());
     order.extend(named.iter().map(|(_, row)| *row));
     order
 }
 
-/// What the records of one shard's image add up to, for whoever reads them all: it must be what the cut says.
+/// Sums the records of one shard's image, to compare them with the cut's totals.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recount {
     totals: BTreeMap<(Currency, AccountKind), i128>,
     held: BTreeMap<Currency, Held>,
 }
 
-/// What accounts hold in a currency, and what their holds say.
+/// The held amount in one currency, summed from the accounts and from the holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Held {
     accounts: i128,
@@ -142,7 +143,6 @@ struct Held {
 }
 
 impl Recount {
-    /// Counts an account.
     pub fn account(&mut self, account: &Account) {
         let total = self.totals.entry((account.currency, account.kind)).or_default();
         *total = total.saturating_add(account.posted);
@@ -151,13 +151,12 @@ impl Recount {
         held.accounts = held.accounts.saturating_add(account.held.into());
     }
 
-    /// Counts a hold.
     pub fn hold(&mut self, hold: &Hold) {
         let held = self.held.entry(hold.currency).or_default();
         held.holds = held.holds.saturating_add(hold.remaining.into());
     }
 
-    /// Compares with the part of the cut that the shard wrote down: what differs.
+    /// The differences from the shard's part of the cut.
     #[must_use]
     pub fn compare(&self, shard: u16, part: &Cut) -> Vec<Discrepancy> {
         let mut keys: Vec<_> = self.totals.keys().chain(part.totals.keys()).copied().collect();

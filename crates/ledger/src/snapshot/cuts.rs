@@ -1,30 +1,29 @@
-//! The live audit's cuts: a consistent state of all shards, taken while money moves (Chandy–Lamport).
+//! Cuts: consistent snapshots of all shards, taken while money moves (Chandy–Lamport).
 //!
-//! A cut begins on one shard, which writes down its running totals and sends a *marker* down every channel. A shard that
-//! meets a marker of a cut it does not know does the same. From then until a peer's marker comes, what arrives from
-//! that peer was on its way when the cut was made: it is written down beside the totals. With the last marker the
-//! shard's part of the cut is finished, and all parts together must add up:
+//! A cut starts on one shard, which records its running totals and sends a *marker* on every
+//! channel. A shard that receives a marker of an unknown cut does the same. Money that arrives from
+//! a peer before that peer's marker was in flight at the cut, and is recorded too. A shard's part
+//! is finished when it has every peer's marker. For each pair of shards, the parts must satisfy:
 //!
 //! ```text
-//! due-to(s → t) at s, less due-from(t ← s) at t  =  payments on their way from s to t, and those that t has
-//!                                                   refused and s has not got back
+//! due-to(s → t) at s, less due-from(t ← s) at t  =  payments in flight from s to t, plus those that t has
+//!                                                   refused and s has not yet returned
 //! ```
 //!
-//! A *whole* cut goes the same way with a marker of its own; whoever meets it keeps its accounts and holds beside the
-//! totals ([`crate::snapshot::cut_image`]). What is state is the same for both.
+//! A *whole* cut has its own marker, and each shard also keeps its accounts and holds
+//! ([`crate::snapshot::cut_image`]). The replicated state is the same for both kinds.
 //!
-//! A *state* cut is a backup's. Its markers go to the meta group too, and whoever meets it keeps an image of all of its
-//! state, as it was before the first of them. All images together are a state of the cluster in which every message
-//! between shards is either applied or still kept by its sender, and none is both or neither:
-//! - what is applied in one was sent in the other, for a channel is in order and a marker goes before all that its sender
-//!   sends behind the cut;
-//! - what was dropped in one is applied in the other, for beside a message that goes before the marker nobody says more
-//!   to be applied than was at the cut ([`crate::Ledger::acked_beside`]).
+//! A *state* cut is for a backup. Its markers also go to the meta group, and each ledger keeps an
+//! image of all of its state from just before the first marker. Together these images lose no
+//! message:
+//! - A message that is applied in one image was sent in the other, because channels are FIFO and
+//!   the marker precedes all later messages.
+//! - A message that is dropped in one image was applied in the other, because messages before the
+//!   marker acknowledge only what was applied before the cut ([`crate::Ledger::acked_beside`]).
 //!
 //! Invariants:
-//! - Everything that a batch has taken in before the cut is answered before the marker goes: an answer is on its side of
-//!   the marker.
-//! - Cuts are told apart by numbers that only grow: a late marker of a cut that was let go begins nothing.
+//! - Payments that a batch received before the cut are answered before the marker is sent.
+//! - Cut numbers only increase, so a late marker of an expired cut starts nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,10 +35,10 @@ use crate::hash;
 use crate::model::amount::Currency;
 use crate::model::id::Time;
 
-/// Cuts that are kept at once; the oldest goes when another begins.
+/// The most cuts that are retained. A new one evicts the oldest.
 pub const CUTS_MAX: usize = 8;
 
-/// How long a cut may take, in log time: then it is let go, finished or not.
+/// A cut expires after this much log time, finished or not.
 pub const CUT_MS_MAX: u64 = 10_000;
 
 /// Sums of money by peer and currency, in minor units.
@@ -48,18 +47,18 @@ type Sums = BTreeMap<(u16, Currency), i128>;
 /// One shard's part of a cut.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Cut {
-    /// When it was made, in log time.
+    /// The log time of the cut.
     pub at: Time,
     /// The log index of the batch in which it was made.
     pub index: u64,
     /// The sum of all balances of a kind, per currency, each on its normal side. Negative balances of tenants' accounts
     /// are under [`AccountKind::Overdrawn`], except in the parts of a backup.
     pub totals: BTreeMap<(Currency, AccountKind), i128>,
-    /// Payments that were on their way from a peer.
+    /// Payments that were in flight from each peer.
     pub arriving: Sums,
-    /// Payments to a peer that it had refused, and that were on their way back.
+    /// Payments that a peer had refused, and whose refusal was in flight.
     pub returning: Sums,
-    /// The peers whose marker has not come, in the order of their numbers.
+    /// The peers whose marker has not arrived, in ascending order.
     waits_for: Vec<u16>,
 }
 
@@ -72,85 +71,75 @@ impl Cut {
         Self { at, index, totals, arriving: Sums::new(), returning: Sums::new(), waits_for }
     }
 
-    /// Money that was on its way from a peer, beside what is known.
+    /// Adds money that was in flight from a peer.
     pub(crate) fn arrives(&mut self, peer: u16, currency: Currency, minor: impl Into<i128>) {
         add(&mut self.arriving, (peer, currency), minor);
     }
 
-    /// Money that was on its way back from a peer, beside what is known.
+    /// Adds money whose refusal was in flight from a peer.
     pub(crate) fn returns(&mut self, peer: u16, currency: Currency, minor: u64) {
         add(&mut self.returning, (peer, currency), minor);
     }
 
-    /// Whether every peer's marker has come.
+    /// Whether every peer's marker has arrived.
     #[must_use]
     pub const fn is_finished(&self) -> bool {
         self.waits_for.is_empty()
     }
 }
 
-/// What does not add up in a cut; the last two only a whole one can tell.
+/// An inconsistency in a cut. Only a whole cut can detect the last two kinds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Discrepancy {
     /// I2: a shard's debits and credits differ.
     #[error("the books of shard {shard} are off by {by} minor units of {currency}")]
     TrialBalance {
-        /// Which shard.
         shard: u16,
-        /// In which currency.
         currency: Currency,
         /// Debit balances less credit balances.
         by: i128,
     },
-    /// I3: what one shard owes another, less what that one says it is owed, is not what was on its way.
+    /// I3: due-to less due-from differs from the money in flight.
     #[error(
-        "shard {from} owes shard {to} {owed} minor units of {currency} more than that one says, and {under_way} were on their way"
+        "shard {from} owes shard {to} {owed} minor units of {currency} more than shard {to} has booked, and {under_way} were in flight"
     )]
     Channel {
-        /// Who owes.
         from: u16,
-        /// Whom.
         to: u16,
-        /// In which currency.
         currency: Currency,
         /// Due-to less due-from.
         owed: i128,
         /// The money found in the channel.
         under_way: i128,
     },
-    /// The accounts of a kind do not have what the running total says.
+    /// The balances of one kind of account do not sum to the running total.
     #[error(
         "the accounts of kind {kind:?} on shard {shard} have {accounts} minor units of {currency}, and the running total is {total}"
     )]
     Total {
-        /// Which shard.
         shard: u16,
-        /// In which currency.
         currency: Currency,
-        /// Of which kind.
         kind: AccountKind,
-        /// What the accounts have.
+        /// The sum of the balances.
         accounts: i128,
-        /// What the running total says.
+        /// The running total.
         total: i128,
     },
-    /// I4: accounts hold something else than their holds say.
+    /// I4: the accounts' held amounts differ from the sum of their holds.
     #[error(
-        "the accounts of shard {shard} hold {accounts} minor units of {currency}, and their holds say {holds}"
+        "the accounts of shard {shard} hold {accounts} minor units of {currency}, but their holds sum to {holds}"
     )]
     Held {
-        /// Which shard.
         shard: u16,
-        /// In which currency.
         currency: Currency,
-        /// What the accounts hold.
+        /// The sum of the accounts' held amounts.
         accounts: i128,
-        /// What their holds say.
+        /// The sum of the holds' remainders.
         holds: i128,
     },
 }
 
-/// Compares the parts of a cut, all of them and finished: what does not add up.
+/// Checks a cut. `parts` must have every shard's finished part.
 #[must_use]
 pub fn compare(parts: &BTreeMap<u16, Cut>) -> Vec<Discrepancy> {
     let books = parts.iter().flat_map(|(shard, part)| trial_balance(*shard, part));
@@ -196,20 +185,20 @@ fn channel(parts: &BTreeMap<u16, Cut>, (from, to): (u16, u16)) -> Vec<Discrepanc
 /// How much of a shard a cut keeps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Extent {
-    /// The running totals: enough to see whether the books add up.
+    /// The running totals, which are enough to check that the books balance.
     Sums,
-    /// Every account and every active hold beside them.
+    /// The totals, every account and every active hold.
     Whole,
     /// The whole state.
     State,
 }
 
-/// What became of a marker.
+/// The effect of a marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Marked {
-    /// Nobody here knows the cut: make it.
+    /// The cut is new, and the caller must begin it.
     Begins,
-    /// It was noted, or means nothing any more.
+    /// The marker was recorded, or its cut has expired.
     Noted,
 }
 
@@ -217,7 +206,7 @@ pub(crate) enum Marked {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub(crate) struct Cuts {
     by_number: BTreeMap<u64, Cut>,
-    /// The greatest number that was let go.
+    /// The greatest number of an expired or evicted cut.
     let_go: u64,
 }
 
@@ -231,12 +220,11 @@ impl Cuts {
         number > self.let_go && !self.by_number.contains_key(&number)
     }
 
-    /// Whether nothing was ever cut.
+    /// Whether there has never been a cut.
     pub(crate) fn is_empty(&self) -> bool {
         self.by_number.is_empty() && self.let_go == 0
     }
 
-    /// A cut is made.
     pub(crate) fn begin(&mut self, number: u64, cut: Cut) {
         self.by_number.insert(number, cut);
         while self.by_number.len() > CUTS_MAX {
@@ -246,7 +234,7 @@ impl Cuts {
         }
     }
 
-    /// A peer's marker has come.
+    /// Records a peer's marker.
     pub(crate) fn marked(&mut self, number: u64, peer: u16) -> Marked {
         match self.by_number.get_mut(&number) {
             Some(cut) => cut.waits_for.retain(|waited| *waited != peer),
@@ -256,12 +244,12 @@ impl Cuts {
         Marked::Noted
     }
 
-    /// A payment has come from a peer.
+    /// Records an incoming payment in the cuts that still wait for that peer's marker.
     pub(crate) fn arrived(&mut self, peer: u16, currency: Currency, minor: impl Into<i128> + Copy) {
         self.note(peer, |cut| add(&mut cut.arriving, (peer, currency), minor));
     }
 
-    /// A payment to a peer has come back refused.
+    /// Records a refused payment in the cuts that still wait for that peer's marker.
     pub(crate) fn returned(&mut self, peer: u16, currency: Currency, minor: u64) {
         self.note(peer, |cut| add(&mut cut.returning, (peer, currency), minor));
     }
@@ -271,7 +259,7 @@ impl Cuts {
         open.for_each(note);
     }
 
-    /// Lets go of cuts that have been there long enough.
+    /// Drops the expired cuts.
     pub(crate) fn pass(&mut self, now: Time) {
         let is_old = |cut: &Cut| cut.at.plus_ms(CUT_MS_MAX) <= now;
         let old = self.by_number.iter().filter(|(_, cut)| is_old(cut)).map(|(number, _)| *number);
@@ -281,7 +269,7 @@ impl Cuts {
         }
     }
 
-    /// Their part in the digest: none, as long as nothing was ever cut.
+    /// The contribution to the digest, which is zero if there has never been a cut.
     pub(crate) fn digest(&self) -> u128 {
         if self.is_empty() { 0 } else { hash::part(&(b'k', self)) }
     }
@@ -292,7 +280,7 @@ fn add(sums: &mut Sums, to: (u16, Currency), minor: impl Into<i128>) {
     *sum = sum.saturating_add(minor.into());
 }
 
-/// The groups from 0 up to and without `end` that a cut goes to from one of them.
+/// The peers that get a shard's markers: all other ledgers below `end`.
 pub(crate) fn peers(shard: u16, end: u16) -> PeerSet {
     let mut peers = PeerSet::default();
     (0..end).filter(|peer| *peer != shard).for_each(|peer| peers.insert(peer));

@@ -1,8 +1,8 @@
-//! An image of the ledger at one log index, taken in a moment and written at leisure.
+//! An image of the ledger at one log index. It is quick to take, and is written in the background.
 //!
-//! It has two parts. The *generation* is what still changes: accounts, active holds, and the ledger's own facts, in
-//! pages. Its [`History`] is what never changes again, and no volume has yet. An image shares its pages with the ledger, which
-//! writes beside a page that an image holds.
+//! It has two parts. The *generation* is the mutable state, in pages: accounts, active holds, open
+//! orders and a header. The [`History`] is the immutable records that are not in a volume yet. An
+//! image shares its pages with the ledger, which keeps later writes in separate patches.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,7 +40,7 @@ use crate::value_dates::adjustments::Unindexed;
 mod accounts;
 mod lists;
 
-/// The ledger's own facts, beside its records.
+/// The ledger's scalar state and totals.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 struct ImageHeader {
     shard: u16,
@@ -58,22 +58,23 @@ struct ImageHeader {
 
 const HEADER: &[u8] = b"f";
 
-/// Pages of the ledger's table of accounts in one page: about 40 KiB, and 200 KiB at the most. Smaller ones cost sled half as much again.
+/// Table pages of accounts per image page: about 40 KiB, and at most 200 KiB. Smaller pages cost
+/// sled 50 % more.
 const PAGE_ACCOUNT_PAGES: usize = 16;
 
-/// Messages, or waiting requests, in one page.
+/// Messages or pending requests in one page.
 const PAGE_MESSAGES: usize = 128;
 
 /// Overdraft limits in one page: about 24 KiB.
 const PAGE_LIMITS: usize = 1_024;
 
-/// Orders in one page: with the longest bodies it takes three quarters of a mebibyte.
+/// Orders in one page: at most 768 KiB.
 const PAGE_ORDERS: usize = 32;
 
-/// Rows of the directory in one page: with the longest tables it takes a fifth of a mebibyte.
+/// Directory rows in one page: at most about 200 KiB.
 const PAGE_ROWS: usize = 64;
 
-/// Accounts for which room is made before they are read, at the most: their number is a claim until then.
+/// Caps the preallocation for accounts, because their stored count is not yet verified.
 const ROOM_MAX: u64 = 1 << 26;
 
 /// The ledger at one log index.
@@ -104,7 +105,7 @@ pub struct Image {
 }
 
 impl Ledger {
-    /// Takes an image. What happens from now on gathers in a new chunk.
+    /// Takes an image. Later history goes into a new chunk.
     pub fn freeze(&mut self) -> Image {
         let digest = self.digest();
         let history = self.freeze_history();
@@ -161,43 +162,44 @@ impl Image {
         self.facts.index
     }
 
-    /// What its volume will have.
+    /// The records for its volume.
     #[must_use]
     pub const fn history(&self) -> &History {
         &self.history
     }
 
-    /// As [`Self::history`], for whoever writes it first: the image lets go of it, and is good for its pages only.
+    /// Moves the history out of the image. Afterwards only the image's pages are usable.
     pub fn take_history(&mut self) -> History {
         self.history.take()
     }
 
-    /// How many records the generation has.
+    /// The number of records in the generation.
     #[must_use]
     pub const fn records(&self) -> u64 {
         self.facts.accounts.saturating_add(self.facts.holds).saturating_add(1)
     }
 
-    /// The feature level by which it was written: a release that does not know it must not read its pages.
+    /// The feature level at which it was taken. A release that does not know that level must not
+    /// read its pages.
     #[must_use]
     pub fn level(&self) -> u32 {
         self.directory.level()
     }
 
-    /// The digest of the whole ledger, wherever its records lie.
+    /// The digest of the whole ledger, including the records in volumes.
     #[must_use]
     pub const fn digest(&self) -> u128 {
         self.facts.digest
     }
 
-    /// What was decided before this log time has been forgotten when the image was taken.
+    /// The retention cut-off when it was taken.
     #[must_use]
     pub const fn cut_off(&self) -> Time {
         self.facts.retention.cut_off()
     }
 
-    /// The digest of the records that lay in volumes when it was taken: what is neither in its generation nor in its
-    /// volume.
+    /// The digest of the records in earlier volumes, which are in neither its generation nor its
+    /// history.
     #[must_use]
     pub fn sealed_before(&self) -> u128 {
         self.facts.sealed.wrapping_sub(self.history.digest())
@@ -209,13 +211,13 @@ impl Image {
         self.facts.now
     }
 
-    /// The pages of the generation, in the order of their names.
+    /// The pages of the generation, in key order.
     pub fn pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         account_pages(self.accounts.clone()).chain(self.other_pages())
     }
 
-    /// As [`Self::pages`], for whoever reads them once: the image lets go of its accounts as they are read, so that the ledger need not
-    /// write beside them any more. Afterwards it has none, and its pages are not to be asked for again.
+    /// Like [`Self::pages`], but releases the account pages as they are read, so that the ledger
+    /// can write to them directly again. The pages cannot be read a second time.
     pub fn take_pages(&mut self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         account_pages(std::mem::take(&mut self.accounts)).chain(self.other_pages())
     }
@@ -295,7 +297,7 @@ impl Image {
         })
     }
 
-    /// Their bodies may be long: fewer of them make a page.
+    /// Orders can have long bodies, so their pages have fewer rows.
     fn order_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         let orders = self.orders.iter().flat_map(|page| page.iter().flatten());
         let mut orders = orders.map(|kept| &kept.order);
@@ -313,7 +315,7 @@ impl Image {
         })
     }
 
-    /// First the head, then the rows; nothing, as long as nothing was ever known.
+    /// The head and then the rows. An empty directory has no pages.
     fn directory_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         let known = Some(&self.directory).filter(|directory| !directory.is_empty());
         known.into_iter().flat_map(|directory| {
@@ -327,7 +329,7 @@ impl Image {
         })
     }
 
-    /// Of each channel first its cursors, then its messages.
+    /// For each channel, its cursors and then its messages.
     fn channel_pages(&self) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
         self.channels.iter().flat_map(|(peer, channel)| {
             let cursors = (channel_name(*peer, 0), page_bytes(&channel.cursors()));
@@ -364,7 +366,7 @@ fn channel_name(peer: u16, number: u32) -> Vec<u8> {
     name
 }
 
-/// A page is a whole that is stored by itself: a version byte stands in front.
+/// Each page is stored separately, so it starts with a version byte.
 fn page_bytes(content: &impl Encode) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(16 << 10);
     bytes.push(codec::FORMAT);
@@ -381,7 +383,7 @@ fn read_page<T: Decode<()>>(value: &[u8]) -> Result<T, Corrupt> {
     codec::get_cold(content).map_err(|error| Corrupt::new("page", error.to_string()))
 }
 
-/// A page of an image that was read. Reading does not need the ledger that it becomes a part of.
+/// A decoded page of an image. Decoding does not need the ledger that is being restored.
 #[derive(Debug)]
 pub struct ImagePage(Content);
 
@@ -402,10 +404,7 @@ impl ImagePage {
         (name == HEADER).then(|| read_page::<ImageHeader>(value).ok())?.map(|facts| facts.shards)
     }
 
-    /// Reads a page as [`Image::pages`] wrote it.
-    ///
-    /// # Errors
-    /// When it is no page of ours.
+    /// Decodes a page from [`Image::pages`].
     pub fn read(name: &[u8], value: &[u8]) -> Result<Self, Corrupt> {
         if name.first() != Some(&b'a') {
             return Ok(Self(Content::Other { name: name.to_vec(), value: value.to_vec() }));
@@ -418,20 +417,19 @@ impl ImagePage {
     }
 }
 
-/// A ledger on its way back from a generation's pages.
+/// Rebuilds a ledger from a generation's pages.
 #[derive(Debug)]
 pub struct Restore {
     ledger: Ledger,
     facts: Option<ImageHeader>,
     cursors: BTreeMap<u16, Cursors>,
     messages: BTreeMap<(u16, u32), Vec<Message>>,
-    /// By the names of their pages.
+    /// By page key.
     mailbox: BTreeMap<Vec<u8>, Vec<OrderMessage>>,
     directory_head: Head,
 }
 
 impl Restore {
-    /// Begins with nothing.
     #[must_use]
     pub fn new(books: Books) -> Self {
         Self {
@@ -444,7 +442,8 @@ impl Restore {
         }
     }
 
-    /// The same, with room in its index for the [`Image::records`] that will come: growing takes as long again, and leaves as much behind.
+    /// Preallocates the account index for [`Image::records`]. Growing it instead would double the
+    /// time and the memory.
     #[must_use]
     pub fn with_room(books: Books, records: u64) -> Self {
         let mut restore = Self::new(books);
@@ -453,21 +452,15 @@ impl Restore {
         restore
     }
 
-    /// Reads a page and takes it in.
-    ///
-    /// # Errors
-    /// When it is no page of ours.
+    /// Decodes a page and adds it.
     pub fn page(&mut self, name: &[u8], value: &[u8]) -> Result<(), Corrupt> {
         self.take(ImagePage::read(name, value)?)
     }
 
-    /// Takes in a page that was read, in the order in which they were written.
-    ///
-    /// # Errors
-    /// When it is no page of ours.
+    /// Adds a decoded page. Pages must come in the order in which they were written.
     pub fn take(&mut self, page: ImagePage) -> Result<(), Corrupt> {
         match page.0 {
-            // Were one there twice, the digest would say so in the end.
+            // The final digest check detects a duplicate account.
             Content::Accounts(accounts) => {
                 let parts = accounts.iter().map(|stored| u128::from(stored.part));
                 self.ledger.accounts_digest =
@@ -545,7 +538,7 @@ impl Restore {
             Some(b'e') => self.ledger.chain = read_page(value)?,
             Some(b'k') => self.ledger.cuts = read_page(value)?,
             Some(b'f') => self.facts = Some(read_page(value)?),
-            Some(_) | None => return Err(Corrupt::new("page", "its name is of no known kind")),
+            Some(_) | None => return Err(Corrupt::new("page", "its key is of an unknown kind")),
         }
         Ok(())
     }
@@ -563,7 +556,7 @@ impl Restore {
     }
 
     fn channel_page(&mut self, name: &[u8], value: &[u8]) -> Result<(), Corrupt> {
-        let corrupt = || Corrupt::new("page", "its name is no channel's");
+        let corrupt = || Corrupt::new("page", "its key is not a channel key");
         let (peer, number) = name
             .get(1..)
             .and_then(|rest| rest.split_first_chunk::<2>())
@@ -578,10 +571,10 @@ impl Restore {
         Ok(())
     }
 
-    /// The ledger, once every page was taken.
+    /// Returns the ledger after all pages were added.
     ///
     /// # Errors
-    /// When pages are missing, are another shard's, or do not add up to the digest they were written with.
+    /// If pages are missing, belong to another shard, or do not match the stored digest.
     pub fn finish(self) -> Result<Ledger, Corrupt> {
         let Self { mut ledger, facts, cursors, messages, mailbox, directory_head } = self;
         ledger.mailbox = Mailbox(mailbox.into_values().flatten().collect());
@@ -592,7 +585,7 @@ impl Restore {
             ledger.channels.put(peer, Channel::restored(cursors, sent));
         }
         let facts =
-            facts.ok_or_else(|| Corrupt::new("generation", "the page of facts is missing"))?;
+            facts.ok_or_else(|| Corrupt::new("generation", "the header page is missing"))?;
         let shards = Shards::new(facts.shards).ok_or_else(|| Corrupt::new("facts", "no shards"))?;
         if ledger.books != (Books { shard: facts.shard, shards }) {
             return Err(Corrupt::new("generation", "it belongs to another shard"));

@@ -1,4 +1,4 @@
-//! A cut for the live audit begins here, or comes by with its first marker.
+//! Starting a cut, on the operator's command or on the first marker from a peer.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use crate::snapshot::cut_image::CutImage;
 use crate::snapshot::cuts::{self, Cut, Extent, Marked};
 
 impl Ledger {
-    /// Begins a cut on the operator's word. Cuts have numbers that only grow, whatever they keep.
+    /// Starts a cut on the operator's command. All kinds of cut share one increasing sequence of
+    /// numbers.
     pub(crate) fn cut(
         &mut self,
         tenant: TenantId,
@@ -26,7 +27,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// A peer's marker has come, perhaps as the first that is heard of its cut.
+    /// Applies a peer's marker, which starts the cut if it is new.
     pub(crate) fn receive_marker(&mut self, number: u64, extent: Extent, from: u16) {
         match self.cuts.marked(number, from) {
             Marked::Begins => self.begin_cut(number, extent, Some(from)),
@@ -34,9 +35,10 @@ impl Ledger {
         }
     }
 
-    /// Writes down this shard's part, and sends the markers. The peer whose marker brought the cut has no more to say.
+    /// Records this shard's part and sends the markers. The channel from `brought_by` is already
+    /// complete.
     fn begin_cut(&mut self, number: u64, extent: Extent, brought_by: Option<u16>) {
-        // What was taken in before the cut is answered before the marker.
+        // Payments received before the cut must be answered before the marker.
         self.answer_peers();
         self.total_changes.flush(&mut self.totals);
         let shards = self.books.shards;
@@ -63,8 +65,8 @@ impl Ledger {
         }
     }
 
-    /// Keeps everything as it is now, for whoever takes it, unless a later cut's is still there: in it, nobody has met the
-    /// cut.
+    /// Takes an image of the state from just before the cut, unless a later cut's image is still
+    /// waiting.
     fn keep_state(&mut self, number: u64) {
         self.answer_meta();
         self.flush_blocks();
@@ -74,7 +76,8 @@ impl Ledger {
         self.state_image = Some((number, self.freeze()));
     }
 
-    /// Keeps accounts and holds as they are now, unless a later cut's are kept: there is one image at a time.
+    /// Keeps the current accounts and holds, unless a later cut's are kept. There is one image at a
+    /// time.
     fn keep_image(&mut self, number: u64) {
         if self.cut_image.as_ref().is_some_and(|kept| kept.number() > number) {
             return;
@@ -90,7 +93,7 @@ impl Ledger {
         )));
     }
 
-    /// Lets go of an image that has been there long enough.
+    /// Drops an expired image.
     pub(crate) fn expire_cut_image(&mut self) {
         if self.cut_image.as_ref().is_some_and(|kept| kept.is_over(self.now)) {
             self.cut_image = None;

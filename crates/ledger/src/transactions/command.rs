@@ -1,4 +1,4 @@
-//! What a caller can ask of transactions, and why a leg is rejected.
+//! The commands on transactions, and the reasons for rejecting a leg.
 
 use std::fmt;
 
@@ -19,7 +19,6 @@ pub struct TransactionLeg {
     pub debit: AccountId,
     /// The payee.
     pub credit: AccountId,
-    /// The amount.
     pub amount: Amount,
     /// The currency of both accounts.
     pub currency: Currency,
@@ -39,21 +38,23 @@ pub enum TransactionMode {
     DryRun,
 }
 
-/// A request about a transaction. A transaction is named by the place of the request that created it.
+/// A request about a transaction. A transaction's id is the log position of the request that
+/// created it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum TransactionAction {
-    /// Creates one.
+    /// Creates a transaction.
     Create {
-        /// 1 to [`crate::batch::LEGS_MAX`] legs. A later leg may spend what an earlier one brought.
+        /// 1 to [`crate::batch::LEGS_MAX`] legs. A later leg may spend what an earlier one
+        /// credited.
         legs: Vec<TransactionLeg>,
         /// What to do with them.
         mode: TransactionMode,
     },
-    /// Posts a held one.
+    /// Posts a held transaction.
     Post(TransferId),
-    /// Releases a held one.
+    /// Releases a held transaction.
     Void(TransferId),
-    /// Creates one that pays back a transaction or a transfer.
+    /// Creates a transaction that pays back another transaction or a transfer.
     Reverse(Reversal),
 }
 
@@ -64,7 +65,8 @@ impl TransactionAction {
         Command::Transaction { subject: self.subject(shards), action: Box::new(self) }
     }
 
-    /// The first payer of a new transaction. Otherwise the name of the existing one, in a slot of the coordinator.
+    /// The first payer of a new transaction. Otherwise the id of the existing one, in a slot of the
+    /// coordinator.
     pub(super) fn subject(&self, shards: Shards) -> u128 {
         let (id, shard) = match self {
             Self::Create { legs, .. } => return legs.first().map_or(0, |leg| leg.debit.to_u128()),

@@ -162,7 +162,7 @@ impl Ledger {
         }
     }
 
-    /// Takes out a held transaction, or says why it cannot be posted or voided.
+    /// Removes a held transaction, or returns why it cannot be posted or voided.
     fn take_held(
         &mut self,
         tenant: TenantId,
@@ -184,7 +184,7 @@ impl Ledger {
         held.ok_or(Rejection::TransactionBusy)
     }
 
-    /// Takes a shard's vote, or its word that it is done. Answers that come after a time-out change nothing.
+    /// Counts a shard's vote or its `Done`. Answers that arrive after a time-out change nothing.
     pub(super) fn count_answer(&mut self, position: u16, id: TransferId, from: u16, vote: Vote) {
         if self.transactions.note_answer(&id, from, vote)
             && let Some(it) = self.transactions.take_coordinated(id)
@@ -196,7 +196,8 @@ impl Ledger {
         }
     }
 
-    /// Takes a transaction as far as it goes without another answer. Returns its request's outcome, once it has one.
+    /// Advances a transaction until it needs another answer. Returns its request's outcome, once it
+    /// has one.
     fn advance(
         &mut self,
         position: u16,

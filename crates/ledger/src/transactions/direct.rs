@@ -1,7 +1,9 @@
-//! A transaction within one group: the joint step hands its messages over at once, so all shards book it at its request's position.
+//! A transaction within one group: the joint step hands its messages over at once, so all shards
+//! book it at its request's position.
 //!
-//! The shards run the same steps as for messages from a channel. As for a [direct payment](crate::cross_shard), nothing may be on
-//! its way between the coordinator and the others, so that all of them are on the same side of every cut.
+//! The shards run the same steps as for messages from a channel. As for a [direct
+//! payment](crate::cross_shard), no message may be in flight between the coordinator and the
+//! others, so that all of them are on the same side of every cut.
 
 use crate::history::annotated::{Annotated, StoredAnnotation};
 use crate::history::fetched::Fetched;

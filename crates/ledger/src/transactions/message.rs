@@ -1,4 +1,4 @@
-//! What a coordinator and the other shards of a transaction tell each other.
+//! The messages between a transaction's coordinator and its other shards.
 
 use bincode::{Decode, Encode};
 
@@ -55,7 +55,7 @@ pub struct TransactionMessage {
     pub(super) kind: Kind,
 }
 
-/// Encoded: variants are only ever added at the end (A10).
+/// The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub(super) enum Kind {
     Prepare(Part),
@@ -63,7 +63,7 @@ pub(super) enum Kind {
     Confirm,
     /// The answer to `Prepare` and `Confirm`.
     Vote(Option<Veto>),
-    /// With what the receiver's accounts gain together, in minor units of each currency.
+    /// Carries the net gain of the receiver's accounts, in minor units of each currency.
     Commit(Vec<(Currency, i64)>),
     Abort,
     /// The answer to `Commit` and `Abort`.
@@ -71,7 +71,7 @@ pub(super) enum Kind {
 }
 
 impl TransactionMessage {
-    /// The money that the sender has booked as due to the receiver, and that is under way in this message.
+    /// The money in flight in this message, which the sender has booked as due to the receiver.
     pub(crate) fn money(&self) -> &[(Currency, i64)] {
         if let Kind::Commit(money) = &self.kind { money } else { &[] }
     }

@@ -13,8 +13,8 @@
 //! Money between two other shards passes through the coordinator's due accounts. So a `Commit` is the only message with money
 //! in it, and a cut counts it like a payment, although its amount may be negative.
 //!
-//! A held transaction stops after the votes. Posting it takes one more vote, in which a court's freeze can still say no.
-//! A reversal is a transaction with the legs turned round. Within a group, the messages skip the channels (`direct`).
+//! A held transaction stops after the votes. Posting it takes one more vote, in which a court's freeze can still veto it.
+//! A reversal is a transaction with the legs inverted. Within a group, the messages skip the channels (`direct`).
 //!
 //! Invariants (I18):
 //! - Only the coordinator decides, once, in its log. Until then it may time out.

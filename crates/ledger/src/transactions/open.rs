@@ -21,7 +21,7 @@ pub(super) enum Phase {
     Held,
     /// The votes on posting it.
     Confirming,
-    /// The other shards to carry out the decision.
+    /// The other shards' confirmations that they have carried out the decision.
     Finishing,
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct Coordinated {
     pub(super) phase: Phase,
     /// The place of the latest request, whose key is pending unless the transaction is held.
     pub(super) request: TransferId,
-    /// The shards that have not answered, a bit for each.
+    /// A bitmask of the shards that have not answered.
     pub(super) waiting: u64,
     /// The lowest leg that a shard has refused.
     pub(super) veto: Option<Veto>,
@@ -145,7 +145,7 @@ impl Transactions {
         later.take_while(move |(of, _)| *of == original).map(|(_, id)| *id)
     }
 
-    /// Tells the undecided reversals of an original what has been paid back.
+    /// Updates the undecided reversals of an original with the amounts already paid back.
     pub(super) fn note_reversed(&mut self, original: TransferId, reversed: &[u64]) {
         for id in self.reversals_of(original).collect::<Vec<_>>() {
             if let Some(it) = self.coordinated.get_mut(&id) {

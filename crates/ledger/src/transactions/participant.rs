@@ -28,7 +28,7 @@ impl Part {
         if self.reverses.is_some() { JournalKind::Reversal } else { JournalKind::Transaction }
     }
 
-    /// The name under which a protected wallet's limits remember a leg.
+    /// The id under which a protected wallet's limits record a leg.
     fn debit_id(&self, id: TransferId, leg: u8) -> DebitId {
         if matches!(self.mode, TransactionMode::Hold { .. }) {
             DebitId::Hold(HoldId::from_u128(id.packed() << u8::BITS | u128::from(leg)))
@@ -39,7 +39,8 @@ impl Part {
 }
 
 impl Ledger {
-    /// Checks the legs in order. Unless it is a dry run, it then sets aside all that posting them needs.
+    /// Checks the legs in order. Unless it is a dry run, it then reserves everything that posting
+    /// them needs.
     pub(super) fn prepare_part(&mut self, id: TransferId, part: Part) -> Result<(), Veto> {
         for (_, leg) in &part.legs {
             self.touch_account(leg.debit);
@@ -178,7 +179,7 @@ impl Ledger {
         }
     }
 
-    /// The account itself if it is here, and else the due account that stands for it.
+    /// The account itself if it is on this shard, and otherwise the due account for its shard.
     fn booked_for(
         &self,
         draft: &Draft<'_>,

@@ -12,7 +12,8 @@ use crate::model::value_date::ValueDate;
 use crate::transactions::command::TransactionLeg;
 
 impl Parent {
-    /// The versions of a [`TransactionRecord`], on the shard that its name gives. A rejected transaction has none.
+    /// The versions of a [`TransactionRecord`], on the shard in its id. A rejected transaction has
+    /// none.
     #[must_use]
     pub fn transaction(id: TransferId) -> Self {
         Self { family: Family(180), owner: id.packed() }
@@ -51,7 +52,6 @@ pub enum TransactionState {
 }
 
 impl TransactionState {
-    /// Every state.
     pub const ALL: [Self; 4] = [Self::Held, Self::Posted, Self::Voided, Self::Expired];
 
     /// Its public name.
@@ -77,7 +77,6 @@ impl fmt::Display for TransactionState {
 pub struct TransactionRecord {
     /// The tenant that created it.
     pub tenant: TenantId,
-    /// Its state.
     pub state: TransactionState,
     /// Its legs, in order.
     pub legs: Vec<TransactionLeg>,

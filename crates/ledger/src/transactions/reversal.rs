@@ -27,7 +27,7 @@ pub struct Reversal {
     pub posted_at: Time,
     /// All its legs.
     pub legs: Vec<TransactionLeg>,
-    /// Those that another shard returned, and that so paid nothing: a bit for each.
+    /// A bitmask of the legs that another shard returned, which therefore paid nothing.
     pub returned: u64,
     /// What to pay back.
     pub portion: Portion,
@@ -62,7 +62,8 @@ impl Reversed {
 }
 
 impl Reversal {
-    /// The shard that coordinates the reversals of an original: the payee's if there is one leg, and else the one that names it.
+    /// The shard that coordinates the reversals of an original: the payee's if there is one leg,
+    /// and otherwise the one in its id.
     #[must_use]
     pub fn shard(original: TransferId, legs: &[TransactionLeg], shards: Shards) -> u16 {
         if let [only] = legs { shards.shard(only.credit.slot()) } else { original.shard }
@@ -137,7 +138,8 @@ fn add_legs(totals: &mut [u64], reversal: &Part) {
 }
 
 impl Ledger {
-    /// The transaction that a reversal is, and what earlier ones have paid back. The last leg is undone first.
+    /// The transaction that carries out a reversal, and what earlier ones have paid back. The last
+    /// leg is undone first.
     pub(super) fn plan_reversal(
         &self,
         tenant: TenantId,

@@ -14,10 +14,10 @@ use crate::model::id::{OrderId, TenantId};
 use crate::model::order_kind::{OrderKind, SubKind};
 use crate::model::rejection::Rejection;
 
-/// Assets of one tenant at the most, so that none takes the others' room.
+/// Keeps one tenant from using up the cluster's limit.
 const ASSETS_OF_TENANT_MAX: usize = 16;
 
-/// Assets of a cluster at the most. Each adds running totals to every shard, audit and day of the books.
+/// Each asset adds running totals to every shard, audit and day of the books.
 const ASSETS_MAX: usize = 1_024;
 
 impl Directory {

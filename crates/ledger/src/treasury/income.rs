@@ -31,9 +31,7 @@ use crate::treasury::message::TreasuryMessage;
 pub struct IncomePayout {
     /// The account that is paid, of any tenant.
     pub payee: AccountId,
-    /// How much.
     pub amount: Amount,
-    /// In what.
     pub currency: Currency,
     /// Each shard's [`crate::collected_income`] in one cut. A retry may bring other figures.
     pub collected: Vec<i64>,

@@ -9,25 +9,22 @@ use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, TransferId};
 use crate::model::rejection::Rejection;
 
-/// What [`Message::Treasury`] says. Encoded: variants are only ever added at the end (A10).
+/// The content of [`Message::Treasury`]. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum TreasuryMessage {
     /// A shard asks the meta group for a part of a tenant's cap.
     Reserve(LimitRaise),
-    /// The meta group has reserved it, or says why not.
+    /// The meta group's answer to `Reserve`.
     Reserved(LimitRaise, Result<(), Rejection>),
     /// A shard gives a part of a cap back.
     Release {
-        /// Whose cap.
         tenant: TenantId,
-        /// In which currency.
         currency: Currency,
-        /// How much, in minor units.
+        /// In minor units.
         minor: u64,
     },
     /// The first shard has paid out income, of which the receiver had earned a part.
     Distribute {
-        /// In which currency.
         currency: Currency,
         /// The receiver's part of all payouts so far, in minor units.
         total: u64,
@@ -39,22 +36,19 @@ pub enum TreasuryMessage {
 pub struct LimitRaise {
     /// The pending request.
     pub request: TransferId,
-    /// The account.
     pub account: AccountId,
-    /// Its tenant.
     pub tenant: TenantId,
-    /// Its currency.
     pub currency: Currency,
     /// Its limit when the request was made, in minor units.
     pub from: u64,
-    /// The limit that was asked for, in minor units.
+    /// The requested limit, in minor units.
     pub to: u64,
-    /// Who asked, for the audit log.
+    /// The actor and reason, for the audit log.
     pub by: Attribution,
 }
 
 impl LimitRaise {
-    /// What it takes of the cap.
+    /// The part of the cap that it needs.
     pub(super) const fn minor(&self) -> u64 {
         self.to.saturating_sub(self.from)
     }
@@ -65,7 +59,8 @@ impl Ledger {
         self.channels.send(peer, Message::Treasury(Box::new(message)));
     }
 
-    /// Takes a message, which is then settled like a notice. One that is not meant for this kind of group changes nothing else.
+    /// Applies a message, which is then settled like a notice. A message for the other kind of
+    /// group has no further effect.
     #[cold]
     pub(crate) fn take_treasury(
         &mut self,

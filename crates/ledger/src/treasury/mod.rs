@@ -6,7 +6,7 @@
 //! | `caps` | The meta group's cap on the sum of a tenant's limits |
 //! | `assets` | Which assets a tenant has |
 //! | `income` | Paying out what fees and interest have earned |
-//! | `message` | What the groups tell each other about these |
+//! | `message` | The messages between groups about these |
 //!
 //! All of it needs feature level 3.
 

@@ -67,7 +67,6 @@ impl Limits {
 /// An account with its overdraft limit, as a shard sends it to a reader. A wallet's has the bytes of its [`Account`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitedAccount {
-    /// The account.
     pub account: Account,
     /// How far it may go below zero, in minor units.
     pub limit: u64,
@@ -187,7 +186,7 @@ impl Ledger {
             opening.map_or(Ok(()), |_| Err(Rejection::AssetNotSupported))?;
         }
 
-        // A payment within one kind changes no total, and the books must list the kind all the same.
+        // A payment within one kind changes no total, but the books must still list the kind.
         self.totals.entry((currency, kind)).or_default();
         if currency.is_asset() && kind == AccountKind::External {
             self.limits.put(id, AMOUNT_MAX);

@@ -22,7 +22,8 @@ use crate::value_dates::booking::{PostingDates, by_date, dated_sequence, signed_
 /// Reads for one page. A page that needs more is short, and has a cursor.
 const READS_MAX: u32 = 32;
 
-/// Postings in one read at the least, so that a small page gets past dated postings as fast as a large one.
+/// The minimum number of postings per read, so that a small page skips dated postings as fast as a
+/// large one.
 const READ_POSTINGS_MIN: u16 = 128;
 
 /// Where the next page begins.
@@ -52,7 +53,6 @@ impl BalanceQuery {
 /// One line of a statement by value date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ValueLine {
-    /// The posting.
     pub posting: Posting,
     /// The day on which it counts.
     pub date: ValueDate,
@@ -65,7 +65,7 @@ pub struct ValueLine {
 pub enum StatementRead {
     /// The result of this scan, for [`ValueStatement::take_dated`].
     Dated(ChildScan),
-    /// So many postings before this key, newest first, for [`ValueStatement::take_booked`].
+    /// This many postings before this key, newest first, for [`ValueStatement::take_booked`].
     Booked(PostingKey, usize),
 }
 

@@ -1,10 +1,10 @@
-//! Whatever bytes come, a decoder says no, or says what it read; and what clients can ask never breaks a ledger.
+//! Mutated inputs: decoders never panic, and no client request breaks a ledger.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use crate::samples;
@@ -38,12 +38,12 @@ fn records_of_requests() {
         for record in records(&run).map_while(Result::ok) {
             let Ok(request) = get_record(record, 0) else { continue };
             read += 1;
-            // Whatever is read would be written as it was.
+            // A decoded request encodes to the same bytes.
             let again = bytes(&request);
             assert_eq!(again.get(2..), Some(record), "{request:?}");
         }
     }
-    assert!(read > INPUTS / 20, "hardly anything is read: {read}");
+    assert!(read > INPUTS / 20, "too few inputs decoded: {read}");
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn batches_and_what_clients_ask_in_them() {
     let mut applied = 0_usize;
     for _ in 0..INPUTS {
         let Ok(batch) = Batch::decode(&mutants.next()) else { continue };
-        // What the cluster asks of itself comes from peers that were checked, and not from clients.
+        // Internal commands come only from authenticated peers, never from clients.
         let asked: Vec<Request> = batch
             .requests()
             .iter()
@@ -67,7 +67,7 @@ fn batches_and_what_clients_ask_in_them() {
             let _answers = world.decide(asked);
         }
     }
-    assert!(applied > INPUTS / 20, "hardly anything is asked: {applied}");
+    assert!(applied > INPUTS / 20, "too few requests applied: {applied}");
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn pages_of_checkpoints() {
                 break;
             }
         }
-        // Either it is refused, or what was changed means nothing: never another ledger.
+        // The restore either fails or gives the same ledger.
         if let Ok(ledger) = restore.finish() {
             assert_eq!(ledger.digest(), world.ledger.digest());
         }
@@ -109,7 +109,7 @@ fn names_and_values_of_volumes() {
     assert!(read > 0, "nothing is read");
 }
 
-/// A ledger in which something of everything has happened.
+/// A ledger that has applied a sample of every client command.
 fn lived_in() -> World {
     let mut world = World::new();
     let open = |number| Command::Open {

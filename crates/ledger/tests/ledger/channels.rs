@@ -1,12 +1,14 @@
-//! Money between shards, carried by somebody who loses, doubles, reorders and forgets: three shards, random requests,
-//! checkpoints and restarts; in the end everything is delivered, and the books must say what the outcomes say. Cuts are
-//! made all the while: their parts add up, and what a whole one keeps has the money that there was from the beginning.
+//! Cross-shard payments over a transport that loses, duplicates and reorders messages.
+//!
+//! Three shards run random requests, checkpoints and restarts. At the end everything is delivered,
+//! and the balances must match the outcomes. Cuts are taken throughout: each must add up, and a
+//! whole cut must contain exactly the opening money.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,15 +32,15 @@ const ACCOUNTS: u8 = 6;
 const OPENED: u8 = 4;
 const OPENING: u64 = 100;
 
-/// What all accounts of all shards begin with.
+/// The sum of all opening balances.
 const OPENED_IN_ALL: i128 = SHARDS as i128 * OPENED as i128 * OPENING as i128;
 
 #[derive(Clone, Debug)]
 enum Step {
     Ask(Vec<What>),
-    /// A request that was made before, once more.
+    /// Repeats an earlier request.
     Again(usize),
-    /// Somebody carries messages from one shard to another: from which on, how many, how often, and whether in order.
+    /// Delivers messages from one shard to another, possibly with gaps, twice or in reverse order.
     Carry {
         from: u16,
         to: u16,
@@ -48,13 +50,13 @@ enum Step {
         backwards: bool,
         acks: bool,
     },
-    /// A cut of all shards begins at one of them, an ordinary or a whole one.
+    /// Starts a cut on a shard. The flag makes it a whole cut.
     Cut(u16, bool),
     Checkpoint(u16),
     Restart(u16, bool),
 }
 
-/// An account in small numbers: its shard, and which one.
+/// An account, by shard and number.
 type Who = (u16, u8);
 
 #[derive(Clone, Debug)]
@@ -62,11 +64,11 @@ enum What {
     Transfer(Who, Who, u64),
     Multi(u16, Vec<(u8, Who, u64)>),
     HoldAndPost(Who, Who, u64),
-    /// A hold that stays, or expires after so many milliseconds.
+    /// A hold that is never posted, with its timeout in milliseconds.
     Hold(Who, Who, u64, u64),
     Freeze(Who, bool),
     Unfreeze(Who),
-    /// Somebody pays a neighbour all he has, and closes.
+    /// Empties the account into a neighbour, and closes it.
     Leave(Who),
     Reverse(usize),
 }
@@ -114,7 +116,7 @@ proptest! {
     })]
 
     #[test]
-    fn whoever_carries_it_money_arrives_once_or_comes_back(steps in vec(step(), 1..60)) {
+    fn money_arrives_once_or_is_returned_over_a_faulty_transport(steps in vec(step(), 1..60)) {
         play(&steps);
     }
 }
@@ -129,9 +131,9 @@ fn play(steps: &[Step]) -> Run {
     run
 }
 
-/// A whole cut whose sums are let go, because a shard keeps only so many cuts, still has its image.
+/// A whole cut's image outlives its totals, which later cuts evict.
 #[test]
-fn cuts_that_come_after_a_whole_one_let_its_sums_go_and_not_its_image() {
+fn later_cuts_evict_a_whole_cuts_totals_but_not_its_image() {
     let mut steps = vec![Step::Cut(0, true)];
     steps.extend((0..CUTS_MAX).map(|_| Step::Cut(0, false)));
     let run = play(&steps);
@@ -139,7 +141,7 @@ fn cuts_that_come_after_a_whole_one_let_its_sums_go_and_not_its_image() {
     assert!(parts_of(&run.shards, 1).is_none());
 }
 
-/// A model test is worth what its draws reach.
+/// Checks that the generated steps cover every way in which a payment can end.
 #[test]
 fn the_draws_reach_every_end_of_a_payment() {
     let mut runner = TestRunner::deterministic();
@@ -184,7 +186,8 @@ const REACHED: [&str; 13] = [
     "whole cut of money that had not arrived",
 ];
 
-/// A leg that pays another shard touches the shard's own account for it, which no later leg may pay: its id can be worked out.
+/// A cross-shard leg puts a due account into the draft. Its id is predictable, and a later leg must
+/// not be able to pay it.
 #[test]
 fn no_leg_pays_an_account_of_the_shards_own() {
     let mut run = Run::new();
@@ -201,7 +204,8 @@ fn no_leg_pays_an_account_of_the_shards_own() {
     assert_eq!(said.now().unwrap().outcome, Err(Rejection::AccountNotFound));
 }
 
-/// Cursors are state: an acknowledgement alone changes the digest, and what is acknowledged is not carried again.
+/// Cursors are state: an acknowledgement alone changes the digest, and acknowledged messages are
+/// not sent again.
 #[test]
 fn an_acknowledgement_is_remembered() {
     let mut run = Run::new();
@@ -215,7 +219,7 @@ fn an_acknowledgement_is_remembered() {
     assert_eq!((numbers(&run), run.shard(0).ledger.unsettled(1)), (vec![1, 2, 3], 3));
     let before = run.shard(0).ledger.digest();
     let now = run.shard(0).ledger.now();
-    // Nothing but the acknowledgement: log time stands still.
+    // Keep log time fixed, so that only the acknowledgement changes the digest.
     let books = AccountId::in_slot(0, Slot::new(0).unwrap());
     let acked = request(0, Command::Deliver { books, from: 1, acked: 2, message: None });
     run.shards[0].at = now;
@@ -227,16 +231,16 @@ fn an_acknowledgement_is_remembered() {
 }
 
 struct Run {
-    /// Each shard, and the same log applied without any checkpoint.
+    /// Each shard has a twin in `plain` that applies the same log without checkpoints.
     shards: Vec<World>,
     plain: Vec<World>,
     asked: Vec<(u16, Request)>,
     outcomes: BTreeMap<ScopedKey, Outcome>,
-    /// Those that waited for another shard.
+    /// The outcomes of requests that were pending.
     finals: Vec<(ScopedKey, Outcome)>,
-    /// Posted transfers of one leg across shards, to be undone.
+    /// Posted single-leg cross-shard transfers, as candidates for reversal.
     crossed: Vec<(TransferId, AccountId)>,
-    /// Cuts that were begun, and how many of them were seen to add up.
+    /// The cuts that were started. `added_up` has those that were verified.
     cuts: Vec<u64>,
     added_up: BTreeSet<u64>,
     wholes: Wholes,
@@ -315,7 +319,7 @@ impl Run {
         self.check_cuts();
     }
 
-    /// Every cut whose parts are all finished adds up, whatever was under way.
+    /// Checks that every finished cut adds up.
     fn check_cuts(&mut self) {
         self.wholes.look(&self.shards);
         for cut in self.cuts.iter().rev().take(CUTS_MAX) {
@@ -420,7 +424,7 @@ impl Run {
         }
     }
 
-    /// Applies a batch to a shard and to the one without checkpoints; both say the same.
+    /// Applies a batch to a shard and to its twin, and checks that they agree.
     fn decide(&mut self, shard: u16, requests: Vec<Request>) -> Vec<Option<Answer>> {
         let at = usize::from(shard);
         let now = self.shards[at].at.plus_ms(3);
@@ -448,7 +452,7 @@ impl Run {
         }
     }
 
-    /// Carries messages, rightly or wrongly; what it does wrongly changes nothing.
+    /// Delivers messages, possibly out of order. Those out of order must have no effect.
     fn carry(&mut self, (from, to): (u16, u16), (after, count): (u64, usize), how: (bool, bool)) {
         if from == to {
             return;
@@ -499,7 +503,7 @@ impl Run {
         assert_eq!(self.shard(to).ledger.inbox(from), due - 1);
     }
 
-    /// Carries everything until there is nothing left to carry.
+    /// Delivers all remaining messages.
     fn drain(&mut self) {
         for _ in 0..8 {
             for (from, to) in pairs() {
@@ -560,7 +564,7 @@ impl Run {
             let key = (Currency::CNY, AccountKind::Suspense);
             suspense += world.ledger.totals().get(&key).copied().unwrap_or(0);
         }
-        assert_eq!(suspense, 0, "nobody can close an account whose money is on its way");
+        assert_eq!(suspense, 0, "an account with money in flight cannot be closed");
         for world in &mut self.shards {
             self.crossed.iter().for_each(|crossed| named_alike(world, crossed));
             world.checkpoint();
@@ -568,7 +572,7 @@ impl Run {
         }
     }
 
-    /// What an outcome means for everybody's balance.
+    /// Applies an outcome to the expected balances.
     fn follow(
         &self,
         balances: &mut BTreeMap<AccountId, i128>,
@@ -630,7 +634,7 @@ impl Run {
     }
 }
 
-/// Whoever was paid from another shard finds the transfer in his statement once, by the name that its payer heard.
+/// The payee's statement has a cross-shard transfer exactly once, under the id that the payer got.
 fn named_alike(world: &World, (transfer, payee): &(TransferId, AccountId)) {
     let shard = Shards::new(SHARDS).unwrap().shard(payee.slot());
     if world.ledger.books().shard != shard {
@@ -658,7 +662,8 @@ fn a_message_that_is_lost_on_the_way_is_found_by_the_next_cut() {
         let mut run = Run::new();
         run.step(&Step::Ask(vec![What::Transfer((0, 0), (1, 0), 7)]));
         if lost == 1 {
-            // Somebody writes something else in the payment's place: the payee's shard has its number, and not its money.
+            // Replace the payment with another message, so that the payee's shard uses up its
+            // number without the money.
             let books = id((1, 0));
             let message = Some((1, Message::Marker(0)));
             run.decide(1, vec![request(0, Command::Deliver { books, from: 0, acked: 0, message })]);
@@ -686,7 +691,7 @@ fn cuts_are_the_operators_and_their_numbers_grow() {
     let refused = run.decide(0, vec![request(91, elsewhere), tenants]);
     let outcomes: Vec<_> = refused.into_iter().map(|answer| answer.unwrap().outcome).collect();
     assert_eq!(outcomes, [Err(Rejection::InvalidCommand); 2]);
-    // Time lets go of them, and what was let go does not come back with a late marker.
+    // Cuts expire, and a late marker does not restart an expired cut.
     for shard in 0..3 {
         run.shards[shard].at = run.shards[shard].at.plus_ms(ledger::CUT_MS_MAX + 1);
         run.plain[shard].at = run.shards[shard].at;

@@ -1,11 +1,11 @@
-//! Requests that are refused before the ledger looks at them: of a request and its denial, the one that comes first under their key counts, for
-//! ever, whatever was written down or restarted in between.
+//! Risk denials: of a request and its denial, the first under their key is final, across
+//! checkpoints and restarts.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ const OPENING: u64 = 1_000_000;
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// The payment of a key, or its denial; and perhaps another payment under the same key.
+    /// A key's payment or its denial. `is_other` uses different fields under the same key.
     Ask {
         key: u64,
         is_denial: bool,
@@ -103,12 +103,12 @@ fn what_is_under_way_to_another_shard_is_not_denied() {
     assert!(matches!(said(asked), Said::Later { replayed: false }));
     assert!(
         matches!(said(denial), Said::Later { replayed: true }),
-        "it hears what the other hears"
+        "the denial gets the same answer"
     );
 }
 
 #[test]
-fn that_a_payment_waits_is_noted_by_its_payers_tenant_alone_and_leaves_its_key_free() {
+fn only_the_payers_tenant_records_a_deferral_and_the_key_stays_free() {
     let mut world = World::new();
     (0..2).for_each(|number| open(&mut world, number));
     let payment = pay(1, account(1), 5);

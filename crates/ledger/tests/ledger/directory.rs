@@ -1,10 +1,11 @@
-//! The directory: what the meta group decides, and what two shards hear of it over channels that lose, double and delay.
+//! The directory in the meta group, and its replication to two shards over channels that lose,
+//! duplicate and delay messages.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use crate::world::{START, World};
@@ -24,7 +25,7 @@ const SHARDS: u16 = 2;
 const META: u16 = SHARDS;
 const OPERATOR: TenantId = TenantId(0);
 
-/// The meta group and its shards: their numbers are their places.
+/// The shards and the meta group, indexed by number.
 struct Cluster {
     groups: Vec<World>,
     keys: u128,
@@ -76,7 +77,7 @@ impl Cluster {
         }
     }
 
-    /// Carries some of what one group wrote to another.
+    /// Delivers some messages from one group to another.
     fn carry(&mut self, (from, to): (u16, u16), skip: u64, count: usize) {
         let after = self.groups[usize::from(to)].ledger.inbox(from) + skip;
         let sender = &self.groups[usize::from(from)].ledger;
@@ -109,7 +110,7 @@ impl Cluster {
         }
     }
 
-    /// What a group knows of what is for shards.
+    /// A group's copy of the records that are sent to shards.
     fn for_shards(&self, group: u16) -> Vec<(u64, Name, Record)> {
         let directory = self.groups[usize::from(group)].ledger.directory();
         let known = directory.changes(0).filter(|(_, name, _)| {
@@ -165,14 +166,14 @@ fn a_table_is_published_an_hour_before_and_never_changes() {
     let too_soon = Err(Rejection::TableTooSoon { earliest: soon });
     assert_eq!(cluster.direct(table("fees", early), content("{}")), too_soon);
     assert_eq!(cluster.direct(table("fees", soon), content("{}")), Ok(()));
-    assert_eq!(cluster.direct(table("fees", soon), content("{}")), Ok(()), "it is so already");
+    assert_eq!(cluster.direct(table("fees", soon), content("{}")), Ok(()), "repeating it changes nothing");
     assert_eq!(cluster.direct(table("fees", soon), content("[]")), Err(Rejection::NameTaken));
     let late = soon.plus_ms(5_000);
     assert_eq!(cluster.direct(table("fees", late), content("[1]")), Ok(()));
     assert_eq!(cluster.direct(table("other", late), Record::Gone), Err(Rejection::RecordNotFound));
 
     cluster.pass(1_000);
-    // The first can be withdrawn no more, the second can.
+    // It is too late to withdraw the first table, but not the second.
     let earliest = soon.plus_ms(1_000);
     let too_soon = Err(Rejection::TableTooSoon { earliest });
     assert_eq!(cluster.direct(table("fees", soon), Record::Gone), too_soon);
@@ -191,7 +192,7 @@ fn a_table_is_published_an_hour_before_and_never_changes() {
 }
 
 #[test]
-fn what_has_no_form_is_refused_and_changes_nothing() {
+fn a_malformed_record_is_refused_and_changes_nothing() {
     let mut cluster = Cluster::new();
     let late = START.plus_ms(2 * TABLE_NOTICE_MS);
     let before = cluster.meta().ledger.directory().clone();
@@ -209,7 +210,7 @@ fn what_has_no_form_is_refused_and_changes_nothing() {
         (Name::Level, Record::Gone),
         (Name::Level, Record::Level(3)),
         (Name::Level, Record::Level(LEVEL_FIRST)),
-        // Nodes and shards speak for themselves.
+        // Only reports may write these.
         (Name::Node(1), node(1, 1)),
         (Name::Shard(0), placed(1, &[1])),
         (Name::Node(1), Record::Gone),
@@ -233,7 +234,7 @@ fn what_has_no_form_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn names_belong_to_whoever_has_them() {
+fn a_name_belongs_to_its_first_owner() {
     let mut cluster = Cluster::new();
     let alias = |tenant| Name::Alias(TenantId(tenant), "lin".to_owned());
     let account = |bits| Record::Alias(AccountId::from_u128(bits));
@@ -276,7 +277,7 @@ fn the_directory_has_a_bound_and_tenants_do_not_take_it_from_others() {
                 tenant: OPERATOR,
                 command: direct(name.clone(), record.clone()),
             });
-            // Audited once, at the end: it goes through all of them.
+            // Bypass the audit after each batch, because it visits every record.
             let batch = ledger::Batch::new(START, requests.collect()).unwrap();
             let ledger = &mut cluster.meta().ledger;
             let fetched = ledger.begin_fetch();
@@ -291,13 +292,13 @@ fn the_directory_has_a_bound_and_tenants_do_not_take_it_from_others() {
     assert_eq!(
         cluster.direct(alias(tenants + 1, 0), record.clone()),
         full,
-        "all of them have enough"
+        "the cluster's alias limit is reached"
     );
     assert_eq!(cluster.direct(alias(1, 7), Record::Gone), Ok(()));
     assert_eq!(cluster.direct(alias(1, ALIASES_OF_TENANT_MAX), record.clone()), full);
-    assert_eq!(cluster.direct(alias(1, 7), record), Ok(()), "a name that was there has its room");
+    assert_eq!(cluster.direct(alias(1, 7), record), Ok(()), "a deleted name can be reused");
     let tenant = Record::Tenant(TenantRecord { label: String::new(), rate: None });
-    assert_eq!(cluster.direct(Name::Tenant(TenantId(1)), tenant), Ok(()), "the operator goes on");
+    assert_eq!(cluster.direct(Name::Tenant(TenantId(1)), tenant), Ok(()), "the operator can still write");
     const { assert!(ALIASES_MAX < RECORDS_MAX) };
 }
 
@@ -307,7 +308,7 @@ fn nodes_report_themselves_and_an_id_keeps_its_disk() {
     assert_eq!(cluster.report(Name::Node(1), node(1, 1)), Ok(()));
     let version = cluster.meta().ledger.directory().version();
     assert_eq!(cluster.report(Name::Node(1), node(1, 1)), Ok(()));
-    assert_eq!(cluster.meta().ledger.directory().version(), version, "nothing new was said");
+    assert_eq!(cluster.meta().ledger.directory().version(), version, "a repeated report changes nothing");
     assert_eq!(cluster.report(Name::Node(1), node(9, 1)), Err(Rejection::InvalidCommand));
 
     assert_eq!(cluster.report(Name::Shard(0), placed(5, &[1, 2])), Ok(()));
@@ -324,8 +325,8 @@ fn nodes_report_themselves_and_an_id_keeps_its_disk() {
     assert_eq!(cluster.report(Name::Node(1), retired(1)), Ok(()));
     assert_eq!(cluster.report(Name::Node(1), node(9, 1)), Err(Rejection::InvalidCommand));
     let comes_back = cluster.report(Name::Node(1), node(1, 1));
-    assert_eq!(comes_back, Err(Rejection::InvalidCommand), "who has left has left for good");
-    assert_eq!(cluster.report(Name::Node(1), retired(1)), Ok(()), "which may be said again");
+    assert_eq!(comes_back, Err(Rejection::InvalidCommand), "retirement is permanent");
+    assert_eq!(cluster.report(Name::Node(1), retired(1)), Ok(()), "retirement can be reported again");
     cluster.settle();
     assert_eq!(cluster.for_shards(0), cluster.for_shards(META));
 }
@@ -445,7 +446,7 @@ fn a_new_group_starts_at_its_level_and_the_meta_group_tells_every_shard() {
     }
 }
 
-/// Release builds abort on a panic, so this has to be an error for the node to say why it stops.
+/// Release builds abort on a panic, so this must be an error for the node to log why it stops.
 #[test]
 fn an_unknown_level_is_an_error_and_nothing_after_it_is_applied() {
     let level = LEVEL_MAX + 1;
@@ -470,7 +471,7 @@ fn an_unknown_level_is_an_error_and_nothing_after_it_is_applied() {
 }
 
 #[test]
-fn shards_hear_the_time_every_ten_minutes_and_say_so() {
+fn shards_acknowledge_a_heartbeat_every_ten_minutes() {
     let mut cluster = Cluster::new();
     assert_eq!(cluster.meta().ledger.next_timer(), Some(Time(0)));
     cluster.settle();
@@ -484,7 +485,7 @@ fn shards_hear_the_time_every_ten_minutes_and_say_so() {
         cluster.settle();
         for shard in 0..SHARDS {
             let unread = cluster.meta().ledger.outbox(shard, 0).count();
-            assert!(unread <= 1, "what was heard leaves memory, {unread} messages are there");
+            assert!(unread <= 1, "acknowledged messages are dropped, but {unread} remain");
         }
     }
     let told = START.plus_ms(50 * TELL_EVERY_MS);
@@ -505,7 +506,7 @@ fn money_is_no_business_of_the_meta_group_and_the_directory_none_of_a_shard() {
         let request = Request { key: Key::from_u128(99), tenant: OPERATOR, command };
         refused(cluster.groups[0].apply(vec![request])[0]);
     }
-    // Nobody but the meta group tells a shard anything, and shards tell it nothing but that they heard.
+    // Only the meta group sends records and heartbeats, and only shards send acknowledgements.
     let at = Time(START.0 + 1);
     let words = [
         (0, 1, Message::Told(at)),
@@ -551,7 +552,7 @@ fn step() -> impl Strategy<Value = Step> {
 proptest! {
     #![proptest_config(crate::properties::sampled(256))]
 
-    /// Whoever carries it, every shard hears everything, once, in order.
+    /// Every shard gets every change exactly once and in order, over a faulty transport.
     #[test]
     fn what_is_in_force_in_the_meta_group_is_in_force_in_every_shard(steps in vec(step(), 1..60)) {
         let mut cluster = Cluster::new();

@@ -1,14 +1,14 @@
-//! The bytes that an old log, an old checkpoint and an old volume are made of. They never change: what stands in
-//! `golden/` was written once, and every later release reads it and would write it again.
+//! The stored bytes of logs, checkpoints and volumes never change. Every later release must read
+//! the files in `golden/` and write the same bytes.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test -p paycore-ledger --test ledger encoding::` adds what is new to `golden/encoding.txt`; a line that
-//! is there already is never replaced by it.
+//! `UPDATE_GOLDENFILES=1 cargo test -p paycore-ledger --test ledger encoding::` adds new lines to
+//! `golden/encoding.txt`, and never replaces existing ones.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use crate::hex;
@@ -31,7 +31,7 @@ use ledger::{
 
 const GOLDEN: &str = "tests/golden/encoding.txt";
 
-/// The golden bytes by name, and what was new.
+/// The golden bytes by name.
 struct Golden {
     lines: BTreeMap<String, String>,
     is_written: bool,
@@ -46,11 +46,11 @@ impl Golden {
         Self { lines, is_written }
     }
 
-    /// Checks that these bytes are what they were.
+    /// Compares bytes with the golden ones.
     fn check(&mut self, name: &str, bytes: &[u8]) {
         let now = hex::write(bytes);
         match self.lines.get(name) {
-            Some(golden) => assert_eq!(*golden, now, "{name} is written otherwise than before"),
+            Some(golden) => assert_eq!(*golden, now, "{name} differs from its golden bytes"),
             None if self.is_written => drop(self.lines.insert(name.to_owned(), now)),
             None => panic!("{name} has no golden bytes"),
         }
@@ -97,7 +97,7 @@ fn check_log(golden: &mut Golden) {
         assert_eq!(head.subject, request.command.subject(), "{name}");
         requests.push(request);
     }
-    // The first is as it was first written; what came later stands in the others.
+    // A golden batch never changes, so each addition of commands has its own batch.
     let mut later = requests.split_off(13);
     let mut latest = later.split_off(3);
     let mut whole = latest.split_off(2);
@@ -153,7 +153,7 @@ fn check_enums(golden: &mut Golden) {
     }
 }
 
-/// Pages and cold records as a small world writes them, and the digests by which replicas compare themselves.
+/// Checks the pages, cold records and digests of a small ledger.
 fn check_world(golden: &mut Golden) {
     let mut world = World::new();
     samples::live(&mut world);
@@ -190,7 +190,7 @@ fn every_rejection_is_among_the_samples() {
     assert_eq!(unique.len(), codes.len(), "codes are unique");
 }
 
-/// The image that the first release wrote. It must load for ever, and its volume must still be understood.
+/// An image in the oldest format must always load, and its volume must still decode.
 #[test]
 fn an_old_image_loads_for_ever() {
     let path = Path::new("tests/golden/image-1.txt");
@@ -221,7 +221,7 @@ fn an_old_image_loads_for_ever() {
     assert_eq!((payer.posted, payer.held, payer.holds), (34_064, 999, 1));
     assert_eq!((payer.opened_at, payer.version), (Time(1_767_225_600_005), 18));
     assert_eq!(ledger.now(), Time(1_767_225_600_115));
-    // What every key was answered then, it is answered now.
+    // Every key still replays its original outcome.
     let mut requests = Vec::new();
     for (record, answer) in &said {
         requests.push((get_record(record, 0).unwrap(), get_cold::<Outcome>(answer).unwrap()));

@@ -1,4 +1,4 @@
-//! Bytes as text.
+//! Hexadecimal encoding for golden files.
 
 use std::fmt::Write as _;
 

@@ -1,10 +1,10 @@
-//! Images: what they share with the ledger that goes on, and what is refused when one comes back damaged.
+//! Images: isolation from later writes, eviction, and the rejection of damaged pages.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use crate::world::{BOOKS, START, World, account, request};
@@ -24,7 +24,7 @@ fn is_remembered(ledger: &Ledger, request: &Request) -> bool {
 }
 
 #[test]
-fn an_image_lets_go_of_what_it_has_and_of_nothing_else() {
+fn evicting_an_image_drops_only_its_own_history() {
     let mut world = World::new();
     world.apply(vec![open(1)]);
     let older = world.ledger.freeze();
@@ -40,12 +40,13 @@ fn an_image_lets_go_of_what_it_has_and_of_nothing_else() {
     assert_eq!(remembered(&world.ledger), [false, false, true]);
     assert_eq!(world.ledger.digest(), digest);
 
-    // A ledger that begins with an image counts on from its number: no image before it can take anything from it.
+    // A restored ledger continues the image's numbering, so evicting an older image cannot drop its
+    // history.
     let mut restored = restore(&newer, BOOKS()).unwrap();
     assert!(restored.freeze().history().number() > newer.history().number());
 }
 
-/// More accounts than the digest counts lazily.
+/// The digest of several thousand accounts survives a checkpoint.
 #[test]
 fn many_accounts_are_counted_as_they_change() {
     let mut world = World::new();
@@ -73,7 +74,8 @@ fn a_damaged_generation_is_refused() {
         assert!(restore_pages(kept.map(|(_, page)| page)).is_err(), "page {left_out} is missing");
     }
 
-    // Pages that read well, of which some differ in what no sum of money shows: an id, a version, a time.
+    // Flip bits that still decode and change no total: an id, a version or a time. The digest must
+    // catch them.
     let (name, value) = &pages[0];
     let mut read_well = 0;
     for at in 0..100 {
@@ -98,7 +100,7 @@ fn an_image_whose_pages_were_taken_still_has_its_volume() {
     assert!(image.history().records().eq(records));
 }
 
-/// A chunk that is being written is not searched for keys that are younger than all it has.
+/// A frozen chunk is skipped only for keys that are newer than all of its own.
 #[test]
 fn a_frozen_chunk_remembers_keys_of_every_age() {
     let made_at = |ms: u64| {

@@ -1,6 +1,6 @@
 //! Only a new cluster takes a table without an hour's notice.
 
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
+#![allow(clippy::unwrap_used, reason = "a panic is a test failure")]
 
 use ledger::directory::{LEVEL_2, LEVEL_FIRST, Name, Record};
 use ledger::{AccountId, Books, Command, Request, Shards, TenantId, Time};

@@ -150,7 +150,7 @@ fn a_backup_within_an_entry_has_the_journals_before_it() {
     assert_eq!(journals(&world, JournalBlock::scan_from((world.ledger.index(), 0), 9)).len(), 2);
 }
 
-/// What a leader proposes that reads so many records at once.
+/// The backfill steps that a leader proposes after reading `records` records.
 fn plan(world: &World, records: usize) -> Vec<Request> {
     let backfill = world.ledger.backfill().unwrap();
     let left = backfill.ranges().flat_map(|(lower, upper)| world.records(lower, upper));

@@ -3,7 +3,7 @@
     clippy::unwrap_used,
     clippy::indexing_slicing,
     clippy::arithmetic_side_effects,
-    reason = "a test that cannot go on has failed"
+    reason = "a panic is a test failure"
 )]
 
 use ledger::directory::{LEVEL_2, LEVEL_FIRST};

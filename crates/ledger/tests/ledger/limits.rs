@@ -1,9 +1,10 @@
-//! The bounds: each is reached, and the next step is refused. Too long for a script, too rare for the model.
+//! Each limit can be reached, and exceeding it is rejected. These cases are too long for a script
+//! and too rare for the model.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use crate::world::{World, account, request};
@@ -26,7 +27,7 @@ fn transfer(debit: AccountId, credit: AccountId, amount: u64) -> Command {
     Command::Transfer { debit, credit, amount: minor(amount), currency: Currency::CNY }
 }
 
-/// Asks for many things, in as few batches as they fit.
+/// Submits many commands in as few batches as possible.
 struct Asker {
     world: World,
     key: u64,
@@ -75,7 +76,7 @@ fn an_account_holds_ten_to_the_eighteen_and_no_more() {
         Command::MultiTransfer { initiator: last, currency, legs },
         Rejection::BalanceLimit,
     );
-    // A hold is a promise; what it promises may not fit when it is posted.
+    // A hold does not reserve room in the payee's balance, so posting it can hit the limit.
     let (hold, timeout_ms) = (HoldId::in_slot(1 << 12, Slot::of(0)), 1_000);
     let amount = minor(1);
     asker.posts([Command::Hold { debit: last, hold, credit: rich, amount, currency, timeout_ms }]);
@@ -88,7 +89,7 @@ fn an_account_holds_ten_to_the_eighteen_and_no_more() {
 }
 
 #[test]
-fn an_account_has_so_many_holds_and_a_batch_expires_so_many() {
+fn holds_per_account_and_expiries_per_batch_are_limited() {
     let mut asker = Asker::new();
     let (debit, credit, currency) = (account(1), account(2), Currency::CNY);
     asker.posts([open(debit, Some(100_000)), open(credit, None)]);
@@ -105,7 +106,7 @@ fn an_account_has_so_many_holds_and_a_batch_expires_so_many() {
     let first = Command::Void { hold: HoldId::in_slot(0, Slot::of(0)) };
     asker.posts([first, hold(HOLDS_PER_ACCOUNT_MAX + 1)]);
 
-    // Nobody asks: each batch expires some, and whoever reads meanwhile sees them all released.
+    // Without requests, each batch expires some holds. Reads meanwhile see them all as released.
     asker.world.at = asker.world.at.plus_ms(1_000);
     let mut batches = 0;
     while asker.world.ledger.next_timer().is_some() {
@@ -115,7 +116,7 @@ fn an_account_has_so_many_holds_and_a_batch_expires_so_many() {
     }
     assert_eq!(batches, HOLDS_PER_ACCOUNT_MAX as usize / TIMERS_PER_BATCH_MAX);
 
-    // Somebody asks: all that stand in the way are gone at once.
+    // A request expires all of its account's overdue holds at once.
     asker.posts((10_000..10_000 + HOLDS_PER_ACCOUNT_MAX).map(hold));
     asker.world.at = asker.world.at.plus_ms(1_000);
     asker.posts([transfer(debit, credit, 100_000)]);
@@ -123,7 +124,7 @@ fn an_account_has_so_many_holds_and_a_batch_expires_so_many() {
 }
 
 #[test]
-fn a_batch_and_a_transfer_have_so_many_parts() {
+fn requests_per_batch_and_legs_per_transfer_are_limited() {
     let mut asker = Asker::new();
     asker.posts([open(account(1), Some(100_000)), open(account(2), None)]);
     let (debit, credit, currency) = (account(1), account(2), Currency::CNY);
@@ -144,11 +145,11 @@ fn a_batch_and_a_transfer_have_so_many_parts() {
     let one = request(0, transfer(debit, credit, 1));
     let at = asker.world.at;
     assert_eq!(Batch::new(at, vec![one; BATCH_REQUESTS_MAX + 1]), Err(BatchError::TooLarge));
-    // More legs than a record may carry are no request at all.
+    // A transfer with too many legs for a record cannot even be encoded.
     assert_eq!(Batch::new(at, vec![request(0, multi(200))]), Err(BatchError::TooLarge));
 }
 
-/// One batch may name the same thing several times: each sees what the one before it did.
+/// Each request in a batch sees the effects of the earlier ones.
 #[test]
 fn a_batch_is_decided_in_order() {
     let mut asker = Asker::new();

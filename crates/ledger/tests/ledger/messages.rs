@@ -1,4 +1,4 @@
-//! Messages between orders, and dormancy, with a product that does what its input says.
+//! Messages between orders, and dormancy, with a product that runs its input as a script.
 
 use bincode::{Decode, Encode};
 use ledger::directory::LEVEL_2;

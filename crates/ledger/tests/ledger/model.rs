@@ -1,15 +1,15 @@
-//! Random batches against a naive ledger that is written in the most obvious way, and replicas of one log against each
-//! other.
+//! Property tests of random batches against a naive model of the ledger, and of two replicas
+//! against each other.
 //!
-//! What agrees after every batch: every answer, every balance, what is held, every hold, every statement, the totals. Two
-//! replicas that take checkpoints at different moments, restart at different moments and drop forgotten records at
-//! different moments give the same answers, and have the same digest.
+//! After every batch, the answers, balances, held amounts, holds, statements and totals must match
+//! the model. Replicas that checkpoint, restart and drop forgotten records at different moments
+//! must give the same answers and have the same digest.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 mod naive;
@@ -41,8 +41,8 @@ proptest! {
     }
 }
 
-/// A model test is worth what its draws reach: every outcome that so small a world can have. (It never has 1,024 holds
-/// on an account or 10^18 on one; `limits.rs` has.)
+/// Checks that the generated steps cover every outcome that is possible at this size. `limits.rs`
+/// covers 1,024 holds and a balance of 10^18.
 #[test]
 fn the_draws_reach_every_outcome() {
     let mut runner = TestRunner::deterministic();
@@ -85,7 +85,7 @@ const REACHED: [&str; 23] = [
     "TRANSFER_TOO_OLD",
 ];
 
-/// The ledger that is tested, one of the same log that never takes a checkpoint, and the naive one.
+/// The ledger under test, a twin that never takes a checkpoint, and the naive model.
 struct Run {
     world: World,
     plain: World,
@@ -163,7 +163,7 @@ impl Run {
             available: &|account| state.available(account),
             owner: &|command| state.owner(command),
         };
-        // The leader proposes no key that is further ahead than this.
+        // The leader does not propose keys that are further ahead than this.
         let latest = state.now.max(at).plus_ms(KEY_SKEW_MS);
         let request = context.request(draft)?;
         request.key.time().is_none_or(|made| made <= latest).then_some(request)
@@ -171,7 +171,7 @@ impl Run {
 
     fn note_transfers(&mut self, answers: &[Answer]) {
         for posted in answers.iter().filter(|answer| !answer.replayed).flat_map(|a| a.outcome) {
-            // Of opening balances, which cannot be undone, some are enough.
+            // Opening balances cannot be reversed, so a few of them are enough.
             let is_wanted = |journal: &&Journal| {
                 journal.kind != JournalKind::Opening || posted.transfer.position == 0
             };
@@ -258,7 +258,7 @@ fn compare_hold(world: &World, state: &State, number: u8) {
             assert_eq!((found.debit, found.tenant), (naive.debit, naive.tenant), "{id}");
         }
         (None, Some(_)) => panic!("{id} is lost"),
-        // Forgotten, and a volume may still have it.
+        // A volume may still have a forgotten hold.
         (Some(found), None) => assert!(found.ended_at.is_some_and(|at| at < state.cut_off), "{id}"),
         (None, None) => {}
     }

@@ -1,10 +1,10 @@
-//! What the next feature level brings, in a build that knows it: `make upgrade` runs this.
+//! The sample feature of the `next_level` build. `make upgrade` runs these tests.
 #![cfg(next_level)]
 #![allow(
     clippy::unwrap_used,
     clippy::indexing_slicing,
     clippy::arithmetic_side_effects,
-    reason = "a test that cannot go on has failed"
+    reason = "a panic is a test failure"
 )]
 
 use ledger::batch::put_record;
@@ -28,7 +28,7 @@ fn amount(minor: u64) -> Amount {
     Amount::from_minor(minor).unwrap()
 }
 
-/// A shard's ledger, and where its log is.
+/// A shard's ledger and its log position.
 struct Shard {
     ledger: Ledger,
     at: Time,
@@ -73,7 +73,7 @@ impl Shard {
         self.ask(Command::Extend { hold: hold(number), timeout_ms })
     }
 
-    /// The meta group tells the shard of the next level.
+    /// Delivers the meta group's record of the next level.
     fn raise(&mut self) {
         self.told += 1;
         let (name, record) = (Name::Level, Record::Level(LEVEL_EXTEND));
@@ -98,7 +98,7 @@ fn below_its_level_nothing_has_changed() {
 }
 
 #[test]
-fn from_its_level_on_holds_are_extended_and_last_less_long_at_once() {
+fn the_next_level_extends_holds_and_shortens_their_maximum_timeout() {
     let mut shard = Shard::new();
     shard.hold(1, 60 * DAY_MS).unwrap();
     shard.raise();
@@ -112,7 +112,7 @@ fn from_its_level_on_holds_are_extended_and_last_less_long_at_once() {
     let extended = shard.ledger.hold(&hold(1)).unwrap();
     assert_eq!(extended.expires_at, shard.at.plus_ms(DAY_MS));
     assert_eq!(shard.ledger.next_timer(), Some(extended.expires_at), "and not the old deadline");
-    // It ends by its new deadline, and what it held is there again.
+    // The hold expires at its new deadline and releases its money.
     shard.extend(2, 2 * DAY_MS).unwrap();
     shard.at = shard.at.plus_ms(DAY_MS);
     shard.ask(Command::Close { account: PAYEE }).unwrap();
@@ -123,7 +123,7 @@ fn from_its_level_on_holds_are_extended_and_last_less_long_at_once() {
 }
 
 #[test]
-fn an_image_says_the_same() {
+fn an_extended_hold_survives_a_checkpoint() {
     let mut shard = Shard::new();
     shard.raise();
     shard.hold(1, DAY_MS).unwrap();
@@ -138,7 +138,7 @@ fn an_image_says_the_same() {
     assert_eq!(restored.hold(&hold(1)), shard.ledger.hold(&hold(1)));
 }
 
-/// A command's number is its place: it comes after every other one.
+/// A new command's number must come after all existing ones.
 #[test]
 fn its_bytes_are_these() {
     let command = Command::Extend { hold: hold(1), timeout_ms: 0x0102_0304 };

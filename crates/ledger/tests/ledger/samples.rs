@@ -1,4 +1,4 @@
-//! One of everything that is encoded, and a small life that leaves one of everything that is stored.
+//! A sample of every encoded value, and a short scenario that creates every kind of stored record.
 
 mod level_2;
 
@@ -29,7 +29,7 @@ fn transfer_id() -> TransferId {
     TransferId { shard: 3, index: 0x0102_0304_0506_0708, position: 2_047 }
 }
 
-/// Every command, by its name; those with an optional field with and without it.
+/// Every command with its name. Those with an optional field appear with and without it.
 pub(crate) fn commands() -> Vec<(&'static str, Command)> {
     let (debit, credit) = (account(1), account(2));
     let currency = Currency::CNY;
@@ -88,7 +88,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         .collect()
 }
 
-/// What an order of another shard's says to an account.
+/// The delivery of a notice from another shard's order.
 fn notice(books: AccountId) -> Command {
     let order = OrderId::new(AccountKind::Envelope, 0x0192_1111_2222_3333 << 64, Slot::of(0));
     let (tenant, currency) = (TenantId(0x0a0b_0c0d), Currency::CNY);
@@ -103,7 +103,7 @@ fn state_cut(books: AccountId) -> [Command; 2] {
     [Command::StateCut { books, cut: 7 }, Command::Deliver { books, from: 1, acked: 7, message }]
 }
 
-/// An order is made, and asked something; a payment of it is refused.
+/// An order's creation, an action on it, and the denial of a payment to it.
 fn orders() -> [Command; 3] {
     let (kind, bits) = (AccountKind::Envelope, 0x0192_1111_2222_3333_4444_5555_6666_7777);
     let order = OrderId::new(kind, bits, Slot::of(0));
@@ -119,7 +119,7 @@ fn orders() -> [Command; 3] {
     ]
 }
 
-/// What is asked of the directory, one record of each kind, and what goes over the meta group's channels.
+/// A directory command for each kind of record, and the messages of the meta group's channels.
 fn directory() -> Vec<Command> {
     let books = AccountId::from_u128(0);
     let text = |text: &str| text.to_owned();
@@ -184,7 +184,7 @@ fn settled() -> Message {
     Message::Settled { from: 3, to: 0x0102_0304, refused }
 }
 
-/// A command that is not named here does not compile: give it a sample above.
+/// The match is exhaustive, so a new command fails to compile here. Give it a sample above.
 #[expect(clippy::too_many_lines, reason = "a table: one arm for each command")]
 fn name(command: &Command) -> &'static str {
     match command {
@@ -317,7 +317,7 @@ fn all<T: bincode::Encode>(values: &[T]) -> Vec<u8> {
     bytes
 }
 
-/// The numbers of the small enums' variants: new ones only ever come at the end.
+/// The encoded variants of the small enums. New variants must go at the end.
 pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 25] {
     let operations = [
         Operation::Open,
@@ -369,7 +369,7 @@ pub(crate) fn small_enums() -> [(&'static str, Vec<u8>); 25] {
     ]
 }
 
-/// A life in which everything happens once: what it leaves is one of every kind of record.
+/// A scenario that creates one of every kind of record.
 pub(crate) fn live(world: &mut World) -> Vec<(Request, Answer)> {
     let mut life = Life { world, said: Vec::new(), key: 0 };
     let open = |number, code, opening| Command::Open {
@@ -413,7 +413,7 @@ pub(crate) fn live(world: &mut World) -> Vec<(Request, Answer)> {
     life.said
 }
 
-/// Asks one thing after another, each in its own batch.
+/// Applies each command in its own batch.
 struct Life<'a> {
     world: &'a mut World,
     said: Vec<(Request, Answer)>,
@@ -421,7 +421,8 @@ struct Life<'a> {
 }
 
 impl Life<'_> {
-    /// Asks under a UUIDv7 or a free-form key in turn; says where in the log it stands.
+    /// Applies a command, alternating between UUIDv7 and free-form keys. Returns its position in
+    /// the log.
     fn ask(&mut self, command: Command) -> TransferId {
         self.key += 1;
         self.world.at = self.world.at.plus_ms(5);
@@ -437,7 +438,8 @@ impl Life<'_> {
     }
 }
 
-/// The lines of an image: its pages, its volume's records, and every request with what it was answered.
+/// The lines of a golden image: its pages, its volume's records, and every request with its
+/// outcome.
 pub(crate) fn write_image() -> String {
     let mut world = World::new();
     let said = live(&mut world);

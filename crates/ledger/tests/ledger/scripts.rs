@@ -1,7 +1,7 @@
-//! Golden scripts: one behaviour a file. `UPDATE_GOLDENFILES=1 cargo test -p paycore-ledger` writes what the ledger says; a
-//! person reads it.
+//! Golden scripts, one behaviour per file. `UPDATE_GOLDENFILES=1 cargo test -p paycore-ledger`
+//! rewrites the expected output, which must then be reviewed.
 
-#![allow(clippy::unwrap_used, reason = "a test that panics has said what it had to say")]
+#![allow(clippy::unwrap_used, reason = "a panic is a test failure")]
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -14,7 +14,7 @@ use ledger::{
     HoldId, Key, Leg, Slot, TenantId, TransferId,
 };
 
-/// Runs the lines of a script against the ledgers of two shards. Almost all happens on the first.
+/// Runs a script against the ledgers of two shards. Most commands go to the first.
 struct Script {
     world: World,
     away: World,
@@ -25,7 +25,7 @@ struct Script {
 type Said = Result<String, Box<dyn Error>>;
 
 #[test]
-fn scripts_say_what_they_said() {
+fn scripts_match_their_golden_output() {
     let mut paths: Vec<_> =
         std::fs::read_dir("tests/scripts").unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
@@ -116,7 +116,7 @@ impl Script {
         if BOOKS().shards.shard(id.slot()) == 1 { &mut self.away } else { &mut self.world }
     }
 
-    /// Carries every message both ways until there is none, and says what became final.
+    /// Delivers all messages in both directions, and returns the outcomes that became final.
     fn carry(&mut self) -> String {
         let mut said = String::new();
         loop {
@@ -248,7 +248,7 @@ fn away() -> World {
     World::of(Books { shard: 1, ..BOOKS() })
 }
 
-/// Carries the messages of one shard to the other, and says whether there were any.
+/// Delivers one shard's messages to the other, and returns whether there were any.
 fn deliver(from: &mut World, to: &mut World, said: &mut String) -> bool {
     let (sender, receiver) = (from.ledger.books().shard, to.ledger.books().shard);
     let known = to.ledger.inbox(sender);
@@ -292,8 +292,9 @@ fn multi(args: &mut ArgumentConsumer<'_>, currency: Currency) -> Result<Command,
     Ok(Command::MultiTransfer { initiator, currency, legs })
 }
 
-/// `a1` … `a99` share a slot; `b1` … live in another one, `c1` … on another shard; `opening`, `due-to`, `due-from` and
-/// `suspense` are the shard's own, those of the other shard have a `c-` in front.
+/// `a1` … `a99` share a slot, `b1` … are in another slot, and `c1` … are on the other shard.
+/// `opening`, `due-to`, `due-from` and `suspense` are system accounts, with the prefix `c-` for the
+/// other shard's.
 fn read_account(text: &str) -> Result<AccountId, Box<dyn Error>> {
     let (name, shard) = text.strip_prefix("c-").map_or((text, 0), |name| (name, 1));
     let peer = 1_u16.wrapping_sub(shard);
@@ -316,7 +317,7 @@ fn read_account(text: &str) -> Result<AccountId, Box<dyn Error>> {
     })
 }
 
-/// `250`, or `400d`. When it is a time, it counts from the start of the script.
+/// Parses `250` or `400d`. A point in time counts from the start of the script.
 fn read_ms(text: &str) -> Result<u64, Box<dyn Error>> {
     match text.strip_suffix('d') {
         Some(days) => Ok(days.parse::<u64>()?.saturating_mul(24 * 60 * 60 * 1_000)),

@@ -1,12 +1,14 @@
-//! State cuts: what the groups keep of one is a state of the whole cluster, whatever was under way. Three groups (two
-//! shards and the meta group), random payments, letters that are written and arrive much later, doubled or half;
-//! checkpoints and restarts. Each cut's images are made a cluster of their own, and there everything arrives.
+//! The images of a state cut form a consistent state of the whole cluster, whatever was in flight.
+//!
+//! Two shards and the meta group run random payments, checkpoints and restarts. Their cross-shard
+//! batches arrive late, twice or in part. Each cut's images are restored as a new cluster, in which
+//! every payment must complete.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use std::collections::BTreeMap;
@@ -26,11 +28,11 @@ const OPENING: u64 = 1_000;
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Somebody pays somebody, perhaps nobody: then it comes back.
+    /// A payment. If the payee does not exist, it is returned.
     Pay(u16, u128, u16, u128, u64),
-    /// A letter is written, with so many messages from the last one that the writer knows to be applied.
+    /// Builds a cross-shard batch of up to this many unacknowledged messages.
     Write(u16, u16, usize),
-    /// A letter that was written some time ago arrives, and perhaps again later.
+    /// Delivers a batch that was built earlier, and perhaps keeps it for a second delivery.
     Arrive(usize, bool),
     Cut(u16),
     Checkpoint(u16),
@@ -60,26 +62,27 @@ proptest! {
     }
 }
 
-/// What is said beside a message to have been applied.
+/// Computes the acknowledgement that is sent with a message.
 type Acked = fn(&Ledger, u16, u64) -> u64;
 
 fn acked_beside(ledger: &Ledger, peer: u16, number: u64) -> u64 {
     ledger.acked_beside(peer, number)
 }
 
-/// What a letter must not say: that something was applied which was not when the cut was made.
+/// A message before the marker must not acknowledge anything that was applied after the cut.
 #[test]
-fn a_letter_that_says_too_much_before_the_marker_spoils_the_cut() {
+fn acknowledging_too_much_before_the_marker_spoils_the_cut() {
     let steps = || {
         let pay = |from, to| Step::Pay(from, 0, to, 0, 5);
         vec![
-            // Shard 1 has something to say before the cut, and makes it; then it hears of a payment made before it.
+            // Shard 1 sends a payment and makes the cut. It then applies a payment that shard 0
+            // sent before the cut.
             pay(0, 1),
             pay(1, 0),
             Step::Cut(1),
             Step::Write(0, 1, 9),
             Step::Arrive(0, false),
-            // Shard 0 hears of that before it meets the marker.
+            // Shard 0 gets that acknowledgement before the marker.
             Step::Write(1, 0, 9),
             Step::Arrive(0, false),
         ]
@@ -90,7 +93,7 @@ fn a_letter_that_says_too_much_before_the_marker_spoils_the_cut() {
     assert!(!found.is_empty(), "shard 0 has forgotten what shard 1's image waits for");
 }
 
-/// Plays, and gives what the cuts' images disagree about; nothing may be, when letters say what they should.
+/// Runs the steps and returns the disagreements between each cut's images.
 fn play(steps: &[Step], acked: Acked) -> Vec<String> {
     let mut run = Run::new(acked);
     for step in steps {
@@ -98,7 +101,7 @@ fn play(steps: &[Step], acked: Acked) -> Vec<String> {
     }
     run.drain();
     let mut found = Vec::new();
-    // Where one letter brought two markers, the later image alone was kept.
+    // If one batch had two markers, only the later image was kept.
     let whole = run.images.values().filter(|images| images.len() == usize::from(GROUPS));
     for images in whole {
         found.extend(check(images));
@@ -107,7 +110,7 @@ fn play(steps: &[Step], acked: Acked) -> Vec<String> {
     found
 }
 
-/// What an image is written as, and the digest that its ledger had.
+/// An image's pages, and its ledger's digest.
 struct Kept {
     pages: Vec<(Vec<u8>, Vec<u8>)>,
     books: Books,
@@ -144,7 +147,7 @@ fn check(images: &BTreeMap<u16, Kept>) -> Vec<String> {
     found
 }
 
-/// A cluster of restored ledgers delivers everything, and has all the money.
+/// Checks that a cluster of restored ledgers delivers everything and has all the money.
 fn arrive(ledgers: BTreeMap<u16, Ledger>) {
     let mut run = Run::new(acked_beside);
     run.worlds.clear();
@@ -161,7 +164,7 @@ fn arrive(ledgers: BTreeMap<u16, Ledger>) {
 
 struct Run {
     worlds: Vec<World>,
-    /// Letters under way: to whom, and what.
+    /// The batches in flight, each with its receiver.
     letters: Vec<(u16, Vec<Request>)>,
     images: BTreeMap<u64, BTreeMap<u16, Kept>>,
     cuts: u64,
@@ -228,13 +231,13 @@ impl Run {
         if let Some((cut, image)) = world.ledger.take_state_image() {
             let kept = Kept::of(&image, world.ledger.books());
             let kept_before = self.images.entry(cut).or_default().insert(group, kept);
-            // After a restart the log was applied again, and met the cut again.
+            // A restart replays the log, and takes the cut's image again.
             let again = self.images[&cut][&group].digest;
             assert!(kept_before.is_none_or(|before| before.digest == again));
         }
     }
 
-    /// Writes a letter as a relay does.
+    /// Builds a cross-shard batch as a relay does.
     fn write(&self, from: u16, to: u16, count: usize) -> Vec<Request> {
         if from == to {
             return Vec::new();
@@ -251,7 +254,7 @@ impl Run {
         deliver.collect()
     }
 
-    /// Carries everything until there is nothing left to carry.
+    /// Delivers all remaining messages.
     fn drain(&mut self) {
         for _ in 0..12 {
             for from in 0..GROUPS {
@@ -319,7 +322,7 @@ impl Run {
             }
         }
         let opened = u64::try_from(ACCOUNTS).unwrap() * u64::from(META) * OPENING;
-        assert_eq!(money, i128::from(opened), "all the money is there");
+        assert_eq!(money, i128::from(opened), "no money was created or lost");
     }
 }
 

@@ -1,10 +1,10 @@
-//! Statements read from anywhere: page after page, and from a log time back, they say what they say as a whole.
+//! A statement page that starts at any line or log time matches the whole statement.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use crate::world::{World, account, request};
@@ -20,7 +20,7 @@ const ACCOUNTS: u128 = 4;
 enum Step {
     Transfer(u128, u128),
     Legs(Vec<(u128, u128)>),
-    /// One pair after another, as of a merchant that many pay.
+    /// A burst of transfers with one account, as for a busy merchant.
     Rush(u128, usize),
     Pass(u64),
     Freeze,
@@ -87,7 +87,7 @@ proptest! {
     }
 }
 
-/// Every page in memory that begins behind a line, or behind a time.
+/// Checks the page in memory that starts after each line, and after each time.
 fn check(world: &World, whole: &[Posting]) {
     let account = whole[0].key.account;
     let in_memory = world.ledger.postings(&account, None, usize::MAX).len();
@@ -97,7 +97,7 @@ fn check(world: &World, whole: &[Posting]) {
         assert_eq!(read(posting.key), rest[..rest.len().min(3)], "behind {:?}", posting.key);
         let just_after = read(PostingKey { line: posting.key.line + 1, ..posting.key });
         assert_eq!(just_after.first(), whole[..in_memory].get(place), "up to {:?}", posting.key);
-        // The first place at its time, whosever it is.
+        // The first journal at this time, of any account.
         let Some(((index, position), has_older)) = world.ledger.place_at(posting.at) else {
             continue;
         };

@@ -76,7 +76,7 @@ fn payouts(count: usize, units: u64) -> Movement {
     Movement::pay(vec![Payout { receiver: account(2), amount: minor(units) }; count])
 }
 
-/// Steps that exceed each limit by so much.
+/// Steps that exceed each limit by `excess`.
 fn over_the_limits(excess: u8) -> [Step; 5] {
     let over = |limit: usize| limit + usize::from(excess);
     let report = Report { to: account(1), copy_to: None, what: vec![0; over(REPORT_BYTES_MAX)] };

@@ -1,9 +1,9 @@
-//! What a whole cut keeps, how long, and that it is memory and not state.
+//! The image of a whole cut: its content, its lifetime, and that it is not replicated state.
 
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use crate::wholes::Kept;
@@ -13,11 +13,11 @@ use ledger::{
     Message, Recount, Slot,
 };
 
-/// More accounts than two pages have.
+/// More accounts than fit two pages.
 const ACCOUNTS: u128 = 300;
 const OPENING: u64 = 1_000;
 
-/// A world, and keys that nobody has used.
+/// A ledger and a source of fresh keys.
 struct Bank {
     world: World,
     keys: u64,
@@ -28,7 +28,7 @@ impl Bank {
         Self { world: World::new(), keys: 0 }
     }
 
-    /// One with accounts, opened in no order, the first of which has a hold of a minute and one of 5 ms.
+    /// Opens accounts out of order. The first gets a hold of a minute and one of 5 ms.
     fn opened() -> Self {
         let mut bank = Self::new();
         for number in 0..ACCOUNTS {
@@ -74,7 +74,8 @@ impl Bank {
 #[test]
 fn a_whole_cut_shows_accounts_and_holds_as_they_were() {
     let mut bank = Bank::opened();
-    // A peer's marker, and money before and behind it in one batch. The second hold's deadline has come, untouched.
+    // One batch has a peer's marker with a payment on either side. The second hold is overdue, but
+    // not yet expired.
     bank.world.at = bank.world.at.plus_ms(5);
     let cut = Command::Deliver {
         books: account(0),
@@ -131,14 +132,14 @@ fn a_replica_restored_behind_the_cut_has_no_image_and_one_before_it_has_the_same
     let kept = bank.kept(9).unwrap();
     bank.pays(5, 6, 7);
     let digest = bank.world.ledger.digest();
-    // Its rows lie otherwise now: pages are read backwards, and freed rows are gone.
+    // The restart changes the row order: pages are read backwards, and freed rows are gone.
     bank.world.restart(0);
     assert_eq!(bank.kept(9).unwrap(), kept);
     assert_eq!(bank.world.ledger.digest(), digest);
 
     bank.world.checkpoint();
     assert_eq!(bank.kept(9), None, "it was restored from a checkpoint behind the cut");
-    assert!(bank.world.ledger.cut_of(9).is_some(), "what is state is there");
+    assert!(bank.world.ledger.cut_of(9).is_some(), "the cut's totals are replicated state");
     assert_eq!(bank.world.ledger.digest(), digest);
     bank.cuts(10);
     assert!(bank.kept(10).is_some());
@@ -149,10 +150,10 @@ fn one_image_is_kept_the_latest_for_a_minute() {
     let mut bank = Bank::opened();
     bank.cuts(5);
     bank.cuts(7);
-    assert!(bank.kept(5).is_none() && bank.kept(7).is_some(), "a later one lets it go");
+    assert!(bank.kept(5).is_none() && bank.kept(7).is_some(), "a later cut replaces the image");
     bank.cuts(6);
     assert!(bank.kept(6).is_none() && bank.kept(7).is_some(), "an earlier one does not");
-    // Ordinary cuts keep none and let none go.
+    // Ordinary cuts neither create nor drop an image.
     for cut in 10..11 + u64::try_from(CUTS_MAX).unwrap() {
         bank.does(Command::Cut { books: account(0), cut });
         assert!(bank.kept(cut).is_none());
@@ -168,7 +169,7 @@ fn one_image_is_kept_the_latest_for_a_minute() {
     assert!(bank.kept(7).is_some());
     bank.world.at = begun.plus_ms(CUT_IMAGE_MS_MAX);
     bank.pays(5, 6, 7);
-    assert!(bank.kept(7).is_none(), "its time is over");
+    assert!(bank.kept(7).is_none(), "the image has expired");
 }
 
 #[test]

@@ -1,8 +1,8 @@
-//! What whole cuts keep, looked at again and again while the ledgers go on.
+//! Checks repeatedly that the images of whole cuts stay unchanged while the ledgers advance.
 
 #![allow(
     clippy::arithmetic_side_effects,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,10 +13,10 @@ use ledger::{
 
 use crate::world::World;
 
-/// Smaller than what there is, so that there are pages.
+/// Small enough that every read takes several pages.
 const PAGE: usize = 3;
 
-/// Everything that an image has, read page by page.
+/// An image's content, read page by page.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Kept {
     pub(crate) accounts: Vec<Account>,
@@ -51,15 +51,15 @@ fn pages<T>(read: impl Fn(Option<&T>) -> Vec<T>) -> Vec<T> {
 #[derive(Default)]
 pub(crate) struct Wholes {
     begun: Vec<u64>,
-    /// What a shard's image of a cut had when it was first looked at.
+    /// Each image's content when it was first read, by cut and shard.
     seen: BTreeMap<(u64, u16), Kept>,
     added_up: BTreeSet<u64>,
-    /// What whole cuts met that added up.
+    /// The situations that the verified cuts covered.
     pub(crate) met: BTreeSet<&'static str>,
 }
 
 impl Wholes {
-    /// A cut was begun, alone in its batch: the ledger still is what the cut found.
+    /// Registers a cut that was alone in its batch, so its image must equal the ledger.
     pub(crate) fn begun(&mut self, cut: u64, world: &World) {
         self.begun.push(cut);
         let image = world.ledger.cut_image(cut).expect("it is the latest");
@@ -75,7 +75,7 @@ impl Wholes {
         self.seen.insert((cut, world.ledger.books().shard), kept);
     }
 
-    /// Looks at every image that there is: it has what it had, whatever was written since.
+    /// Checks that no retained image has changed.
     pub(crate) fn look(&mut self, shards: &[World]) {
         for world in shards {
             let shard = world.ledger.books().shard;
@@ -88,14 +88,14 @@ impl Wholes {
         }
     }
 
-    /// All parts of a cut are finished: what the shards keep, and what was in the channels, is all the money there is.
+    /// Checks that a finished cut's accounts and channels together hold exactly the opening money.
     pub(crate) fn add_up(&mut self, cut: u64, parts: &BTreeMap<u16, Cut>, opened: i128) {
         let kept = parts
             .iter()
             .filter_map(|(shard, part)| Some((*shard, part, self.seen.get(&(cut, *shard))?)));
         let kept: Vec<_> = kept.collect();
         if kept.len() < parts.len() {
-            // Not a whole cut; or a later one was quicker somewhere.
+            // This is not a whole cut, or a later cut replaced one of its images.
             return;
         }
         let mut money = 0;
@@ -115,8 +115,8 @@ impl Wholes {
         self.added_up.insert(cut);
     }
 
-    /// In the end the latest was read whole, unless so many ordinary ones came after it that its sums were let go; and a
-    /// replica that never restarted, asked for the first time now, still has what all others had.
+    /// The final checks. The latest cut was verified, unless later cuts evicted its totals. A
+    /// replica that never restarted has the same image, although it is read only now.
     pub(crate) fn check(&self, plain: &[World], kept: &[u64]) {
         let Some(latest) = self.begun.last() else { return };
         assert!(!kept.contains(latest) || self.added_up.contains(latest), "cut {latest}");
@@ -128,7 +128,7 @@ impl Wholes {
     }
 }
 
-/// Customers' money, and what waits for them.
+/// The money that belongs to customers, including what orders hold for them.
 fn customers(account: &Account) -> i128 {
     match account.kind {
         AccountKind::Wallet
@@ -187,6 +187,6 @@ fn check_holds(accounts: &[Account], holds: &[Hold]) {
         };
         *books.entry(account.currency).or_default() += signed;
     }
-    assert!(held.is_empty(), "holds of nobody: {held:?}");
+    assert!(held.is_empty(), "holds without an account: {held:?}");
     assert!(books.values().all(|balance| *balance == 0), "{books:?}");
 }

@@ -1,12 +1,12 @@
-//! What comes in when something is wrong on the other side: sound bytes, changed at random, the same ones in every run.
-//! Other crates' tests use it too.
+//! A deterministic mutation fuzzer: valid samples with a few bytes changed. The tests of other
+//! crates use it too.
 
 #![allow(
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
     clippy::unwrap_used,
     dead_code,
-    reason = "a test that panics has said what it had to say, and each uses its part"
+    reason = "a panic is a test failure, and each test uses only a part"
 )]
 
 /// Changes samples, a few bytes at a time.
@@ -16,7 +16,7 @@ pub(crate) struct Mutants {
 }
 
 impl Mutants {
-    /// Of samples, one at least.
+    /// Needs at least one sample.
     pub(crate) fn of(samples: impl IntoIterator<Item = impl Into<Vec<u8>>>) -> Self {
         let samples: Vec<Vec<u8>> = samples.into_iter().map(Into::into).collect();
         assert!(!samples.is_empty());
@@ -32,7 +32,7 @@ impl Mutants {
         usize::try_from(drawn).unwrap() % bound.max(1)
     }
 
-    /// The next one: one to four changes of a sample.
+    /// A sample with one to four mutations.
     pub(crate) fn next(&mut self) -> Vec<u8> {
         let which = self.below(self.samples.len());
         let mut bytes = self.samples[which].clone();
@@ -53,7 +53,7 @@ impl Mutants {
             3 => bytes.insert(at, u8::try_from(self.below(256)).unwrap()),
             4 if !bytes.is_empty() => drop(bytes.remove(at)),
             5 => {
-                // A piece of another sample in the place of its own.
+                // Splice in a piece of another sample.
                 let other = self.below(self.samples.len());
                 let piece = &self.samples[other];
                 let from = at.min(piece.len());
@@ -63,7 +63,7 @@ impl Mutants {
                 drop(bytes.splice(at..end, piece));
             }
             _ => {
-                // A length that is enormous.
+                // A huge length.
                 let end = (at + 8).min(bytes.len());
                 bytes[at..end].fill(0xff);
             }

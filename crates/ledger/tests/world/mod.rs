@@ -1,11 +1,11 @@
-//! A ledger with a shelf of volumes beside it: what a replica is, less the network and the disk.
+//! A ledger with in-memory volumes, checkpoints and a log: a replica without network or disk.
 
 #![allow(dead_code, reason = "shared by several test binaries, each of which uses a part")]
 #![allow(
     clippy::unwrap_used,
     clippy::arithmetic_side_effects,
     clippy::indexing_slicing,
-    reason = "a test that panics has said what it had to say"
+    reason = "a panic is a test failure"
 )]
 
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use ledger::{
     Restore, Said, Shards, Slot, TenantId, Time, cold_digest, event_ranges, made_at, posting_range,
 };
 
-/// The books of the first of two shards.
+/// The first of two shards.
 pub(crate) const BOOKS: fn() -> Books = || Books { shard: 0, shards: Shards::new(2).unwrap() };
 
 /// 2026-01-01T00:00:00Z.
@@ -29,7 +29,7 @@ struct Filed {
     volume_newest: Option<Time>,
 }
 
-/// What a restart begins with: pages, volumes, and how much of the log they cover.
+/// A checkpoint: pages, volumes, and how much of the log they cover.
 #[derive(Clone)]
 struct Generation {
     pages: Vec<(Vec<u8>, Vec<u8>)>,
@@ -46,7 +46,7 @@ pub(crate) struct World {
     cold: BTreeMap<Vec<u8>, Filed>,
     log: Vec<(Vec<u8>, Decided)>,
     image: Option<Image>,
-    /// The newest last. Two are kept, as a node keeps them.
+    /// Oldest first. Like a node, it keeps two.
     generations: Vec<Generation>,
 }
 
@@ -68,21 +68,21 @@ impl World {
         }
     }
 
-    /// A world in which there is business.
     pub(crate) fn with_products(books: Books, products: &'static dyn Products) -> Self {
         let world = Self::of(books);
         let ledger = world.ledger.with_products(products);
         Self { ledger, products: Some(products), ..world }
     }
 
-    /// Applies one batch as a replica does: encoded, decoded, what it names fetched; then audits.
+    /// Applies one batch as a replica does (encode, decode, fetch, apply), and then audits. No
+    /// request may stay pending.
     pub(crate) fn apply(&mut self, requests: Vec<Request>) -> Vec<Answer> {
         let decided = self.decide(requests);
         let now = |said: Said| said.now().expect("nothing here waits for another shard");
         decided.answers.into_iter().map(now).collect()
     }
 
-    /// The same, where requests may wait for other shards.
+    /// Like `apply`, but requests may stay pending.
     pub(crate) fn decide(&mut self, requests: Vec<Request>) -> Decided {
         self.append(Batch::new(self.at, requests).unwrap().encode().unwrap())
     }
@@ -118,7 +118,7 @@ impl World {
         self.ledger.apply(index, &batch, &fetched)
     }
 
-    /// As a store does: volumes whose keys are all older are passed over.
+    /// Like the real store, skips volumes whose keys are all older.
     fn look_up(&self, name: &ColdName) -> Option<&[u8]> {
         if let ColdName::Newest(parent) = name {
             let (from, to) = ChildScan::newest(*parent).key_range();
@@ -129,7 +129,7 @@ impl World {
         (!skipped).then_some(filed.value.as_slice())
     }
 
-    /// Writes a checkpoint, lets memory go, and goes on from what was written.
+    /// Writes a checkpoint, evicts, and restarts from it.
     pub(crate) fn checkpoint(&mut self) {
         self.freeze();
         self.seal();
@@ -143,12 +143,12 @@ impl World {
         }
     }
 
-    /// Forgets the image that was being written, as when the disk refused it.
+    /// Discards the image that was being written, as after a disk error.
     pub(crate) fn abandon(&mut self) {
         self.image = None;
     }
 
-    /// Finishes writing the image, if there is one: from now on it is durable, and memory lets go of its records.
+    /// Finishes writing the image, if there is one, and evicts its history.
     pub(crate) fn seal(&mut self) {
         let Some(image) = self.image.take() else { return };
         let volume_newest =
@@ -156,13 +156,13 @@ impl World {
         let mut sum = 0_u128;
         let mut before = Vec::new();
         for record in image.history().records() {
-            assert!(record.key > before, "records come in the order of their names, each once");
+            assert!(record.key > before, "keys are strictly ascending");
             before.clone_from(&record.key);
             sum = sum.wrapping_add(cold_digest(&record.key, &record.value).unwrap());
             let filed = Filed { value: record.value, volume_newest };
             if let Some(older) = self.cold.insert(record.key.clone(), filed) {
                 let at = decided_at(&record.key, &older.value).expect("history is written once");
-                assert!(at < self.ledger.cut_off(), "only a forgotten name is used anew");
+                assert!(at < self.ledger.cut_off(), "only a forgotten key is reused");
             }
         }
         assert_eq!(sum, image.history().digest());
@@ -181,7 +181,7 @@ impl World {
         assert_eq!(self.ledger.digest(), digest, "what leaves memory stays in the digest");
     }
 
-    /// Begins anew from the newest generation, or an older one, and the log behind it.
+    /// Restarts from the newest checkpoint or an older one, and replays the log after it.
     pub(crate) fn restart(&mut self, generations_back: usize) {
         let digest = self.ledger.digest();
         self.image = None;
@@ -221,8 +221,8 @@ impl World {
         }
     }
 
-    /// Drops what is forgotten from the volumes, as far as `chosen` says: replicas do it at different moments. What the
-    /// newest checkpoint had not forgotten stays: a restart from it may look it up.
+    /// Drops the forgotten records that `chosen` selects from the volumes. It uses the newest
+    /// checkpoint's cut-off, because a restart from there may need later records.
     pub(crate) fn drop_forgotten(&mut self, mut chosen: impl FnMut() -> bool) {
         let cut_off = self.generations.last().map_or(Time(0), |newest| newest.cut_off);
         self.cold.retain(|key, filed| {
@@ -239,7 +239,7 @@ impl World {
         postings
     }
 
-    /// What was reported to an account after a place, the oldest first, from volumes and memory.
+    /// An account's reports after a place, oldest first, from volumes and memory.
     pub(crate) fn events(&self, account: AccountId, after: EventPlace) -> Vec<(EventPlace, Event)> {
         self.events_of(account, after, (EventFilter::WithoutPostings, usize::MAX))
     }
@@ -304,7 +304,7 @@ impl World {
     }
 }
 
-/// What a volume is given unpacks to the history's records.
+/// Checks that the packed volume unpacks to the history's records.
 fn assert_is_stored_whole(history: &ledger::History) {
     let mut expected = history.records();
     let mut check = |key: &[u8], value: &[u8]| {
@@ -325,7 +325,7 @@ fn assert_is_stored_whole(history: &ledger::History) {
     assert_eq!((stored, expected.next()), (Ok(()), None));
 }
 
-/// When an outcome or the end of a hold was decided; `None` for history.
+/// When an outcome was decided, or a hold or an order ended. `None` for other records.
 fn decided_at(key: &[u8], value: &[u8]) -> Option<Time> {
     let name = ColdName::parse(key).unwrap();
     match ColdValue::read(&name, value).unwrap() {

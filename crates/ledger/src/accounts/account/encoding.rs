@@ -1,5 +1,5 @@
-//! An account's bytes and digest. The flags share the byte of `closed`, so an account without
-//! protection or a payment meter has those of feature level 1.
+//! An account's encoding and digest. The flags share the byte of `closed`, so an account without
+//! protection or a payment meter is encoded as at feature level 1.
 
 use std::hash::{Hash, Hasher};
 

@@ -1,24 +1,26 @@
-//! A page as its table has it: its own, or shared with an image that must not see what is written later.
+//! A table's page, either owned or shared with an image that must not see later writes.
 //!
-//! Under load each page of a large table is written within a second or two, and an image takes longer to reach the disk. Copying a page
-//! for its first write would double the table each time. So written rows are kept beside the page, and put into it when the image has let go.
+//! Under load each page of a large table is written within a second or two, and an image takes
+//! longer than that to reach the disk. Copy-on-write would thus double the table at each
+//! checkpoint. Instead, written rows go into a patch, which is merged into the page once the image
+//! has released it.
 
 use std::sync::Arc;
 
 use super::{PAGE_ROWS, Page};
 
-/// Rows that are kept beside a page at the most; then it is copied.
+/// The largest patch. Beyond it, the page is copied.
 const PATCHED_MAX: usize = PAGE_ROWS / 2;
 
 const _: () = assert!(PAGE_ROWS <= u128::BITS as usize, "a patch has a bit for each row");
 
 #[derive(Clone, Debug)]
 pub(super) enum Leaf<V> {
-    /// Reached without a count of its holders in between, which in a large table is one more wait for memory.
+    /// Not behind an `Arc`, which would cost one more cache miss in a large table.
     Own(Page<V>),
-    /// An image has it too, or had.
+    /// Shared with an image, which may have been dropped since.
     Shared(Arc<Page<V>>),
-    /// The same, and rows were written since.
+    /// Shared, and written since.
     Patched(Box<Patch<V>>),
 }
 
@@ -28,7 +30,7 @@ pub(super) struct Patch<V> {
     page: Arc<Page<V>>,
     /// A bit for each row that differs.
     rows: u128,
-    /// Those rows, in their order.
+    /// Those rows, in row order.
     cells: Vec<Option<V>>,
 }
 
@@ -37,7 +39,7 @@ impl<V: Clone> Leaf<V> {
         Self::Own(Vec::with_capacity(PAGE_ROWS))
     }
 
-    /// How many rows it has, empty or not.
+    /// The number of rows, including empty ones.
     pub(super) fn len(&self) -> usize {
         match self {
             Self::Own(page) => page.len(),
@@ -59,8 +61,6 @@ impl<V: Clone> Leaf<V> {
         (0..PAGE_ROWS).map_while(|row| self.cell(row))
     }
 
-    /// # Panics
-    /// When the page has no such row.
     #[inline]
     pub(super) fn cell_mut(&mut self, row: usize) -> &mut Option<V> {
         if !matches!(self, Self::Own(_)) {
@@ -81,7 +81,7 @@ impl<V: Clone> Leaf<V> {
         page
     }
 
-    /// The page as it is now, for an image.
+    /// The current page, shared for an image.
     pub(super) fn share(&mut self) -> Arc<Page<V>> {
         if let Self::Shared(page) = self {
             return Arc::clone(page);
@@ -132,7 +132,7 @@ impl<V: Clone> Patch<V> {
         self.cells.get_mut(place)
     }
 
-    /// Where a row is among the cells, or where it belongs.
+    /// A row's position in `cells`, or its insertion point.
     const fn place(&self, row: usize) -> Result<usize, usize> {
         let bit = 1_u128 << row;
         let before = (self.rows & bit.wrapping_sub(1)).count_ones() as usize;

@@ -1,7 +1,7 @@
-//! Brings millions of records together by what they belong to, without moving them: only their numbers are put in order.
+//! Groups millions of records by owner. Only their numbers are reordered, and the records stay in
+//! place.
 //!
-//! Where the groups are few they are counted, in one pass that numbers the groups and one that puts each record in its place. Else
-//! they are sorted.
+//! Few groups use a counting sort in two passes. Many groups use a comparison sort.
 
 use std::hash::Hash;
 use std::ops::Range;
@@ -12,13 +12,14 @@ use hashbrown::HashMap;
 use crate::hash::Fixed;
 use crate::history::recent::Chunk;
 
-/// Groups that are counted at the most: with more, their table leaves the processor's caches and sorting is faster.
+/// With more groups, the counting table exceeds the CPU caches and a comparison sort is faster.
 const GROUPS_MAX: usize = 1 << 17;
 
 /// Records that are gathered and packed at a time.
 const PAGE_RECORDS: usize = 256;
 
-/// A 128-bit id in halves: as one number it would be aligned to 16 bytes, and make what holds it a third larger.
+/// A 128-bit id as two words. A `u128` is aligned to 16 bytes, which would make the containing
+/// struct a third larger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Halves([u64; 2]);
 
@@ -45,14 +46,14 @@ impl PartialOrd for Halves {
         Some(self.cmp(other))
     }
 
-    /// What sorting asks. As one number it takes no branch, of which half would be guessed wrongly.
+    /// Sorting calls this. Comparing whole numbers avoids an unpredictable branch.
     fn lt(&self, other: &Self) -> bool {
         self.whole() < other.whole()
     }
 }
 
-/// The numbers of `len` records at the most, in the order of their groups, and rising in each. `records` has them rising, and may be
-/// asked twice.
+/// The record numbers, sorted by group and ascending within each. `records` yields at most `len` of
+/// them in ascending order, and may be called twice.
 pub(super) fn by_group<G, I>(len: usize, records: impl Fn() -> I) -> Vec<u32>
 where
     G: Copy + Ord + Hash,
@@ -94,8 +95,9 @@ where
     Some(placed(groups.into_iter().collect(), sizes, members.into_iter()))
 }
 
-/// The lines of consecutive chunks, by account and then in the order of the log. A line's number is twice its row's, and one more for a
-/// credit. Each line names its account's line before, so no account is looked up.
+/// The lines of consecutive chunks, by account and then in log order. A line's number is twice its
+/// row's, plus one for a credit. Each line links to its account's previous line, so no account is
+/// looked up.
 pub(super) fn lines_by_account(chunks: &[Arc<Chunk>]) -> Vec<u32> {
     let first_row = chunks.first().map_or(0, |chunk| chunk.first_row);
     let rows: usize = chunks.iter().map(|chunk| chunk.rows.len()).sum();
@@ -119,14 +121,14 @@ pub(super) fn lines_by_account(chunks: &[Arc<Chunk>]) -> Vec<u32> {
     placed(groups, sizes, group_of.into_iter().zip(0..u32::MAX).map(Into::into))
 }
 
-/// Puts each member, a group and a number, into its place.
+/// The placement pass of the counting sort. Each member is a group and a record number.
 fn placed<G: Copy + Ord>(
     mut groups: Vec<(G, u32)>,
     sizes: Vec<u32>,
     members: impl ExactSizeIterator<Item = [u32; 2]>,
 ) -> Vec<u32> {
     groups.sort_unstable_by_key(|(name, _)| *name);
-    // From here on, instead of a group's size: where its next record belongs.
+    // Turn each group's size into the position of its next record.
     let (mut places, mut end) = (sizes, 0_u32);
     for (_, group) in groups {
         let place = places.get_mut(group as usize).expect("each has its size");
@@ -141,7 +143,7 @@ fn placed<G: Copy + Ord>(
     numbers
 }
 
-/// Divides so many records into pages that fit into the processor's cache.
+/// Divides `len` records into pages that fit the CPU cache.
 pub(super) fn pages(len: usize) -> impl Iterator<Item = Range<usize>> {
     (0..len)
         .step_by(PAGE_RECORDS)
@@ -157,7 +159,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn counting_and_sorting_come_to_the_same(groups in vec((0..3_u128, 0..3_u128), 0..100)) {
+        fn counting_and_sorting_agree(groups in vec((0..3_u128, 0..3_u128), 0..100)) {
             let ids: Vec<u128> = groups.into_iter().map(|(high, low)| high << 64 | low).collect();
             let records = || ids.iter().map(|id| Halves::of(*id)).zip(0..);
             let mut expected: Vec<u32> = (0..).take(ids.len()).collect();

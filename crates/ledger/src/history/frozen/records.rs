@@ -1,7 +1,8 @@
-//! The records of a volume, in the order of their names.
+//! The records of a volume, in key order.
 //!
-//! There are millions, and memory has them in the order of the log. They are not sorted by comparing names: postings and outcomes
-//! are brought together by their accounts ([`super::grouping`]), and then are in order, or nearly.
+//! Memory holds millions of them in log order, and comparing their keys would be slow. Instead,
+//! postings and outcomes are grouped by account ([`super::grouping`]), which leaves them sorted or
+//! nearly so.
 
 use std::iter::once_with;
 
@@ -24,10 +25,11 @@ use crate::model::id::{AccountId, TransferId};
 use crate::model::key::ScopedKey;
 use crate::orders::order::Order;
 
-/// How many lines ahead a row is loaded. What the row points to is loaded halfway.
+/// The prefetch distance for rows, in lines. What a row points to is prefetched at half that
+/// distance.
 const LINES_AHEAD: usize = 16;
 
-/// A record that is written when its turn comes.
+/// A record that is encoded lazily.
 enum Source<'a> {
     Child(&'a Parent, &'a Sequence, &'a [u8]),
     Event(&'a AccountId, &'a EventPlace, &'a Event),
@@ -52,7 +54,7 @@ impl Source<'_> {
     }
 }
 
-/// Each record in memory of its own.
+/// Encodes each record into its own allocation.
 fn owned<T>(
     all: impl Iterator<Item = T>,
     write: fn(T, &mut ColdRecord),
@@ -65,9 +67,9 @@ fn owned<T>(
 }
 
 impl History {
-    /// The records of the volume, in the order of their names.
+    /// The records of the volume, in key order.
     pub fn records(&self) -> impl Iterator<Item = ColdRecord> {
-        // Sorting takes memory, so each kind is sorted when its turn comes.
+        // Sorting takes memory, so each kind is sorted only when it is reached.
         owned(self.first_kinds(), Source::write)
             .chain(owned(self.incoming().flatten(), |it, to| it.write(to)))
             .chain(owned(self.legs(), Source::write))
@@ -76,10 +78,8 @@ impl History {
             .chain(owned(self.last_kinds(), Source::write))
     }
 
-    /// Shows [`Self::records`] as a volume stores them: with runs, if it [is packed](Self::is_packed).
-    ///
-    /// # Errors
-    /// The first of `take`.
+    /// Passes [`Self::records`] to `take` as a volume stores them: in runs, if it [is
+    /// packed](Self::is_packed). Stops at the first error.
     pub fn store<E>(&self, take: impl FnMut(Stored<'_>) -> Result<(), E>) -> Result<(), E> {
         let mut packer = Packer::new(self.is_packed, take);
         self.first_kinds().try_for_each(|source| packer.single(|to| source.write(to)))?;
@@ -211,7 +211,7 @@ impl History {
         })
     }
 
-    /// The chunk that has a record, and its number there, of records that are numbered through all chunks.
+    /// Converts a number across all chunks into a chunk and a number within it.
     fn chunk_with(&self, mut number: usize, len: impl Fn(&Chunk) -> usize) -> (&Chunk, usize) {
         for chunk in &self.chunks {
             match number.checked_sub(len(chunk)) {

@@ -1,8 +1,8 @@
 //! The journal in log order, from feature level 2 on.
 //!
-//! A record for each transfer would cost too much. So apply packs an entry's journals into *blocks*,
-//! and writes each block as a child record. Blocks are keyed without their time, because a transfer's
-//! name has none.
+//! A record for each transfer would cost too much. So apply packs an entry's journals into
+//! *blocks*, and writes each block as a child record. Blocks are keyed without their time, because
+//! a transfer id has none.
 //!
 //! Each tenant of the entry also gets one *pointer*, keyed by time, that lists the blocks with its
 //! postings. A small tenant's list therefore never reads through a large tenant's history.
@@ -76,10 +76,7 @@ impl JournalBlock {
         }
     }
 
-    /// Reads a child of [`Parent::JOURNAL`].
-    ///
-    /// # Errors
-    /// When it is not a block.
+    /// Decodes a child of [`Parent::JOURNAL`].
     pub fn read(child: Child) -> Result<Self, Corrupt> {
         let (index, position) = child.sequence.journal();
         let at = take(&mut child.value.as_ref())?;
@@ -97,10 +94,6 @@ impl JournalBlock {
         &self.bytes
     }
 
-    /// Decodes its journals.
-    ///
-    /// # Errors
-    /// When the bytes are not a block.
     pub fn journals(&self, shard: u16) -> Result<Vec<BookedJournal>, Corrupt> {
         let (mut rest, mut journals) = (self.bytes(), Vec::new());
         let at = take(&mut rest)?;
@@ -128,7 +121,8 @@ struct Mention {
     is_debit: bool,
 }
 
-/// How journals are written just now. Dates share one test with the feature level, so that they cost a plain journal nothing.
+/// How journals are currently written. Value dates share one branch with the feature level, so they
+/// cost a plain journal nothing.
 #[derive(Debug, Default, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum BlockMode {

@@ -38,13 +38,9 @@ impl BookedSide {
 /// One debit and one credit of the same amount.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BookedLeg {
-    /// The debited account.
     pub debit: BookedSide,
-    /// The credited account.
     pub credit: BookedSide,
-    /// The amount.
     pub amount: Amount,
-    /// Its currency.
     pub currency: Currency,
     /// The order, or the account of another shard, that a system account stands for.
     pub counterparty: Option<AccountId>,
@@ -70,7 +66,7 @@ impl BookedLeg {
         }
     }
 
-    /// Appends what its encoding would, at most 124 bytes. It must have no value date.
+    /// Appends its encoding, at most 124 bytes. It must have no value date.
     #[inline]
     pub(super) fn put(&self, to: &mut Short) {
         for side in [&self.debit, &self.credit] {
@@ -107,7 +103,6 @@ pub(super) fn put_transfer(transfer: Option<TransferId>, to: &mut Short) {
 /// A balanced set of postings at one place in a shard's log.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct BookedJournal {
-    /// Its place.
     pub id: TransferId,
     /// Its log time.
     pub at: Time,

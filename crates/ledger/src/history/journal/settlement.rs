@@ -1,4 +1,4 @@
-//! What became of a transfer after it was booked: its legs to other shards, and its reversal.
+//! A transfer's status after it was booked: its legs to other shards, and its reversal.
 //!
 //! A leg that arrives costs no record. It is pending while its channel holds it, returned if it has
 //! a mark, and posted otherwise.
@@ -42,10 +42,10 @@ impl Parent {
     }
 }
 
-/// What a stored outcome has no room for: the transfer of a returned leg, and the leg's own reason.
+/// The details that a stored outcome omits: the transfer of a returned leg, and the leg's own
+/// reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct RefusedLeg {
-    /// The transfer.
     pub transfer: TransferId,
     /// The leg's index in the request, from 0.
     pub leg: u8,

@@ -1,4 +1,4 @@
-//! How a posting, an outcome and an arrival differ from the one before. These bytes are part of feature level 3.
+//! The delta encodings of postings, outcomes and arrivals. These bytes are part of feature level 3.
 
 use super::fields::{Reader, put_change, put_id, put_number, put_value};
 use crate::codec::Short;
@@ -24,7 +24,7 @@ pub(crate) trait Packed: Copy {
 
     fn pack(&self, before: &Self, to: &mut Short);
 
-    /// Becomes the next record of a run.
+    /// Decodes the run's next record into `self`.
     fn advance(&mut self, from: &mut Reader<'_>) -> Option<()>;
 }
 

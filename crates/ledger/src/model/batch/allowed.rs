@@ -1,4 +1,5 @@
-//! A payment with the verdict that let it pass. The verdict is no part of its fingerprint: a retry may be judged otherwise, or not at all.
+//! A payment with the risk verdict that allowed it. The verdict is not part of the fingerprint,
+//! because a retry may get a different verdict or none.
 
 use bincode::de::Decoder;
 use bincode::de::read::Reader;
@@ -12,10 +13,11 @@ use crate::model::key::Operation;
 /// The number of [`Command::Allow`].
 const ALLOW: u32 = 20;
 
-/// Bytes between a record's name and the command that is allowed: number, subject, operation and verdict.
+/// The bytes between a record's tenant and the wrapped command: number, subject, operation and
+/// verdict.
 pub(super) const HEAD_BYTES: usize = 25;
 
-/// A command that the risk department has let pass.
+/// A command that the risk engine allowed.
 #[derive(Clone, Debug, PartialEq, Eq, Encode)]
 pub struct Allowed {
     pub(super) subject: u128,
@@ -25,7 +27,7 @@ pub struct Allowed {
 }
 
 impl Allowed {
-    /// Whether the engine said nothing in time, and the configured default counted.
+    /// Whether the engine did not answer in time, so that the configured default applied.
     #[must_use]
     pub const fn is_default(&self) -> bool {
         self.is_default
@@ -37,7 +39,7 @@ impl Allowed {
 }
 
 impl Request {
-    /// The same request with the verdict that allows it. What nobody judges stays as it is.
+    /// Wraps the command in an allow verdict, if it is of a kind that the risk engine judges.
     #[must_use]
     pub fn allowed(self, is_default: bool) -> Self {
         Self { command: allow(self.command, is_default), ..self }
@@ -58,14 +60,14 @@ fn allow(command: Command, is_default: bool) -> Command {
 impl<C> Decode<C> for Allowed {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<Self, DecodeError> {
         let (subject, operation, is_default) = Decode::decode(decoder)?;
-        // Looked at before it is read: strange bytes must not decide how deep the stack gets.
+        // Checked before decoding, so that input cannot choose the depth of the recursion.
         let is_wrapper = |number: &[u8]| number == ALLOW.to_le_bytes() || number == ATTACHED;
         if decoder.reader().peek_read(4).is_none_or(is_wrapper) {
-            return Err(DecodeError::Other("a verdict on a verdict"));
+            return Err(DecodeError::Other("nested verdicts"));
         }
         let read = Self::new(Command::decode(decoder)?, is_default);
         if !is_judged(&read.command) || (read.subject, read.operation) != (subject, operation) {
-            return Err(DecodeError::Other("a verdict on something else"));
+            return Err(DecodeError::Other("the verdict does not match its command"));
         }
         Ok(read)
     }
@@ -104,12 +106,12 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_hides_nothing_from_a_door() {
+    fn a_verdict_cannot_wrap_an_internal_command() {
         let internal = Command::ForgetKeys { books: AccountId::from_u128(7), before: Time(1) };
         for (allowed, why) in [
-            (Allowed::new(request().allowed(true).command, true), "on a verdict"),
-            (Allowed::new(internal, true), "something else"),
-            (Allowed { subject: 8, ..Allowed::new(request().command, true) }, "something else"),
+            (Allowed::new(request().allowed(true).command, true), "nested verdicts"),
+            (Allowed::new(internal, true), "does not match"),
+            (Allowed { subject: 8, ..Allowed::new(request().command, true) }, "does not match"),
         ] {
             let mut bytes = Vec::new();
             codec::put_hot(&Command::Allow(Box::new(allowed)), &mut bytes);

@@ -20,7 +20,7 @@ use crate::model::key::Operation;
 use crate::model::value_date::ValueDate;
 use crate::{codec, hash};
 
-/// The number of [`Command::Attached`], as a record has it.
+/// The encoded number of [`Command::Attached`].
 pub(super) const ATTACHED: [u8; 4] = 23_u32.to_le_bytes();
 
 /// What a request may carry beside its command.
@@ -47,9 +47,10 @@ extended!(codec Attachments { annotation, batch, protected; attribution + operat
 impl Attachments {
     /// The feature level that a shard needs for them.
     ///
-    /// A batch name or an attribution must not fail a request while the level is being raised. Gateways
-    /// attach them only once the cluster is at level 2, and a shard that has not heard of that ignores them.
-    /// Likewise, they attach an operator's write or an owner only at level 3, when every node can read it.
+    /// A batch name or an attribution must not fail a request while the level is being raised.
+    /// Gateways attach them only once the cluster is at level 2, and a shard that has not reached
+    /// it yet ignores them. Likewise, they attach an operator's write or an owner only at level 3,
+    /// when every node can read it.
     pub(crate) fn level(&self) -> u32 {
         if self.value_date.is_some() {
             return LEVEL_3;

@@ -1,5 +1,5 @@
-//! A payment that the risk department neither allows nor denies yet. It has no outcome, and may be made later under its own key; what was
-//! said of it is kept all the same.
+//! A payment that the risk engine has neither allowed nor denied yet. It has no outcome and can be
+//! sent again under the same key, but the verdict is recorded.
 
 use bincode::{Decode, Encode};
 
@@ -7,17 +7,18 @@ use crate::model::amount::Amount;
 use crate::model::id::{AccountId, OrderId};
 use crate::model::key::{Key, Operation};
 
-/// What a payment waits for. Encoded: it only grows at the end (A10).
+/// What a deferred payment waits for. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Deferral {
-    /// The payer has to prove who he is.
+    /// The payer must verify their identity.
     Challenge,
-    /// Somebody has to look at it.
+    /// A manual review.
     Review,
 }
 
 impl Deferral {
-    /// Each is an operation of its own: so under the payment's key it is kept once, and takes nothing from the payment.
+    /// Each has its own operation, so it is recorded once under the payment's key without using up
+    /// that key.
     pub(super) const fn operation(self) -> Operation {
         match self {
             Self::Challenge => Operation::Challenge,
@@ -26,17 +27,17 @@ impl Deferral {
     }
 }
 
-/// One payer's part of a payment that waits.
+/// One payer's part of a deferred payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Deferred {
-    /// Whose money it is: an account, or an order as the payee that it is. It stands first, for it is the subject.
+    /// The paying account, or the payee id of the paying order. It is the first field because it is
+    /// the subject.
     pub payer: AccountId,
-    /// What it waits for.
     pub deferral: Deferral,
     /// The payment's key.
     pub key: Key,
-    /// The order that it would pay or share, made already or not.
+    /// The order that it would pay or share, which may not exist yet.
     pub order: Option<OrderId>,
-    /// How much, in the payer's currency, where the request says so.
+    /// In the payer's currency, if the request has an amount.
     pub amount: Option<Amount>,
 }

@@ -1,5 +1,5 @@
-//! A transfer's record, written and read as one piece. It is what nearly every record is, its length is fixed, and the
-//! codec asks for each of its integers whether there is room.
+//! A fast path for encoding and decoding a transfer's record. Nearly all records are transfers and
+//! have a fixed length, so this skips the codec's bounds check on each field.
 
 use crate::model::amount::{Amount, Currency};
 use crate::model::batch::{Command, Request};
@@ -9,10 +9,10 @@ use crate::model::key::Key;
 /// The command's number.
 const TRANSFER: u32 = 4;
 
-/// Bytes of the record.
+/// The record's length.
 const BYTES: usize = 66;
 
-/// Appends a transfer's record as the codec does; `None`, and nothing appended, when it is another request.
+/// Appends the same bytes as the codec. Returns `None` and appends nothing for any other request.
 pub(super) fn put(request: &Request, to: &mut Vec<u8>) -> Option<()> {
     let Request { key, tenant, command } = request;
     let Command::Transfer { debit, credit, amount, currency } = command else { return None };
@@ -34,7 +34,7 @@ pub(super) fn put(request: &Request, to: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
-/// Reads a transfer's record; `None` when it is another one, or wrong.
+/// `None` if the record is not a valid transfer.
 #[inline]
 pub(super) fn get(record: &[u8]) -> Option<Request> {
     let record: &[u8; BYTES] = record.try_into().ok()?;
@@ -66,7 +66,7 @@ mod tests {
     use crate::codec;
 
     proptest! {
-        /// Whatever such bytes say, the codec says the same, and writes it the same.
+        /// The fast path and the codec agree on any bytes, in both directions.
         #[test]
         fn the_codec_reads_and_writes_the_same(
             fields in any::<(u128, u32, u128, u128)>(),

@@ -31,13 +31,13 @@ const PAGE_DEADLINES: usize = 128;
 /// much as dozens of transfers, so a share for each request would overload a shard that is half busy.
 const WAKES_PER_MS: usize = 1;
 
-/// A large entry takes one more for so many requests, which hardly lengthens it.
+/// A large entry takes one more deadline per this many requests, which hardly lengthens it.
 const REQUESTS_PER_WAKE: usize = 16;
 
-/// After so long without an entry, a shard counts as idle. It is half of a leader's tick.
+/// After this long without an entry, a shard counts as idle. It is half of a leader's tick.
 const IDLE_MS: usize = 10;
 
-/// The least that an empty entry takes, so that it is worth its sync.
+/// The minimum budget of an empty entry, so that it is worth its sync.
 const EMPTY_ENTRY_WAKES_MIN: usize = 8;
 
 /// When an order is due.
@@ -128,7 +128,7 @@ impl Ledger {
         self.deadlines.push(start, deadline);
     }
 
-    /// How many deadlines a batch may take. Must be asked before log time moves to the batch's.
+    /// How many deadlines a batch may take. Must be called before log time advances to the batch's.
     pub(crate) fn wake_budget(&self, batch: &Batch) -> usize {
         let requests = batch.requests().len();
         let elapsed_ms =

@@ -24,8 +24,8 @@ impl Ledger {
         self
     }
 
-    /// An order, if memory has it: an open one unless it is dormant, an ended one until it is in a volume.
-    /// That moment differs between replicas, so apply decides by [`Self::any_order`].
+    /// An order, if it is in memory: an open one unless it is dormant, and an ended one until it is
+    /// in a volume. That moment differs between replicas, so apply uses [`Self::any_order`].
     #[must_use]
     pub fn order(&self, id: &OrderId) -> Option<&Order> {
         self.orders.get(id).or_else(|| self.recent.order(id))
@@ -36,7 +36,7 @@ impl Ledger {
         self.orders.group(name)
     }
 
-    /// An order from memory or a volume, unless its retention is over.
+    /// An order from memory or a volume, unless it is past retention.
     pub(crate) fn any_order<'a>(&'a self, id: &OrderId, fetched: &'a Fetched) -> Option<&'a Order> {
         let is_known =
             |order: &&Order| order.ended_at.is_some_and(|at| !self.retention.forgets(at));

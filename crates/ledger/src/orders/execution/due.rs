@@ -24,7 +24,8 @@ const UNSETTLED_DUE_MAX: usize = UNSETTLED_MAX / 4 * 3;
 /// The same for messages between orders.
 const MESSAGES_DUE_MAX: u64 = MESSAGES_MAX / 4 * 3;
 
-/// Due orders in an entry: a few in any, and for each request as many as it usually makes due.
+/// The due orders that an entry runs: a minimum, plus as many per request as a request usually
+/// makes due.
 const DUE_MIN: usize = 8;
 const DUE_PER_REQUEST: usize = 2;
 
@@ -113,7 +114,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// The key of a transfer that no request has asked for, derived from its place in the log.
+    /// The key of a transfer that has no request, derived from its position in the log.
     fn timer_key(&self, position: u16, order: &Order) -> ScopedKey {
         let posted = Posted { transfer: self.transfer_at(position), at: self.now };
         let name = posted.made(order.kind(), order.id.slot()).to_u128();

@@ -1,8 +1,8 @@
 //! Payments that a credit line makes for its borrower.
 //!
-//! The money comes out of the shard's credit clearing account, and whatever comes back goes there:
-//! a payment that another shard refuses, and a refund. The line is told of both, and books them
-//! against its receivables. So it never holds money, and may be dormant when a refund arrives.
+//! The money comes out of the shard's credit clearing account, and refused payments and refunds
+//! return there. The line is notified of both, and books them against its receivables. So it never
+//! holds money, and may be dormant when a refund arrives.
 
 use bincode::{Decode, Encode};
 
@@ -26,7 +26,6 @@ pub struct FinancedPayment {
     pub borrower: AccountId,
     /// An account or an order, on any shard.
     pub payee: AccountId,
-    /// The amount.
     pub amount: Amount,
     /// As in [`crate::Purpose::Financed`].
     pub fee: u64,
@@ -69,13 +68,13 @@ pub(crate) struct Financed {
 }
 
 impl OrderId {
-    /// Whether it is a credit line's.
+    /// Whether this is a credit line's id.
     #[must_use]
     pub fn is_lender(self) -> bool {
         Self::of_kind(SubKind::CreditLine.into(), self.to_u128(), self.slot()) == self
     }
 
-    /// The credit line that a payment refunds, if it does.
+    /// The credit line that a payment refunds, if any.
     pub(crate) fn refunded_lender(payee: AccountId, kind: JournalKind) -> Option<Self> {
         (kind == JournalKind::Refund).then(|| Self::of_payee(payee))?.filter(|id| id.is_lender())
     }

@@ -38,7 +38,8 @@ impl Ledger {
         self.route_message(OrderMessage { from, to, tenant, currency, kind, bytes: bytes.into() });
     }
 
-    /// Runs [`Effect::Tell`]. Of the products that are told anything, only sub-kinds can be dormant.
+    /// Runs [`Effect::Tell`]. Among the products that receive messages, only sub-kinds can be
+    /// dormant.
     pub(super) fn tell_order(&mut self, from: &Order, to: OrderId, bytes: &[u8]) {
         let may_be_dormant = matches!(to.product(), Some(OrderKind::Sub(_)))
             && self.directory.level() >= LEVEL_2

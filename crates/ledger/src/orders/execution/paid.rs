@@ -39,7 +39,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Takes money for an order that came from another shard.
+    /// Credits an order with a payment from another shard.
     pub(crate) fn take_paid(
         &mut self,
         position: u16,
@@ -62,7 +62,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// What a payment makes of an order. The product's rejections, except a freeze, become "not payable".
+    /// The order and its step after a payment. The product's rejections, except a freeze, become
+    /// "not payable".
     pub(super) fn paid(
         &self,
         transfer: TransferId,

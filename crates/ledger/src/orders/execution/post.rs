@@ -26,7 +26,7 @@ struct Routed {
     credited: Vec<Payout>,
     /// Payouts to other shards, by the number of their leg.
     away: Vec<(u8, Payout)>,
-    /// Payouts that their receivers cannot take, likewise.
+    /// Payouts that their receivers cannot accept, by the number of their leg.
     unclaimed: Vec<(u8, (Payout, Rejection))>,
     financed: Financed,
 }
@@ -189,7 +189,7 @@ impl Ledger {
         Ok(routed)
     }
 
-    /// Tells the credit line that is refunded, or the order that watches for this refund.
+    /// Notifies the refunded credit line, or the order that watches for this refund.
     pub(crate) fn notify_refund(
         &mut self,
         (of, currency): (OrderId, Currency),

@@ -35,7 +35,8 @@ impl Ledger {
     }
 }
 
-/// The record does not say which entry created the object, so a hash orders those of one millisecond.
+/// The record does not say which entry created the object, so a hash orders those of one
+/// millisecond.
 fn ended_object(
     (tenant, id): (TenantId, u128),
     (at, ended): (Time, Time),

@@ -16,9 +16,7 @@ const EVENTS: Family = Family(76);
 pub struct ListKind(pub u8);
 
 impl ListKind {
-    /// Accounts.
     pub const ACCOUNTS: Self = Self(1);
-    /// Holds.
     pub const HOLDS: Self = Self(2);
 }
 

@@ -20,8 +20,9 @@ pub(crate) struct LiveEntry {
     pub(super) tenant: TenantId,
     pub(super) position: Sequence,
     pub(super) listing: Listing,
-    /// The live states under which it is on disk, a bit for each, because it was dormant in them. `None` if
-    /// its accounts have changed since: it stays in memory then, because no child may be written twice.
+    /// A bitmask of the live states under which it is on disk, because it was dormant in them.
+    /// `None` if its accounts have changed since: it stays in memory then, because no child may be
+    /// written twice.
     pub(super) stored_states: Option<u32>,
 }
 

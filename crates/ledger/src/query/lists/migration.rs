@@ -1,10 +1,11 @@
-//! Lists the holds and orders that were open when the shard heard of feature level 2.
+//! Lists the holds and orders that were open when the shard reached feature level 2.
 //!
-//! A sweep visits them by deadline, a bounded number in each entry. Unlike the order of their tables, that order
-//! is the same on every replica. An object that changes before the sweep reaches it is listed at that moment.
+//! A sweep visits them by deadline, a bounded number in each entry. Unlike the order of their
+//! tables, that order is the same on every replica. An object that changes before the sweep reaches
+//! it is listed at that moment.
 //!
-//! Indexing begins in the millisecond after the level was raised. A record's time alone thus says whether
-//! apply has listed it, or the backfill of history must.
+//! Indexing begins in the millisecond after the level was raised. A record's time alone thus
+//! determines whether apply has listed it, or the backfill of history must.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -14,9 +14,7 @@ use crate::model::id::{AccountId, TenantId};
 /// [`Window::ids`]. In that order, an object that reaches its final state in between is not missed.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Selection {
-    /// Their tenant.
     pub tenant: TenantId,
-    /// The list.
     pub kind: ListKind,
     /// The states that they may be in.
     pub states: Vec<ListState>,

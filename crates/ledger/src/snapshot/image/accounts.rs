@@ -1,20 +1,21 @@
-//! A page of accounts. They are nearly all of a large image, and every checkpoint writes them all, so each is told by how it differs
-//! from the one before: neighbours were opened at about the same time, and mostly for the same tenant in the same currency.
+//! The encoding of a page of accounts. Accounts make up nearly all of a large image, and every
+//! checkpoint writes them all, so each is delta-encoded against the previous one. Neighbours were
+//! opened at about the same time, and mostly have the same tenant and currency.
 //!
 //! ```text
 //! page      format, then accounts to its end
-//! account   head        bytes that its id shares with the one before (0 to 15), and which optional parts follow
-//!           id          the other bytes
+//! account   head        length of the id prefix shared with the previous account (0 to 15), and which optional parts follow
+//!           id          the remaining bytes
 //!           posted      signed
 //!           version
-//!           opened at   signed, less that of the one before
-//!           holds       how much is held, and in how many holds; left out where nothing is
+//!           opened at   signed difference from the previous account
+//!           holds       the held amount and the number of holds; omitted if both are zero
 //!           payments    the reading of its payment meter, if it has one
-//!           traits      tenant, currency, kind, freezes, flags; left out where they are those of the one before
+//!           traits      tenant, currency, kind, freezes, flags; omitted if equal to the previous account's
 //! ```
 //!
-//! Numbers are LEB128, signed ones after the zigzag mapping of Protocol Buffers. An account takes about 20 bytes, and took 46 in the
-//! first format, which is still read.
+//! Numbers are LEB128, and signed ones are zigzag-encoded first. An account takes about 20 bytes.
+//! Format 1, a plain list with 46 bytes per account, is also read.
 
 use super::read_page;
 use crate::accounts::account::{Account, AccountKind, Freezes};
@@ -23,7 +24,7 @@ use crate::history::cold::Corrupt;
 use crate::model::amount::Currency;
 use crate::model::id::{AccountId, TenantId, Time};
 
-/// The first byte of a page; [`codec::FORMAT`] stands before a plain list of accounts.
+/// The first byte of a page. A plain list of accounts has [`codec::FORMAT`] instead.
 const FORMAT: u8 = 2;
 
 const SHARED_MASK: u8 = 0x0f;
@@ -31,10 +32,10 @@ const HAS_HOLDS: u8 = 0x10;
 const HAS_TRAITS: u8 = 0x20;
 const HAS_METER: u8 = 0x40;
 
-/// What of an account hardly ever differs from its neighbour's.
+/// The fields that rarely differ between neighbours.
 type Traits = (TenantId, Currency, AccountKind, Freezes, u8);
 
-/// What is known of the account before.
+/// The previous account's fields.
 #[derive(Default)]
 struct Before {
     id: u128,
@@ -53,7 +54,6 @@ impl Before {
     }
 }
 
-/// Writes a page.
 pub(super) fn write<'a>(accounts: impl Iterator<Item = &'a Account>) -> Vec<u8> {
     let mut page = Vec::with_capacity(48 << 10);
     page.push(FORMAT);
@@ -65,7 +65,7 @@ pub(super) fn write<'a>(accounts: impl Iterator<Item = &'a Account>) -> Vec<u8> 
         let traits = this.traits.filter(|_| this.traits != before.traits);
         let flags = if has_holds { HAS_HOLDS } else { 0 } | traits.map_or(0, |_| HAS_TRAITS);
         page.push(shared.to_le_bytes()[0] | flags | account.payments.map_or(0, |_| HAS_METER));
-        // All sixteen and some taken back: a copy of a fixed length is no call.
+        // Copy all sixteen bytes and truncate, because a fixed-length copy needs no `memcpy` call.
         page.extend_from_slice(&this.id.wrapping_shl(shared.wrapping_mul(8)).to_be_bytes());
         page.truncate(page.len().wrapping_sub(shared as usize));
         put(zigzag(account.posted), &mut page);
@@ -95,7 +95,7 @@ pub(super) fn read(page: &[u8]) -> Result<Vec<Account>, Corrupt> {
     let (mut accounts, mut before) = (Vec::with_capacity(page.len() / 16), Before::default());
     while !rest.is_empty() {
         let account = take_account(&mut rest, &before)
-            .ok_or_else(|| Corrupt::new("page", "an account has another shape"))?;
+            .ok_or_else(|| Corrupt::new("page", "an account is malformed"))?;
         before = Before::of(&account);
         accounts.push(account);
     }
@@ -152,7 +152,7 @@ const fn signed(zigzag: u128) -> i128 {
 
 #[inline]
 fn put(mut number: u128, page: &mut Vec<u8>) {
-    // Without a branch on its length, which is guessed wrongly as often as not.
+    // Avoids an unpredictable branch on the length.
     if let Ok(small) = u32::try_from(number) {
         let small = u64::from(small);
         let spread = (0..5).fold(0, |all, byte| all | (small << byte & 0x7f << (byte << 3)));
@@ -169,7 +169,7 @@ fn put(mut number: u128, page: &mut Vec<u8>) {
     page.push(number.to_le_bytes()[0]);
 }
 
-/// `None`: the bytes end within the number, or it does not fit.
+/// `None` if the number is truncated or out of range.
 #[inline]
 fn take<T: TryFrom<u128>>(bytes: &mut &[u8]) -> Option<T> {
     let mut number = 0_u128;
@@ -200,7 +200,7 @@ mod tests {
         Account::new(id, TenantId(7), Currency::CNY, AccountKind::Wallet, Time(opened_at))
     }
 
-    /// Every field is often its neighbour's, and often at the end of its range.
+    /// Fields often equal their neighbour's, and often have extreme values.
     fn account() -> impl Strategy<Value = Account> {
         let id = (any::<u128>(), 0..128_u32).prop_map(|(bits, shift)| bits >> shift);
         let posted = prop_oneof![Just(i128::MIN), Just(i128::MAX), -200..200_i128, any::<i128>()];

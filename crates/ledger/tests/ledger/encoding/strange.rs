@@ -1,5 +1,4 @@
-//! Bytes and requests that nobody sensible would send: every reader refuses them or reads them, and none panics, and
-//! the ledger answers whatever can be read.
+//! Random and damaged input: no decoder panics, and the ledger answers every request that decodes.
 
 use ledger::batch::{BATCH_HEAD_BYTES, Head, get_record, put_record, records};
 use ledger::{
@@ -19,7 +18,7 @@ proptest! {
     #[test]
     fn random_bytes_are_refused_or_read(bytes in vec(any::<u8>(), 0..700), kind in any::<usize>()) {
         read_all(&bytes);
-        // With a first byte that is right, readers get further.
+        // A valid first byte lets the decoders get further.
         for first in [&b"ohrjp"[kind % 5..=kind % 5], &[1], &b"afh"[kind % 3..=kind % 3]] {
             read_all(&[first, &bytes].concat());
         }
@@ -46,7 +45,7 @@ proptest! {
         let asked = requests.len();
         prop_assert_eq!(world.decide(requests.clone()).answers.len(), asked);
         world.at = stamp;
-        // What waits for another shard waits on.
+        // Pending requests stay pending.
         let settled = |said: &Said| match said {
             Said::Now(answer) => answer.replayed || answer.outcome.is_err(),
             Said::Later { replayed } => *replayed,
@@ -56,7 +55,7 @@ proptest! {
     }
 }
 
-/// Every reader, on its own.
+/// Runs every decoder on the bytes.
 fn read_all(bytes: &[u8]) {
     if let Ok(batch) = Batch::decode(bytes) {
         assert_eq!(batch.encode().unwrap(), bytes, "what is read is what was written");
@@ -67,7 +66,7 @@ fn read_all(bytes: &[u8]) {
     }
     for record in records(bytes).filter_map(Result::ok).chain([bytes]) {
         if let Ok(request) = get_record(record, 0) {
-            // One request, one spelling: a fingerprint is taken of the bytes.
+            // A request must have one encoding, because its fingerprint hashes the bytes.
             let mut again = Vec::new();
             put_record(&request, &mut again).unwrap();
             assert_eq!(&again[2..], record);
@@ -111,7 +110,7 @@ fn names() -> Vec<Vec<u8>> {
     .to_vec()
 }
 
-/// Names and bytes as they are really stored: a batch, its records, pages, cold records and their names.
+/// Valid samples with their keys: a batch, its records, pages and cold records.
 fn stored() -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut world = World::new();
     samples::live(&mut world);
@@ -137,7 +136,7 @@ enum Damage {
     Insert(u8),
     Remove,
     Cut,
-    /// A length that nobody sent: the codec's longest integer.
+    /// Inserts the codec's longest integer, as a forged length.
     Huge,
 }
 
@@ -230,7 +229,7 @@ fn command() -> impl Strategy<Value = Command> {
     ]
 }
 
-/// Accounts that are there, the shard's own, and any number at all.
+/// Existing accounts, system accounts and arbitrary ids.
 fn id() -> impl Strategy<Value = AccountId> {
     let own = |kind: AccountKind| kind.system_id(Currency::CNY, Slot::new(0).unwrap());
     prop_oneof![

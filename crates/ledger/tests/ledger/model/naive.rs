@@ -1,5 +1,5 @@
-//! The ledger as one would explain it: maps, sums, and nothing clever. No pages, no eviction, no digest, no touching of
-//! what nobody asked for: what is due has expired before a batch begins.
+//! A naive model of the ledger: plain maps and sums, without pages, eviction or a digest. All
+//! overdue holds expire before each batch.
 
 use std::collections::BTreeMap;
 
@@ -41,10 +41,11 @@ pub(crate) struct Journal {
     pub(crate) reverses: Option<TransferId>,
 }
 
-/// A line of a statement: amount, balance after it, why, and whether it is a credit.
+/// A statement line: amount, balance after it, kind, whether it is a credit, and the reversed
+/// transfer.
 pub(crate) type Line = (u64, i128, JournalKind, bool, Option<TransferId>);
 
-/// A naive ledger: what the books say, and every outcome ever given.
+/// The model's state, and every outcome that it has given.
 pub(crate) struct Naive {
     pub(crate) state: State,
     outcomes: BTreeMap<ScopedKey, (Request, Outcome, Time)>,
@@ -55,7 +56,7 @@ pub(crate) struct State {
     books: Books,
     pub(crate) now: Time,
     pub(crate) cut_off: Time,
-    /// Log time at each log index; the first is 1.
+    /// The log time at each log index, starting from 1.
     times: Vec<Time>,
     pub(crate) accounts: BTreeMap<AccountId, Account>,
     pub(crate) holds: BTreeMap<HoldId, Hold>,
@@ -105,7 +106,7 @@ impl Naive {
         }
         let at = self.state.now;
         let transfer = self.state.transfer_at(position);
-        // What fails changes nothing: so it is tried on a copy.
+        // Run the command on a copy, so that a rejection changes nothing.
         let mut after = self.state.clone();
         let outcome = match after.execute(transfer, request.tenant, &request.command) {
             Ok(()) => {
@@ -333,7 +334,7 @@ impl State {
         (credit, undone): (AccountId, TransferId),
     ) -> Result<(), Rejection> {
         self.owned(tenant, &credit)?;
-        // Nothing ever came from another shard.
+        // The model has no payments from other shards.
         if undone.shard != self.books.shard {
             return Err(Rejection::TransferNotFound);
         }
@@ -376,7 +377,7 @@ impl State {
         Ok(())
     }
 
-    /// One leg of a transfer: checked, then moved.
+    /// Checks and posts one leg.
     fn pay(&mut self, tenant: TenantId, currency: Currency, leg: Leg) -> Result<(), Rejection> {
         if leg.debit == leg.credit {
             return Err(Rejection::SameAccount);
@@ -451,7 +452,7 @@ impl State {
         account.ok_or(Rejection::AccountNotFound)
     }
 
-    /// Whose account or hold a command is about.
+    /// The tenant of the account or hold that a command acts on.
     pub(crate) fn owner(&self, command: &Command) -> Option<TenantId> {
         let hold = self.holds.get(&HoldId::from_u128(command.subject())).map(|hold| hold.tenant);
         let account = self.accounts.get(&AccountId::from_u128(command.subject()));

@@ -1,6 +1,7 @@
-//! What happens to a ledger, as proptest draws and shrinks it: small numbers, which a run makes requests of.
+//! The steps that proptest generates and shrinks. They use small numbers, which a run turns into
+//! requests.
 //!
-//! Few accounts, few holds, few keys: so that requests meet each other.
+//! There are few accounts, holds and keys, so that requests often conflict.
 
 use ledger::{
     AccountId, AccountKind, Amount, Authority, Command, Currency, FreezeScope, HoldId, Key, Leg,
@@ -14,42 +15,40 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
-    /// A batch, stamped so many milliseconds after (or before) the last stamp.
+    /// A batch, with its timestamp's signed offset from the previous one in milliseconds.
     Batch(i64, Vec<Draft>),
     /// Takes an image, if none is being written.
     Freeze,
     /// Finishes the image that is being written.
     Seal,
-    /// The image that is being written comes to nothing.
+    /// Discards the image that is being written.
     Abandon,
     /// Takes an image and finishes it.
     Checkpoint,
-    /// Begins anew from the last checkpoint, or the one before, and the log.
+    /// Restarts from the last checkpoint, or the one before, and replays the log.
     Restart(bool),
-    /// Drops some of what is forgotten from the volumes.
+    /// Drops some forgotten records from the volumes.
     Drop(u64),
 }
 
-/// A request in small numbers.
 #[derive(Clone, Debug)]
 pub(crate) enum Draft {
-    /// A new request under a key.
     New { key: DraftKey, what: What, strange_tenant: bool },
-    /// An earlier request once more, whole or with another amount or payee.
+    /// Repeats an earlier request, unchanged or with a different field.
     Again { which: usize, changed: bool },
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum DraftKey {
     Free(u8),
-    /// A UUIDv7, made so many milliseconds after log time.
+    /// A UUIDv7 with a timestamp this many milliseconds after log time.
     Uuid(i64, u8),
 }
 
 #[derive(Clone, Debug)]
 pub(crate) enum What {
     Open(u8, Option<u64>),
-    /// An account whose id is one of the shard's own, or another shard's.
+    /// Opens an id that is reserved or belongs to another shard.
     OpenStrange(u8),
     Freeze(u8, FreezeScope, Authority),
     Unfreeze(u8, Authority),
@@ -66,7 +65,7 @@ pub(crate) enum What {
     },
     Post(u8, Option<u64>, bool),
     Void(u8),
-    /// The credit of the transfer, or another account; and which of all transfers so far.
+    /// `which` selects an earlier transfer. `credit` overrides its credited account.
     Reverse {
         credit: Option<u8>,
         which: usize,
@@ -76,7 +75,7 @@ pub(crate) enum What {
 }
 
 pub(crate) fn steps() -> impl Strategy<Value = Vec<Step>> {
-    // A world in which something can happen, less what shrinking takes away.
+    // Start by opening most accounts, so that later requests can succeed.
     let all: Vec<u8> = (0..ACCOUNTS).collect();
     let opened = subsequence(all, usize::from(ACCOUNTS - 2)..=usize::from(ACCOUNTS))
         .prop_map(|numbers| Step::Batch(0, numbers.into_iter().map(opened).collect()));
@@ -130,7 +129,7 @@ fn key() -> impl Strategy<Value = DraftKey> {
 }
 
 fn what() -> impl Strategy<Value = What> {
-    // Mostly those that can pay each other.
+    // Prefer the accounts that can pay each other.
     let account = || prop_oneof![4 => 0..4_u8, 1 => 0..ACCOUNTS];
     let hold = || 0_u8..6;
     let amount = || 1_u64..40;
@@ -154,7 +153,7 @@ fn what() -> impl Strategy<Value = What> {
     ]
 }
 
-/// Mostly with a leg by which the initiator pays.
+/// Usually makes the initiator the payer of the first leg.
 fn multi((initiator, mut legs): (u8, Vec<(u8, u8, u64)>)) -> What {
     if let Some((debit, _, _)) = legs.first_mut().filter(|(_, _, amount)| *amount > 2) {
         *debit = initiator;
@@ -178,8 +177,8 @@ fn authority() -> impl Strategy<Value = Authority> {
     prop_oneof![Just(Authority::User), Just(Authority::Risk), Just(Authority::Judicial)]
 }
 
-/// Accounts 0 … 4 are the operator's and share a slot, 5 lives elsewhere on the shard, 6 and 7 are another tenant's;
-/// 4 is in yen.
+/// Accounts 0 … 4 are the operator's and share a slot, 5 is in another slot of the shard, and 6 and
+/// 7 are another tenant's. Account 4 is in yen.
 pub(crate) const ACCOUNTS: u8 = 8;
 
 fn tenant_of(account: u8) -> u32 {
@@ -201,7 +200,7 @@ pub(crate) fn hold(number: u8) -> HoldId {
     HoldId::in_slot(u128::from(number) << 12 | 1 << 80, slot)
 }
 
-/// What a draft is made a request with.
+/// What is needed to turn a draft into a request.
 pub(crate) struct Context<'a> {
     pub(crate) now: Time,
     pub(crate) asked: &'a [Request],
@@ -339,7 +338,7 @@ fn strange(number: u8) -> AccountId {
     }
 }
 
-/// Another business field under the same key.
+/// Changes one business field.
 fn change(command: &mut Command) {
     match command {
         Command::Open { opening, .. } => *opening = Some(minor(41)),
@@ -355,7 +354,7 @@ fn change(command: &mut Command) {
         Command::Post { release_rest, .. } => *release_rest = !*release_rest,
         Command::Reverse { transfer, .. } => transfer.position ^= 1,
         Command::ForgetKeys { before, .. } => *before = before.minus_ms(1),
-        // Nothing but the subject, which is part of the key's scope.
+        // These have only a subject, which is part of the key's scope, or are never generated.
         Command::Close { .. }
         | Command::Void { .. }
         | Command::Deliver { .. }

@@ -1,4 +1,5 @@
-//! Four shards whose messages travel only when a test says so. The first three can take joint steps.
+//! Four shards whose messages are delivered only on a test's command. The first three can take
+//! joint steps.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,7 @@ pub(super) fn shards() -> Shards {
     Shards::new(SHARDS).unwrap()
 }
 
-/// Accounts take turns on the shards.
+/// Accounts are assigned to the shards round-robin.
 pub(super) fn account(number: u16) -> AccountId {
     let bits = 0x0192_0000_0000_7000_8000_0000_0000_0000 | u128::from(number) << 12;
     AccountId::in_slot(bits, shards().first_slot(number % SHARDS))
@@ -156,7 +157,7 @@ impl Net {
         while pairs().filter(|(from, to)| self.carry(*from, *to, (0, 2_048))).count() > 0 {}
     }
 
-    /// Lets time pass. A shard takes a step only if it asks for one.
+    /// Advances time. A shard takes a step only if one of its timers is due.
     pub(super) fn wait(&mut self, ms: u64) {
         self.at = self.at.plus_ms(ms);
         for shard in 0..SHARDS {
@@ -166,7 +167,7 @@ impl Net {
         }
     }
 
-    /// Writes a shard's checkpoint, and goes on from it with all history in volumes.
+    /// Writes a shard's checkpoint, and restarts from it with all history in volumes.
     pub(super) fn restart(&mut self, shard: u16) {
         let ledger = &mut self.ledgers[usize::from(shard)];
         let (image, mut restore) = (ledger.freeze(), Restore::new(ledger.books()));

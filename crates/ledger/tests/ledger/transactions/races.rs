@@ -1,7 +1,7 @@
 //! Random requests against a model that knows nothing of shards.
 //!
-//! While messages lag, the model only follows the outcomes, and the balances must match once all have arrived. With nothing under
-//! way, it also says whether a new transaction must succeed.
+//! While messages lag, the model only follows the outcomes, and the balances must match once all
+//! have arrived. With nothing in flight, it also predicts whether a new transaction succeeds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
