@@ -1,16 +1,24 @@
 //! One actor for each account.
 //!
-//! Every request passes through the actor of its *subject*: the paying account, or the hold or order that it names. The
-//! actor decides the order of that account's requests, joins duplicates, and keeps a flood within its share of the batches.
-//! Credits from other accounts do not pass it; the log orders them.
+//! Every request passes through the actor of its *subject*: the paying account, or the hold or
+//! order that it names. The actor does three things before a request reaches the group commit:
 //!
-//! The actors are virtual, as in Orleans. The first request activates one, and the last answer passivates it into a pool, from
-//! which it is bound to another account. An actor holds no balance (A3), so activation loads nothing.
+//! - It keeps the account's requests in arrival order.
+//! - It joins a retry to its original if that is still open, so both get one answer from one log
+//!   record.
+//! - It limits the account to a fair share of the batches in flight, and queues the rest in its
+//!   mailbox.
+//!
+//! Credits from other accounts do not pass through the actor. The log orders them.
+//!
+//! The actors are virtual, as in Orleans. The first request activates one, and the last answer
+//! returns it to a pool for reuse by another account. An actor holds no balance (A3), so activation
+//! loads nothing.
 //!
 //! | File | Job |
 //! | --- | --- |
 //! | `state.rs` | An actor's logic, as a plain state machine. The simulator runs it directly |
-//! | `originals.rs` | Its open requests by key, and their copies |
+//! | `originals.rs` | Its open requests by key, and their duplicates |
 //! | `actor.rs` | The actix actor around it, which nodes run |
 //! | `registry.rs` | Activation, passivation and the bound on live actors |
 

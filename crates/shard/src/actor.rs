@@ -1,4 +1,5 @@
-//! The group runtime's shell: an actix actor that hears of frames, landings, leadership and time, and does what the group runtime says.
+//! The actix actor around a group runtime. It passes in frames, results, leadership changes and
+//! ticks, and runs the work that the runtime returns.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,27 +24,27 @@ use crate::meter::Meter;
 use crate::rounds::Rounds;
 use crate::transport::ShardTransport;
 
-/// How often deadlines and timers are looked at. A late look delays a notice, never a decision.
+/// How often deadlines and timers are checked. A late tick delays an event, but never changes a
+/// decision.
 const TICK: Duration = Duration::from_millis(20);
 
-/// Messages that may wait for the group: frames of all its gateways' streams, each of which has a bound of its own.
+/// The mailbox holds the frames of all gateway streams, each of which has its own bound.
 const MAILBOX_MAX: usize = 16_384;
 
-/// Where the other nodes' APIs are, as the cluster changes.
+/// The other nodes' current API addresses.
 pub type Addresses = consensus::AddressBook;
 
 /// What the groups of a node share.
 #[derive(Clone)]
 pub struct NodeContext {
-    /// Where the other nodes' APIs are.
     pub addresses: Addresses,
-    /// Where cross-shard batches to other shards go.
+    /// The transport for cross-shard batches.
     pub lane: ShardLane,
-    /// When the groups seal their batches.
+    /// Coordinates when the groups seal their batches.
     pub rounds: Rounds,
     /// The node's shards.
     pub shards: crate::service::Shards,
-    /// Who asks outside the cluster for the ledger's orders; nobody when absent.
+    /// Calls banks and webhook receivers. `None` if neither is configured.
     pub external_calls: Option<Arc<dyn ExternalCalls>>,
 }
 
@@ -51,7 +52,7 @@ pub struct NodeContext {
 pub struct GroupActor {
     runtime: GroupRuntime<ActixAccount>,
     group: Arc<Group>,
-    /// The group runtime bounds the works that are under way.
+    /// Unbounded, because the group runtime bounds the work in progress.
     works: UnboundedSender<Work>,
 }
 
@@ -76,7 +77,7 @@ impl GroupActor {
         let runtime = GroupRuntime::new(Arc::clone(&group), shards, outbound, meter);
         let (works, begun) = unbounded();
         Self::create(|context| {
-            // As futures of the context, all works would be polled whenever one of them is woken.
+            // If each were a future of the context, all would be polled whenever one is woken.
             context.add_stream(begun.buffer_unordered(usize::MAX));
             Self { runtime, group, works }
         })
@@ -110,7 +111,7 @@ impl Actor for GroupActor {
                     break;
                 }
                 if leadership.changed().await.is_err() {
-                    // The group has ended here: with its node, by a move, or by a split or a merge.
+                    // The replica has ended, by shutdown, a move, a split or a merge.
                     address.do_send(Ended);
                     break;
                 }
@@ -137,7 +138,7 @@ impl Handler<Led> for GroupActor {
     }
 }
 
-/// There is no replica any more.
+/// The replica has ended.
 #[derive(Message)]
 #[rtype(result = "()")]
 struct Ended;
@@ -152,7 +153,7 @@ impl Handler<Ended> for GroupActor {
     }
 }
 
-/// A gateway's stream has begun; answers go to `out`.
+/// A gateway's stream has opened. Its answers go to `out`.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Begin {
@@ -181,7 +182,7 @@ impl Handler<End> for GroupActor {
     }
 }
 
-/// A frame has come: one message, however many requests.
+/// A frame of requests from a gateway.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Execute {
@@ -200,7 +201,7 @@ impl Handler<Execute> for GroupActor {
     }
 }
 
-/// A cross-shard batch has come from another shard.
+/// A cross-shard batch from another group.
 #[derive(Message)]
 #[rtype(result = "Bytes")]
 pub(crate) struct Deliver(pub(crate) Bytes);
@@ -219,7 +220,7 @@ impl Handler<Deliver> for GroupActor {
     }
 }
 
-/// The node is being shut down: nothing new is taken.
+/// The node is shutting down, so new requests are refused.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub struct Drain;

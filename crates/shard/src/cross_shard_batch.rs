@@ -1,19 +1,21 @@
-//! Cross-shard batches: the messages from one group to another, as the records that the receiver's log will hold.
+//! Cross-shard batches: the messages from one group to another, as the records that the receiver's
+//! log will hold.
 //!
 //! ```text
-//! batch    version 1 │ from 2 │ count 4 │ records, each with its length in front
-//! answer   version 1 │ what 1 │ number 8       the first cursor, or the leader's node, or 0
+//! batch    version 1 │ from 2 │ count 4 │ length-prefixed records
+//! answer   version 1 │ kind 1 │ number 8       the first cursor, or the leader's node, or 0
 //!                    │ group 4 │ cursors 8 each       only in a receipt
 //! ```
 //!
-//! `from` is the sending shard, or [`MANY`] for several channels. Nodes of releases before feature level 3 never see that, because
-//! their groups have one shard. They neither write nor read the answer's second line.
+//! `from` is the sending shard, or [`MANY`] for several channels. Releases before feature level 3
+//! never see that, because their groups have one shard. They neither write nor read the answer's
+//! second line.
 //!
-//! Nodes write to the meta group too, of themselves and of the shards that they lead: such a cross-shard batch has [`REPORTS`] for its
-//! shard, and reports for its records. Audit records and seals reach any group in the same way.
+//! Nodes use the same format for their reports to the meta group, with [`REPORTS`] as `from`. Audit
+//! records and seals reach any group in the same way.
 //!
-//! Numbers are little-endian. The records are encoded once, here; the peer's leader checks each of them and proposes
-//! the bytes as they are.
+//! Numbers are little-endian. The records are encoded once, here. The receiving leader checks each
+//! of them and proposes the bytes unchanged.
 
 use std::collections::BTreeMap;
 
@@ -26,58 +28,58 @@ use ledger::{AccountId, Command, GroupId, Key, Ledger, Message, Request, Shards,
 
 use crate::proposer::{ENTRY_BYTES_MAX, addressed_to};
 
-/// The layout above. A node that reads another one answers that it cannot.
+/// The version of the layout above. A node refuses any other.
 const VERSION: u8 = 1;
 
 const HEAD_BYTES: usize = 7;
 
-/// What stands for the shard in a cross-shard batch of reports: no shard has it.
+/// The `from` of a batch of reports. It is not a shard number.
 const REPORTS: u16 = u16::MAX;
 
-/// What stands for the shard in a batch with several channels.
+/// The `from` of a batch with several channels.
 const MANY: u16 = u16::MAX - 1;
 
-/// Room for the next record: a message is never longer.
+/// An upper bound on the length of a message's record.
 const RECORD_ROOM: usize = 4_096;
 
-/// The messages from one shard to another. Channels are ordered by receiver, so those to a group are neighbours.
+/// The channel from one shard to another. Channels sort by receiver, so those to one group are
+/// adjacent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Channel {
     pub(crate) to: u16,
     pub(crate) from: u16,
 }
 
-/// A cross-shard batch as it came in.
+/// A validated incoming batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CrossShardBatch {
     /// The channels of its messages, sorted.
     pub(crate) channels: Vec<Channel>,
-    /// How many records it has.
     pub(crate) count: usize,
-    /// The records.
     pub(crate) records: Bytes,
 }
 
-/// A leader's word on how far it has come.
+/// The receiving leader's acknowledgement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Receipt {
     pub(crate) group: GroupId,
-    /// The last applied message of each of the batch's channels. Empty if one of them leads outside the group: then nothing was proposed.
+    /// The last applied message of each of the batch's channels. Empty if one of them ends outside
+    /// the group, in which case nothing was proposed.
     pub(crate) cursors: Vec<u64>,
 }
 
-/// What becomes of a cross-shard batch.
+/// The answer to a cross-shard batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum CrossShardAnswer {
-    /// The leader has read it.
+    /// The leader has processed it.
     Read(Receipt),
-    /// Another node leads the shard; this one, if anybody knows.
+    /// Another node leads the shard. Has its id, if known.
     NotLeader(Option<u64>),
-    /// Not now, or nobody can tell: write it again.
+    /// The batch was refused for now or its outcome is unknown, so send it again.
     Again,
 }
 
-/// Gathers as many messages as one entry carries.
+/// Gathers as many messages as fit one log entry.
 #[derive(Default)]
 pub(crate) struct Writer {
     records: Vec<u8>,
@@ -133,7 +135,7 @@ const fn sender(channels: &[Channel]) -> Option<u16> {
     }
 }
 
-/// Writes to the meta group what a node reports: a bounded number of short records, as one cross-shard batch.
+/// Encodes a node's reports to the meta group as one batch. Their number and size are bounded.
 pub(crate) fn report(reports: &BTreeMap<Name, Record>) -> Bytes {
     let mut records = Vec::new();
     let mut count = 0_u32;
@@ -164,14 +166,14 @@ fn seal(from: u16, count: u32, records: &[u8]) -> Bytes {
     bytes.freeze()
 }
 
-/// What a cross-shard batch carries.
+/// The kinds of traffic in a batch, for fault injection.
 pub(crate) fn traffic(cross_shard_batch: &[u8]) -> Traffic {
     Traffic::of(cross_shard_batch.get(HEAD_BYTES..).unwrap_or_default())
 }
 
 impl CrossShardBatch {
-    /// Reads a batch that has come to a group. `None` unless it holds only messages from the sender that it names, or only audit
-    /// entries and, in the meta group, nodes' reports.
+    /// Decodes an incoming batch. `None` unless it holds only messages from the sender that it
+    /// names, or only audit entries and, in the meta group, nodes' reports.
     #[must_use]
     pub fn read(bytes: &Bytes, shards: Shards, group: GroupId) -> Option<Self> {
         let (version, rest) = bytes.split_first()?;
@@ -221,7 +223,6 @@ impl CrossShardBatch {
 }
 
 impl CrossShardAnswer {
-    /// As it travels.
     pub(crate) fn write(&self) -> Bytes {
         let (what, number) = match self {
             Self::Read(receipt) => (1, receipt.cursors.first().copied().unwrap_or(0)),
@@ -272,7 +273,7 @@ pub(crate) mod tests {
 
     const SHARDS: fn() -> Shards = || Shards::new(2).unwrap();
 
-    /// A ledger that owes each of some peers so many payments.
+    /// A ledger with the given number of unsettled payments to each peer.
     pub(crate) fn paying(shards: Shards, shard: u16, peers: &[(u16, usize)]) -> Ledger {
         let mut ledger = Ledger::new(Books { shard, shards });
         let debit = AccountId::in_slot(1 << 20, shards.first_slot(shard));
@@ -295,7 +296,7 @@ pub(crate) mod tests {
         ledger
     }
 
-    /// What is left of three payments from shard 0 to shard 1.
+    /// A batch of three payments from shard 0 to shard 1, without the first `after`.
     fn written(mut after: u64) -> Bytes {
         let mut writer = Writer::default();
         writer.add(&paying(SHARDS(), 0, &[(1, 3)]), 1, &mut after, usize::MAX);
@@ -318,17 +319,17 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn what_is_no_letter_is_not_read() {
+    fn a_malformed_batch_is_refused() {
         let good = written(0);
         let place = (SHARDS(), 1);
         assert!(read_at(&good, place).is_some());
-        assert_eq!(read_at(&good, (SHARDS(), 0)), None, "somebody else's");
+        assert_eq!(read_at(&good, (SHARDS(), 0)), None, "the batch is for another shard");
         for length in 0..good.len() {
             assert_eq!(read_at(&good.slice(..length), place), None, "cut at {length}");
         }
         let mut longer = good.to_vec();
         longer.extend_from_slice(&good[HEAD_BYTES..]);
-        assert_eq!(read_at(&longer.into(), place), None, "more than it says");
+        assert_eq!(read_at(&longer.into(), place), None, "more records than its count");
         for (at, byte) in [(0, 9), (1, 1), (3, 0), (6, 1)] {
             let mut changed = good.to_vec();
             changed[at] = byte;
@@ -337,7 +338,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn whatever_comes_is_read_as_it_was_written_or_not_at_all() {
+    fn a_mutated_batch_round_trips_or_is_refused() {
         let place = (SHARDS(), 1);
         let good = [0, 1, 2].map(|after| written(after).to_vec());
         let mut mutants = Mutants::of(good);
@@ -350,7 +351,7 @@ pub(crate) mod tests {
             assert_eq!(cross_shard_batch.records, bytes.slice(HEAD_BYTES..));
             assert_eq!(records(&cross_shard_batch.records).count(), cross_shard_batch.count);
         }
-        assert!(read > 300, "hardly anything is read: {read}");
+        assert!(read > 300, "too few inputs decoded: {read}");
     }
 
     #[test]

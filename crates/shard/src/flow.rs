@@ -1,20 +1,22 @@
-//! How much of one stream is under way: it is read no further than there is room for answers.
+//! Flow control for one gateway stream. It is read only while there is room for the answers.
 
 use std::collections::BTreeMap;
 
 use wire::limits::FRAME_REQUESTS_MAX;
 use wire::proto::cluster::FrameAnswer;
 
-/// Frames of one stream that the shard may work on at once: a gateway keeps a few in flight, never dozens.
+/// The most frames of one stream in progress. A gateway normally keeps only a few in flight.
 const FRAMES_MAX: usize = 64;
 
-/// Records of one stream that may are deferred beside them: as many payments as a channel between two shards holds.
+/// The most deferred records of one stream, in addition to those frames. It equals a channel's
+/// limit of unsettled payments.
 const DEFERRED_MAX: usize = 65_536;
 
-/// Answers of one stream that may wait to be sent: one for each frame, and one for each record that is deferred or may yet.
+/// The most answers of one stream that wait to be sent: one for each frame, and one for each record
+/// that is or may be deferred.
 pub const ANSWERS_MAX: usize = DEFERRED_MAX + FRAMES_MAX * (1 + FRAME_REQUESTS_MAX);
 
-/// What is under way on one stream.
+/// The frames and records in progress on one stream.
 #[derive(Debug, Default)]
 pub(crate) struct Flow {
     frames: BTreeMap<u64, Frame>,
@@ -37,13 +39,13 @@ impl Flow {
         self.worked_on == 0 && self.deferred == 0
     }
 
-    /// A frame of so many records was handed to its shard.
+    /// Records that a frame was passed to its shard.
     pub(crate) fn began(&mut self, id: u64, records: usize) {
         self.worked_on = self.worked_on.saturating_add(1);
         self.frames.insert(id, Frame { missing: records, is_deferred: false });
     }
 
-    /// The shard has answered a frame, or a part of it.
+    /// Records a full or partial answer to a frame.
     pub(crate) fn answered(&mut self, answer: &FrameAnswer) {
         let Some(frame) = self.frames.get_mut(&answer.id) else { return };
         if frame.is_deferred {
@@ -70,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lingers_takes_no_frame_s_place() {
+    fn a_deferred_frame_frees_its_slot() {
         let mut flow = Flow::default();
         for id in 0..64 {
             assert!(flow.has_room());
@@ -86,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lingers_has_a_bound() {
+    fn deferred_records_are_bounded() {
         let mut flow = Flow::default();
         let is_deferred = |flow: &mut Flow, id| {
             flow.began(id, FRAME_REQUESTS_MAX);

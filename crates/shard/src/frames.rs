@@ -1,8 +1,11 @@
-//! Who waits: frames of which not every record is answered yet.
+//! The frames that still wait for some of their replies.
 //!
-//! A record is answered once; the first reply stands. A frame is answered when its last record is, or at its deadline. One
-//! that may be answered in parts says what it has as soon as all that is missing *is deferred*: it waits for another shard, or
-//! for its turn at an account, and whoever came beside it need not. From then on each reply goes as it comes.
+//! Each record is answered once, and its first reply wins. A frame is answered when its last record
+//! is, or at its deadline.
+//!
+//! A record is *deferred* while it waits for another shard, or in its account's mailbox. If a frame
+//! allows partial answers, its replies are sent as soon as all missing ones are deferred, so that a
+//! slow record does not delay the others. Later replies are then sent as they arrive.
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -14,7 +17,7 @@ use wire::reply::{self, REPLY_BYTES};
 
 use crate::leader_state::{FrameIn, SessionId};
 
-/// A frame's number on this leader state.
+/// A frame's number within a leader term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct FrameNo(pub(crate) u64);
 
@@ -25,20 +28,19 @@ pub(crate) struct Waiter {
     pub(crate) position: u32,
 }
 
-/// What goes back to a frame's gateway: all replies, or some.
+/// A full or partial answer to a frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answered {
-    /// On which stream.
     pub session: SessionId,
-    /// To which frame.
+    /// The gateway's id of the frame.
     pub id: u64,
     /// The replies, 24 bytes each.
     pub replies: Vec<u8>,
-    /// To which records; nothing when it is all of them.
+    /// The positions of the answered records. Empty for a full answer.
     pub places: Vec<u32>,
-    /// Whether more follows, and only for what is deferred.
+    /// Whether further parts follow, for the deferred records.
     pub goes_on: bool,
-    /// Whether a reply is NO_LEADER, so that the leader should be named.
+    /// Whether a reply is `NO_LEADER`, so that the answer should name the leader.
     pub names_leader: bool,
 }
 
@@ -46,7 +48,7 @@ pub struct Answered {
 #[derive(Clone, Copy, Debug)]
 enum Place {
     Missing,
-    /// Missing, and waiting for something else than this shard's log.
+    /// Missing, and waiting for something other than this shard's log.
     Deferred,
     Heard(Reply),
 }
@@ -60,7 +62,6 @@ impl Place {
     }
 }
 
-/// A frame that waits.
 #[derive(Debug)]
 struct Pending {
     session: SessionId,
@@ -71,9 +72,9 @@ struct Pending {
     /// How many of the missing are deferred.
     deferred: usize,
     in_parts: bool,
-    /// Once a part has gone: what was answered since.
+    /// The positions answered since the last part. `None` until a part has been sent.
     since: Option<Vec<u32>>,
-    /// Whether it is among those that are looked at when a step has ended.
+    /// Whether it is in `Frames::touched`.
     is_touched: bool,
     deadline_ms: u64,
     arrived: Instant,
@@ -81,15 +82,14 @@ struct Pending {
     names_leader: bool,
 }
 
-/// The frames that wait.
 #[derive(Debug, Default)]
 pub(crate) struct Frames {
     waiting: HashMap<FrameNo, Pending>,
     deadlines: BTreeSet<(u64, FrameNo)>,
-    /// Of which a part may have to go.
+    /// The frames to check for a partial answer at the end of the step.
     touched: Vec<FrameNo>,
     next: u64,
-    /// A number that is to be had again.
+    /// A number that the planted bug reuses.
     #[cfg(feature = "planted")]
     given_up: Option<FrameNo>,
 }
@@ -99,7 +99,7 @@ impl Frames {
         self.waiting.len()
     }
 
-    /// Begins to wait for `count` replies.
+    /// Registers a frame that waits for `count` replies.
     pub(crate) fn begin(&mut self, frame: &FrameIn, count: usize) -> FrameNo {
         let FrameIn { session, id, deadline_ms, arrived, in_parts, .. } = *frame;
         self.next = self.next.wrapping_add(1);
@@ -125,7 +125,8 @@ impl Frames {
         number
     }
 
-    /// Remembers that part of a frame waits for a batch under this ticket.
+    /// Records a group commit ticket of the frame, so that its deadline can cancel the queued
+    /// records.
     pub(crate) fn hold_ticket(&mut self, frame: FrameNo, ticket: Ticket) {
         if let Some(pending) = self.waiting.get_mut(&frame) {
             pending.tickets.push(ticket);
@@ -136,17 +137,16 @@ impl Frames {
         self.waiting.contains_key(&frame)
     }
 
-    /// When a frame that waits arrived.
     pub(crate) fn arrived(&self, frame: FrameNo) -> Option<Instant> {
         self.waiting.get(&frame).map(|pending| pending.arrived)
     }
 
-    /// How many records of a frame are not answered yet.
+    /// The number of a frame's unanswered records.
     pub(crate) fn missing(&self, frame: FrameNo) -> usize {
         self.waiting.get(&frame).map_or(0, |pending| pending.missing)
     }
 
-    /// A record waits for something else than this shard's log.
+    /// Marks a record as deferred.
     pub(crate) fn defer(&mut self, waiter: Waiter) {
         let Some(pending) = self.waiting.get_mut(&waiter.frame).filter(|frame| frame.in_parts)
         else {
@@ -160,7 +160,8 @@ impl Frames {
         }
     }
 
-    /// Writes a reply; gives the frame's answer back when it was the last one. A reply to nobody is dropped.
+    /// Records a reply, and returns the frame's answer if it was the last. A reply for a frame that
+    /// has ended is dropped.
     pub(crate) fn answer(&mut self, waiter: Waiter, reply: &Reply) -> Option<Answered> {
         let pending = self.waiting.get_mut(&waiter.frame)?;
         let position = usize::try_from(waiter.position).ok()?;
@@ -187,7 +188,7 @@ impl Frames {
         self.end(waiter.frame)
     }
 
-    /// The records of a frame that are not answered yet, all of them with the same reply.
+    /// Gives all unanswered records of a frame the same reply.
     pub(crate) fn answer_rest(&mut self, frame: FrameNo, reply: &Reply) -> Option<Answered> {
         let count = self.waiting.get(&frame)?.replies.len();
         #[cfg(feature = "planted")]
@@ -199,13 +200,13 @@ impl Frames {
             .fold(None, |ended, position| self.answer(Waiter { frame, position }, reply).or(ended))
     }
 
-    /// The parts that are to go now that a step has ended.
+    /// The partial answers to send at the end of a step.
     pub(crate) fn parts(&mut self) -> Vec<Answered> {
         let touched = std::mem::take(&mut self.touched);
         touched.into_iter().filter_map(|frame| self.waiting.get_mut(&frame)?.part()).collect()
     }
 
-    /// The next frame whose deadline has come, with the tickets under which parts of it may still wait.
+    /// The next overdue frame, with the tickets of its records that may still be queued.
     pub(crate) fn overdue(&self, now_ms: u64) -> Option<(FrameNo, Vec<Ticket>)> {
         let (deadline_ms, frame) = self.deadlines.first()?;
         if *deadline_ms > now_ms {
@@ -215,7 +216,7 @@ impl Frames {
         Some((*frame, tickets.unwrap_or_default()))
     }
 
-    /// Any frame that waits.
+    /// Any waiting frame.
     pub(crate) fn any(&self) -> Option<FrameNo> {
         self.deadlines.first().map(|(_, frame)| *frame)
     }
@@ -236,7 +237,7 @@ impl Pending {
         }
     }
 
-    /// What may go before the last record is answered, if anything.
+    /// The next partial answer, if one is ready.
     fn part(&mut self) -> Option<Answered> {
         self.is_touched = false;
         if self.deferred < self.missing {

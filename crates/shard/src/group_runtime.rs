@@ -1,11 +1,13 @@
-//! A group on its node, as a plain value: it opens a leader state for each leader term, and says what its shell is to do.
+//! A group's logic on one node, as a plain value. It creates a leader state for each leader term.
 //!
-//! The group runtime is told of frames, cross-shard batches, landings, leadership and time. What takes time it hands out as *work*, a future
-//! whose end it wants to hear ([`GroupRuntime::done`]). In production the shell is an actix actor (`actor.rs`), in simulations a loop.
+//! Its inputs are frames, cross-shard batches, results of proposals, leadership changes and ticks.
+//! It returns anything asynchronous as *work*: a future whose result the caller passes back to
+//! [`GroupRuntime::done`]. That caller, the *shell*, is an actix actor in production (`actor.rs`)
+//! and a loop in the simulator.
 //!
 //! Invariants:
-//! - Nothing here holds truth (A3): a group runtime may be dropped at any moment.
-//! - Time is the group's: nothing here decides by another clock.
+//! - It holds no authoritative state (A3), and may be dropped at any moment.
+//! - It decides only by the group's clock.
 //! - At most one ledger is locked at a time.
 
 mod backfill;
@@ -48,10 +50,11 @@ use crate::tally::Tally;
 use crate::trace::Traces;
 use crate::transport::ShardTransport;
 
-/// Something that takes time. The shell starts works in order, and hands each result to [`GroupRuntime::done`].
+/// An asynchronous operation. The shell starts them in order, and passes each result to
+/// [`GroupRuntime::done`].
 pub type Work = BoxFuture<'static, Done>;
 
-/// How a work ended.
+/// The result of a [`Work`].
 #[derive(Debug)]
 pub struct Done(End);
 
@@ -87,16 +90,15 @@ enum End {
     },
 }
 
-/// A node's ways out: how leaders are called, how cross-shard batches go, and who runs external calls.
+/// A group's connections to the rest of the cluster and to the outside.
 #[derive(Clone, Debug)]
 pub struct Outbound {
-    /// Where the other nodes' APIs are.
     pub addresses: consensus::AddressBook,
-    /// How cross-shard batches to other shards go.
+    /// The transport for cross-shard batches.
     pub transport: ShardTransport,
-    /// When the thread's groups seal their batches.
+    /// Coordinates when the thread's groups seal their batches.
     pub rounds: Rounds,
-    /// Who asks outside the cluster for the ledger's orders; nobody when absent.
+    /// Calls banks and webhook receivers. `None` if neither is configured.
     pub external_calls: Option<Arc<dyn ExternalCalls>>,
 }
 
@@ -121,7 +123,7 @@ pub struct GroupRuntime<A = AccountState> {
     draining: bool,
     meter: Meter,
     traces: Traces,
-    /// The entry that is landing, while its answers are handed out.
+    /// The trace of the applied entry whose answers are being sent.
     passage: Option<Passage>,
     works: Vec<Work>,
 }
@@ -133,7 +135,8 @@ impl<A> std::fmt::Debug for GroupRuntime<A> {
 }
 
 impl<A: AccountActor> GroupRuntime<A> {
-    /// The runtime of a group in a cluster of `shard_count` shards. It has not been told who leads.
+    /// The runtime of a group in a cluster of `shard_count` shards. It acts as a follower until
+    /// [`Self::led_by`].
     #[must_use]
     pub fn new(group: Arc<Group>, shard_count: Shards, outbound: Outbound, meter: Meter) -> Self {
         Self {
@@ -159,7 +162,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         }
     }
 
-    /// A leader term begins or ends.
+    /// Handles a change of leadership, which may begin or end a leader term.
     pub fn led_by(&mut self, leadership: Leadership) -> Vec<Work> {
         let same_leader_term = leadership.leads && self.leadership.term == leadership.term;
         self.leadership = leadership;
@@ -191,28 +194,28 @@ impl<A: AccountActor> GroupRuntime<A> {
         }
     }
 
-    /// There is no replica any more.
+    /// Handles the end of the replica.
     pub fn end(&mut self) -> Vec<Work> {
         self.end_leader_term();
         self.finish_step()
     }
 
-    /// Takes nothing new any more.
+    /// Refuses new requests from now on.
     pub fn drain(&mut self) {
         self.draining = true;
     }
 
-    /// A gateway's stream has begun; answers go to `out`, which must have room for as many as it has frames under way.
+    /// Registers a gateway's stream. `out` must have room for the answers to all of its frames in
+    /// progress.
     pub fn begin_session(&mut self, session: SessionId, out: mpsc::Sender<FrameAnswer>) {
         self.sessions.insert(session, out);
     }
 
-    /// A gateway's stream has ended.
     pub fn end_session(&mut self, session: SessionId) {
         self.sessions.remove(&session);
     }
 
-    /// A frame has come.
+    /// Handles a frame of requests.
     pub fn execute(&mut self, session: SessionId, frame: Frame) -> Vec<Work> {
         self.meter.depth().leave();
         if !frame.traceparents.is_empty() {
@@ -255,7 +258,8 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.perform(effects);
     }
 
-    /// Time has passed. To be told some fifty times a second: a late look delays a notice, never a decision.
+    /// Checks deadlines and timers. Call it about fifty times a second. A late tick delays an
+    /// event, but never changes a decision.
     pub fn tick(&mut self) -> Vec<Work> {
         let (now_ms, now) = (self.now_ms(), self.log_now());
         self.continue_sealing();
@@ -277,7 +281,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.finish_step()
     }
 
-    /// A work has ended.
+    /// Handles the result of a work.
     pub fn done(&mut self, done: Done) -> Vec<Work> {
         match done.0 {
             End::Landed { entry, sealed, in_flight, result } => {
@@ -326,7 +330,7 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 
     fn end_leader_term(&mut self) {
-        // Whoever wrote them hears that they have to be written again.
+        // Dropping them tells their senders to retry.
         self.incoming.clear();
         self.relay = Relay::default();
         for shard in self.group.id().shards() {
@@ -343,7 +347,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.meter.accounts(Activity::default());
     }
 
-    /// Hands on what the leader state has counted.
+    /// Publishes the leader state's counts as metrics.
     fn count(&mut self) {
         let Some(leader_state) = self.leader_state.as_mut() else { return };
         self.meter.take(&leader_state.tally());
@@ -372,7 +376,8 @@ impl<A: AccountActor> GroupRuntime<A> {
         let leader = names_leader.then(|| self.leader()).flatten();
         let (answers, group_id) = (Bytes::from(replies), Some(self.group.id().to_bits()));
         let answer = FrameAnswer { id, answers, leader, places, goes_on, group_id };
-        // A stream takes no more requests than its channel has room for answers, so only a stream that has ended refuses.
+        // Flow control leaves room in the channel for every answer, so a send fails only if the
+        // stream has ended.
         let ended = self.sessions.get(&session).is_none_or(|out| out.try_send(answer).is_err());
         if ended {
             self.sessions.remove(&session);
@@ -411,7 +416,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             stages: applied.stages,
             replied: Instant::now(),
         });
-        // If its leader term has ended, the callers have been told that the outcome is unknown.
+        // If its leader term has ended, the callers were already told that the outcome is unknown.
         if let Some(leader_state) = self.state_of(entry.leader_term) {
             let decided = result.as_ref().map(|applied| &applied.decided);
             let effects = leader_state.landed(entry, decided.map_err(|failure| *failure));
@@ -426,7 +431,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         }
     }
 
-    /// Starts what an entry has left for the leader to do.
+    /// Starts the relaying and the external calls that an applied entry requires.
     fn follow(&mut self, applied: &Applied) {
         for ShardEffects { shard, sent_to, external_calls, reported } in &applied.effects {
             self.relay.written(*shard, *sent_to);
@@ -455,7 +460,8 @@ impl<A: AccountActor> GroupRuntime<A> {
         }
     }
 
-    /// Proposes an empty batch when something has fallen due, a day has ended or the clock has jumped, and no request carries the time.
+    /// Proposes an empty batch to advance log time when a timer is due, a day has ended or the
+    /// clock has jumped.
     fn let_time_pass(&mut self, now: Time) {
         let is_due = |ledger: &Ledger| {
             ledger.next_timer().is_some_and(|due| due <= now)
@@ -481,7 +487,7 @@ impl<A: AccountActor> GroupRuntime<A> {
 
     /// Acts on the timers that ran in an entry without clients' requests.
     fn follow_timers(&mut self, leader_term: u64, applied: &Applied) {
-        // A later leader term has begun with all that was written before it.
+        // A later leader term picks this work up from the ledger when it begins.
         let Some(leader_state) = self.state_of(leader_term) else { return };
         let effects = leader_state.time_passed(&applied.decided);
         self.perform(effects);
@@ -502,7 +508,7 @@ impl<A: AccountActor> GroupRuntime<A> {
     }
 }
 
-/// Why a proposal brought no outcome, in the words of the wire.
+/// Converts a proposal's error into the failure that the caller gets.
 fn failure(error: &ProposeError) -> Failure {
     match error {
         ProposeError::NotProposed { why, .. } => match why {

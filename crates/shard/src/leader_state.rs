@@ -1,13 +1,20 @@
-//! A group's logic as a plain value: it is told what happened, and says what to do.
+//! The leader's logic for one group and one term, as a state machine without IO. It takes events
+//! and returns [`Effect`]s.
 //!
-//! A leader state stands for one leader term of this node over the group. It is opened when the node leads, and closed when it no
-//! longer does; then everybody who waits is answered, and whatever comes back from the log later is nobody's.
+//! 1. [`LeaderState::take`] checks each record of a gateway's frame, and passes it through its
+//!    account's actor to the group commit.
+//! 2. [`LeaderState::seal`] turns the queued records into a log entry, which the caller proposes.
+//! 3. [`LeaderState::landed`] takes the entry's result and answers its records. A cross-shard
+//!    payment stays pending until a later entry gives its outcome.
+//!
+//! The state is opened when the node becomes leader, and closed when the term ends. Closing answers
+//! every waiting record, and results that arrive later are ignored.
 //!
 //! Invariants:
-//! - Every record of every frame is answered exactly once: by an outcome, or by a failure that says truly whether a log
-//!   may hold it.
-//! - A failure other than OUTCOME_UNKNOWN is given only to what was never proposed.
-//! - Every queue has a bound (A11); what does not fit is refused as OVERLOADED.
+//! - Every record of every frame is answered exactly once, with an outcome or a failure.
+//! - A record that may be in the log can fail only with `OUTCOME_UNKNOWN`. Any other failure means
+//!   that it was never proposed.
+//! - Every queue is bounded (A11), and a record that does not fit is refused as `OVERLOADED`.
 
 use std::time::Instant;
 
@@ -33,66 +40,64 @@ use crate::tally::Tally;
 #[cfg(test)]
 mod tests;
 
-/// Frames that may wait at once, over all sessions: with frames of one request each, what the queue holds.
+/// The most waiting frames over all sessions. With one request per frame, this equals the queue's
+/// capacity.
 const FRAMES_MAX: usize = 65_536;
 
-/// Memory that a waiting request takes beside its record: its key, its reply and its place in an actor.
+/// The memory that a waiting request takes in addition to its record: its key, its reply and its
+/// place in an actor.
 const REQUEST_OVERHEAD_BYTES: usize = 256;
 
-/// Bytes in front of a record that say how long it is.
+/// The size of a record's length prefix.
 const LENGTH_BYTES: usize = 2;
 
-/// One gateway's stream.
+/// Identifies one gateway stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SessionId(pub u64);
 
-/// A frame as it came in.
+/// A frame of requests from a gateway, not yet validated.
 #[derive(Clone, Debug)]
 pub struct FrameIn {
-    /// On which stream.
     pub session: SessionId,
-    /// Its id there.
+    /// The gateway's id of the frame, unique within the session.
     pub id: u64,
-    /// How many records it says it has.
+    /// The number of records that the gateway declared.
     pub count: u32,
-    /// The records.
     pub records: Bytes,
-    /// When its gateway stops waiting, on the leader state's own clock.
+    /// When the gateway stops waiting, on the clock of [`LeaderState::tick`].
     pub deadline_ms: u64,
-    /// When it arrived.
     pub arrived: Instant,
-    /// Whether it may be answered in parts.
+    /// Whether the gateway accepts partial answers.
     pub in_parts: bool,
 }
 
-/// What the leader state wants done.
+/// An action for the caller to perform.
 #[derive(Debug)]
 pub enum Effect {
-    /// Send a frame's replies, or some of them.
+    /// Send all or some of a frame's replies.
     Answer(Answered),
-    /// A cross-shard batch was read, or why not.
+    /// Answer the sender of a cross-shard batch.
     Delivered {
-        /// Which one.
         cross_shard_batch: CrossShardBatchNo,
-        /// Whether it was.
+        /// `Ok` if the batch was applied.
         result: Result<(), Failure>,
     },
 }
 
-/// A group's logic during one leader term.
+/// The leader's state for one group during one term.
 pub struct LeaderState<A = AccountState> {
     leader_term: u64,
     shards: Shards,
     group_id: GroupId,
-    /// The latest time by which a key was judged. Look-ups pass over what ended ten minutes before a key's time, so what was
-    /// let in by a clock must not be executed before that clock, even when it is set back meanwhile.
+    /// The latest time against which a key was checked. Entries are stamped no earlier, even if the
+    /// clock is set back, so that a key is never more than ten minutes ahead of its entry.
     judged_at: Time,
     /// Whether a key whose time is far ahead of the clock is refused.
     refuses_future_keys: bool,
     group: GroupCommit<Run>,
     frames: Frames,
     accounts: Accounts<A>,
-    /// What the actors have released during this step.
+    /// The requests that account actors have released during this step.
     released: Vec<QueuedRequest>,
     pending: Pending,
     outgoing: Outgoing,
@@ -101,7 +106,6 @@ pub struct LeaderState<A = AccountState> {
 }
 
 impl<A: AccountActor> LeaderState<A> {
-    /// Opens a leader state.
     #[must_use]
     pub fn open(leader_term: u64, shards: Shards, group_id: GroupId) -> Self {
         Self {
@@ -121,42 +125,44 @@ impl<A: AccountActor> LeaderState<A> {
         }
     }
 
-    /// Accepts keys of any time from now on: under a test clock, clients still make their keys by the real one.
+    /// Accepts keys with any timestamp. Under a test clock, clients still create their keys by the
+    /// real clock.
     ///
-    /// Look-ups compare a key's time only with other keys' times, so such a key is still executed once.
+    /// Lookups compare a key's time only with other keys' times, so such a key is still executed
+    /// once.
     pub const fn accept_future_keys(&mut self) {
         self.refuses_future_keys = false;
     }
 
-    /// What requests came to since this was last asked.
+    /// Takes the counts of outcomes since the last call.
     pub fn tally(&mut self) -> Tally {
         self.tally.take()
     }
 
-    /// Requests that wait to be proposed.
+    /// The number of requests that wait to be proposed.
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.group.waiting().items
     }
 
-    /// Which leader term it stands for.
     #[must_use]
     pub const fn leader_term(&self) -> u64 {
         self.leader_term
     }
 
-    /// Whether nothing waits and nothing is under way.
+    /// Whether no request is queued and no entry is in flight.
     #[must_use]
     pub fn is_idle(&self) -> bool {
         self.group.in_flight() == 0 && self.group.waiting().items == 0
     }
 
-    /// Entries that were sealed and have not landed.
+    /// The number of entries that were sealed and have no result yet.
     pub(crate) fn entries_in_flight(&self) -> usize {
         self.group.in_flight()
     }
 
-    /// Takes a frame in. `now` is the cluster's clock, by which keys from the future are told.
+    /// Checks and queues a frame's records. `now` is the cluster's time, against which keys'
+    /// timestamps are checked.
     pub fn take(&mut self, frame: &FrameIn, now: Time, books: &impl GroupBooks) -> Vec<Effect> {
         let count = usize::try_from(frame.count).unwrap_or(usize::MAX);
         if count == 0 || count > wire::limits::FRAME_REQUESTS_MAX || self.frames.len() >= FRAMES_MAX
@@ -176,7 +182,7 @@ impl<A: AccountActor> LeaderState<A> {
         self.take_effects()
     }
 
-    /// How many records wait, if there are any and another entry may be in flight.
+    /// The number of queued records, if there are any and another entry may be in flight.
     #[must_use]
     pub fn sealable(&self) -> Option<usize> {
         let waiting = self.waiting();
@@ -189,18 +195,18 @@ impl<A: AccountActor> LeaderState<A> {
         Some(Entry::new(self.leader_term, now.max(self.judged_at), batch))
     }
 
-    /// About how much memory the requests take that wait to be proposed.
+    /// The approximate memory of the requests that wait to be proposed.
     pub(crate) fn waiting_bytes(&self) -> u64 {
         let Weight { items, bytes } = self.group.waiting();
         items.saturating_mul(REQUEST_OVERHEAD_BYTES).saturating_add(bytes) as u64
     }
 
-    /// What the account actors are doing.
+    /// Takes the account actors' metrics.
     pub(crate) fn take_activity(&mut self) -> Activity {
         self.accounts.take_activity()
     }
 
-    /// Queues the requests that account actors have released, unless their frame has stopped waiting.
+    /// Queues the requests that account actors have released, unless their frame has already ended.
     fn queue_released(&mut self) {
         while !self.released.is_empty() {
             let (live, late): (Vec<_>, Vec<_>) = std::mem::take(&mut self.released)
@@ -214,7 +220,7 @@ impl<A: AccountActor> LeaderState<A> {
         }
     }
 
-    /// Takes in a cross-shard batch from another shard.
+    /// Queues a cross-shard batch from another group.
     pub fn deliver(
         &mut self,
         number: CrossShardBatchNo,
@@ -225,11 +231,11 @@ impl<A: AccountActor> LeaderState<A> {
         self.take_effects()
     }
 
-    /// An entry was applied, or its proposal failed.
+    /// Handles an entry that was applied, or whose proposal failed.
     pub fn landed(&mut self, entry: Entry, result: Result<&Decided, Failure>) -> Vec<Effect> {
         assert_eq!(
             entry.leader_term, self.leader_term,
-            "an entry of another leader term is nobody's"
+            "the entry belongs to another leader term"
         );
         let mut answers = result.map(said);
         for run in entry.sealed.items {
@@ -249,13 +255,13 @@ impl<A: AccountActor> LeaderState<A> {
         self.take_effects()
     }
 
-    /// An empty batch was applied, which carried the time into the log: what fell due may have brought outcomes.
+    /// Handles an applied empty batch, whose timers may have given pending requests their outcomes.
     pub fn time_passed(&mut self, decided: &Decided) -> Vec<Effect> {
         self.follow(decided);
         self.take_effects()
     }
 
-    /// What the step that ends here wants done.
+    /// Ends a step, and returns its effects.
     fn take_effects(&mut self) -> Vec<Effect> {
         self.queue_released();
         let parts = self.frames.parts();
@@ -263,7 +269,8 @@ impl<A: AccountActor> LeaderState<A> {
         std::mem::take(&mut self.effects)
     }
 
-    /// Answers the requests that became final. Parts go out only when the step ends, so those of this same entry cause none.
+    /// Answers the pending requests that became final. Partial answers are sent only at the end of
+    /// the step, so a request that is settled within its own entry causes none.
     fn follow(&mut self, decided: &Decided) {
         for (key, outcome) in &decided.finals {
             self.became_final(key, *outcome);
@@ -286,13 +293,13 @@ impl<A: AccountActor> LeaderState<A> {
 
     fn cross_shard_batch_landed(&mut self, answers: impl Iterator<Item = (Said, u32)>) {
         for answer in answers.filter_map(|(said, _)| said.now()) {
-            // A message that came twice is no client's repetition.
+            // A duplicate message does not count as an idempotency hit.
             let answer = Answer { replayed: false, ..answer };
             self.tally.count(Some(Operation::Deliver), &Reply::Answer(answer));
         }
     }
 
-    /// Time has passed: whoever waits too long is answered.
+    /// Answers the frames whose deadline has passed.
     pub fn tick(&mut self, now_ms: u64) -> Vec<Effect> {
         let mut have_gone = false;
         while let Some((frame, tickets)) = self.frames.overdue(now_ms) {
@@ -310,7 +317,8 @@ impl<A: AccountActor> LeaderState<A> {
         self.take_effects()
     }
 
-    /// The leader term is over. What was never proposed may be sent again at once; of what was, the outcome is unknown.
+    /// Ends the term. Queued records fail with `never_proposed` and can be retried at once. All
+    /// others get `OUTCOME_UNKNOWN`.
     #[must_use]
     pub fn close(&mut self, never_proposed: Failure) -> Vec<Effect> {
         for run in self.group.close() {
@@ -323,14 +331,15 @@ impl<A: AccountActor> LeaderState<A> {
         self.take_effects()
     }
 
-    /// Says of a frame's records that are not answered that nobody knows.
+    /// Answers a frame's remaining records with `OUTCOME_UNKNOWN`.
     fn give_up(&mut self, frame: FrameNo) {
         self.tally.count_failed(Failure::OutcomeUnknown, self.frames.missing(frame));
         let answered = self.frames.answer_rest(frame, &Reply::Failure(Failure::OutcomeUnknown));
         self.send(answered);
     }
 
-    /// Decides for every record of a frame: refused, too late for ever, joined, waiting, or to be proposed now.
+    /// Admits each record of a frame, and returns those to propose now. The others are answered at
+    /// once, joined to an original, or left in an account's mailbox.
     fn sort(
         &mut self,
         (number, count): (FrameNo, usize),
@@ -375,13 +384,14 @@ impl<A: AccountActor> LeaderState<A> {
                 Admission::Refuse => self.reply(waiter, Some(key.operation), Failure::Overloaded),
             }
         }
-        // Fewer records than the frame says: its gateway and this node do not speak the same language.
+        // A malformed frame may have fewer records than it declares.
         let answered = self.answer_unread(number, read, frame.count);
         self.send(answered);
         go
     }
 
-    /// The shard of a request, if this group has it. A gateway that has missed a split sends others too.
+    /// The shard of a request, if it is in this group. A gateway that has missed a split may send
+    /// others.
     fn shard_of(&self, request: &Request) -> Result<u16, Failure> {
         let (command, meta) = (&request.command, self.shards.meta());
         let is_meta = self.group_id.first() == meta;
@@ -392,7 +402,7 @@ impl<A: AccountActor> LeaderState<A> {
         if self.group_id.has(shard) { Ok(shard) } else { Err(Failure::NoLeader) }
     }
 
-    /// What a request pays to other shards, or the reply that it gets without the log.
+    /// Returns a request's payments to other shards, or its reply if it is not to be proposed.
     fn admit(
         &self,
         request: &Request,
@@ -403,7 +413,7 @@ impl<A: AccountActor> LeaderState<A> {
         let away = self.check(request, shard, now, books).map_err(Reply::Failure)?;
         match books.refusal_for_ever(request) {
             Some(refusal) => Err(Reply::Answer(Answer { outcome: Err(refusal), replayed: false })),
-            // Refused here, so that it does not take a freeze or an audit in the same entry with it.
+            // Refuse it here, so that it does not fail an entry that also has a freeze or an audit.
             None if !books.has_room() && !request.command.may_use_reserve() => {
                 Err(Reply::Failure(Failure::DiskFull))
             }
@@ -411,7 +421,7 @@ impl<A: AccountActor> LeaderState<A> {
         }
     }
 
-    /// Whether a request may be proposed; then, what it pays to other shards.
+    /// Checks that a request may be proposed, and returns its payments to other shards.
     fn check(
         &self,
         request: &Request,
@@ -427,7 +437,7 @@ impl<A: AccountActor> LeaderState<A> {
         if command.asks_tables() && books.told().plus_ms(TABLES_AGE_MS_MAX) < now {
             return Err(Failure::TablesStale);
         }
-        // What the cluster asks of itself never comes in a frame, whoever sent it.
+        // Internal commands are never accepted in a frame, from any sender.
         if request.command.is_internal() {
             return Err(Failure::InvalidRecord);
         }
@@ -442,14 +452,15 @@ impl<A: AccountActor> LeaderState<A> {
         if !self.outgoing.has_room(&away, books) {
             return Err(Failure::PeerBehind);
         }
-        // A single payment within the group is settled in its own entry, so it needs no room kept for it.
+        // A single payment within the group is settled in its own entry, so it reserves no room in
+        // the channel.
         if matches!(away.as_slice(), [(channel, 1)] if self.group_id.has(channel.to)) {
             away.clear();
         }
         Ok(away)
     }
 
-    /// Puts requests into the group commit, neighbours of one frame as one run.
+    /// Puts requests into the group commit. Consecutive requests of one frame form one run.
     fn queue(&mut self, requests: Vec<QueuedRequest>) {
         let mut requests = requests.into_iter();
         while let Some(first) = requests.next() {
@@ -480,7 +491,7 @@ impl<A: AccountActor> LeaderState<A> {
         None
     }
 
-    /// A request that flew is answered, and so is everybody who joined it.
+    /// Answers a request that was in flight, and the duplicates that joined it.
     fn land(&mut self, key: &ScopedKey, waiter: Waiter, reply: Reply) {
         let joined = self.complete(key, waiter);
         self.pending.needs_not(key);
@@ -490,8 +501,8 @@ impl<A: AccountActor> LeaderState<A> {
         }
     }
 
-    /// A request that flew waits for another shard, and so does everybody who joined it. It may be a repetition itself,
-    /// of one that another leader proposed, or whose caller has stopped waiting.
+    /// Marks a request and its duplicates as pending on another shard. `replayed` is true if the
+    /// key was already pending, from an earlier leader or a caller that timed out.
     fn wait(&mut self, key: &ScopedKey, (waiter, replayed): (Waiter, bool)) {
         let joined = self.complete(key, waiter);
         let joined = joined.into_iter().map(|other| (other, true));
@@ -502,7 +513,7 @@ impl<A: AccountActor> LeaderState<A> {
         }
     }
 
-    /// What a request waited for has come: whoever waits is told, and whether it is a repetition for him.
+    /// Answers every caller that waits for a key's outcome.
     fn became_final(&mut self, key: &ScopedKey, outcome: Outcome) {
         let waiters = self.pending.became_final(key, outcome, self.accounts.has(*key));
         for (waiter, replayed) in waiters {
@@ -510,7 +521,8 @@ impl<A: AccountActor> LeaderState<A> {
         }
     }
 
-    /// Tells a request's actor that it is no longer in flight, and returns the callers of its copies.
+    /// Tells a request's actor that it is no longer in flight, and returns the callers of its
+    /// duplicates.
     fn complete(&mut self, key: &ScopedKey, waiter: Waiter) -> Vec<Waiter> {
         let completed = self.accounts.complete(*key, waiter);
         self.released.extend(completed.released);
@@ -544,7 +556,8 @@ impl<A: AccountActor> LeaderState<A> {
         self.send(answered);
     }
 
-    /// Answers the records that could not be told from one another; those before them have their own way.
+    /// Answers the records from `read` on, which could not be split, as invalid. Earlier records
+    /// are unaffected.
     fn answer_unread(&mut self, frame: FrameNo, read: u32, count: u32) -> Option<Answered> {
         let reply = Reply::Failure(Failure::InvalidRecord);
         let unread = usize::try_from(count.saturating_sub(read)).unwrap_or(usize::MAX);
@@ -559,7 +572,7 @@ impl<A: AccountActor> LeaderState<A> {
     }
 }
 
-/// What a batch says to each of its requests, and what an order gave.
+/// Each request's result, with its envelope share or 0.
 fn said(decided: &Decided) -> impl Iterator<Item = (Said, u32)> {
     let mut shares = decided.shares.iter().peekable();
     decided.answers.iter().zip(0_u16..).map(move |(said, position)| {
@@ -568,7 +581,7 @@ fn said(decided: &Decided) -> impl Iterator<Item = (Said, u32)> {
     })
 }
 
-/// What to say to a copy of a request: the same, and that it was one.
+/// The reply for a duplicate: the original's, marked as replayed.
 fn repeated(reply: Reply) -> Reply {
     match reply {
         Reply::Answer(answer) => Reply::Answer(Answer { replayed: true, ..answer }),

@@ -1,19 +1,21 @@
-//! A group of shards on its leader: account actors, proposer, waiters, relay, timer.
+//! The leader's side of a group of shards: everything between a gateway and the Raft log.
 //!
-//! This crate is what lies between a gateway and the log.
-//! Requests come in frames, one message a frame, and every record of a frame passes three stages:
+//! Requests arrive in *frames*, each a message with one or more encoded requests, called *records*.
+//! Every record passes three stages:
 //!
-//! 1. The *actor of its account* (`account.rs`), which orders the account's requests, joins duplicates and limits a flood.
+//! 1. The *actor of its account* (`account.rs`), which orders the account's requests, joins
+//!    duplicates and limits a flood.
 //! 2. The *group commit*, which gathers the requests of all accounts, on all the group's shards.
 //! 3. A *round* (`rounds.rs`), in which the groups of a thread seal their batches into log entries.
 //!
-//! Messages between the group's own shards never come here: apply delivers them. Other groups send *cross-shard batches*, which
-//! join the group commit like a frame's records. The *relay* (`relay.rs`) sends this group's own, one at a time to each group.
+//! Apply delivers the messages between the group's own shards, so they never come here. Other
+//! groups send *cross-shard batches*, which join the group commit like a frame's records. The
+//! *relay* (`relay.rs`) sends this group's own, one at a time to each group.
 //!
-//! The logic of one leader term is a plain value, the [`LeaderState`]: it is told what happened and returns effects. The
-//! [`GroupRuntime`] makes one for each term and is a plain value too; actix is only its shell (`actor.rs`). Nothing here holds
-//! truth (A3): when a term ends its state is dropped, and no money has moved. Every waiting caller is then told either that
-//! the outcome is unknown or that nothing was proposed.
+//! The logic of one leader term is a state machine without IO, the [`LeaderState`]. The
+//! [`GroupRuntime`] creates one for each term, and actix only drives that (`actor.rs`). Nothing
+//! here is authoritative (A3): when a term ends, its state is dropped. Every waiting caller is then
+//! told either that the outcome is unknown or that nothing was proposed.
 
 mod account;
 mod actor;

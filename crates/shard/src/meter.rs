@@ -1,18 +1,19 @@
-//! What a group measures on its leader.
+//! The metrics of a group's leader.
 //!
-//! Nothing here is done once a request: the leader state counts into a plain [`Tally`], and the actor hands it on once a message.
-//! A batch's times are taken five times a batch. Each batch counts once for each kind of request in it, so a percentile
-//! over a kind is one over batches: a full batch weighs as much as one that held a single request.
+//! No metric is updated per request. The leader state counts into a plain [`Tally`], which is
+//! published once per actor message, and stages are timed per batch. A batch counts once for each
+//! kind of request in it, so percentiles are over batches: a full batch weighs as much as one with
+//! a single request.
 //!
-//! | stage   | from | to |
-//! | ------- | ---- | -- |
-//! | queue   | the frame of the batch's first request arrived | the batch was sealed |
-//! | propose | … | Raft had taken it |
-//! | commit  | … | a quorum had it on disk, and its turn had come |
-//! | apply   | … | the ledger had decided |
-//! | reply   | … | its answers were handed to their streams |
+//! | Stage | Ends when |
+//! | --- | --- |
+//! | queue | The batch is sealed. It starts when the frame of the batch's first request arrived. |
+//! | propose | Raft has accepted the entry. |
+//! | commit | A quorum has synced the entry, and it is next to be applied. |
+//! | apply | The ledger has applied it. |
+//! | reply | Its answers are passed to their streams. |
 //!
-//! Cross-shard batches from other shards have the three stages in the middle alone: they came with no frame, and no stream waits.
+//! Cross-shard batches have only the three middle stages, because they have no frame or stream.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -39,28 +40,28 @@ const SEALS: &str = "paycore_seal_checks_total";
 const WEBHOOK_ATTEMPTS: &str = "paycore_webhook_attempts_total";
 const WEBHOOKS_GIVEN_UP: &str = "paycore_webhook_events_given_up_total";
 
-/// Every series that a node's shards have, and what it says.
+/// The name and help text of every series.
 pub const SERIES: &[(&str, &str)] = &[
     (
         OPERATIONS,
-        "Requests answered by the leader of their shard, by kind and outcome: posted, or the code of why not.",
+        "Requests answered by the leader of their shard, by kind and outcome: posted, or the error code.",
     ),
     (
         DURATION,
-        "How long a batch spent in each stage of its way; counted once for each kind of request in it.",
+        "How long a batch spent in each stage; counted once for each kind of request in it.",
     ),
     (HITS, "Requests answered with the outcome of an earlier one under the same key."),
     (CONFLICTS, "Requests refused because their key had been used for something else."),
     (BATCH, "Requests in one entry of the log."),
-    (MANUAL, "Inquiries after repayments that need a person: one an hour for each."),
-    (IGNORED, "Answers of banks about payments whose fate was final by then: they change nothing."),
+    (MANUAL, "Bank inquiries about repayments that need manual resolution: one an hour for each."),
+    (IGNORED, "Bank answers that were ignored because the payment was already final."),
     (ACTIVATIONS, "Account actors that were activated by a request."),
     (SEALS, "Days that a replica has hashed itself, by result: match or mismatch with the seal."),
     (WEBHOOK_ATTEMPTS, "Webhook delivery attempts, by result: accepted or failed."),
     (WEBHOOKS_GIVEN_UP, "Webhook events that were not accepted, and are not retried any more."),
 ];
 
-/// The buckets of its histograms.
+/// The buckets of each histogram.
 pub const BUCKETS: &[(&str, &[f64])] = &[
     (
         DURATION,
@@ -72,7 +73,7 @@ pub const BUCKETS: &[(&str, &[f64])] = &[
     (BATCH, &[1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 2_048.0]),
 ];
 
-/// The stages of a batch's way.
+/// A stage of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     Queue,
@@ -85,7 +86,7 @@ pub(crate) enum Stage {
 impl Stage {
     const ALL: [Self; 5] = [Self::Queue, Self::Propose, Self::Commit, Self::Apply, Self::Reply];
 
-    /// Whether requests of a kind pass it.
+    /// Whether requests of this kind have this stage.
     const fn is_passed_by(self, kind: Operation) -> bool {
         match self {
             Self::Queue | Self::Reply => !matches!(kind, Operation::Deliver),
@@ -104,7 +105,7 @@ impl Stage {
     }
 }
 
-/// When a batch passed its stages.
+/// The timestamps between a batch's stages.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Passage {
     pub(crate) arrived: Instant,
@@ -114,7 +115,7 @@ pub(crate) struct Passage {
 }
 
 impl Passage {
-    /// Each stage with its beginning and its end.
+    /// Each stage with its start and end.
     pub(crate) fn stages(&self) -> [(Stage, Instant, Instant); 5] {
         let Self { arrived, sealed, stages, replied } = *self;
         let consensus::Stages { proposed, committed, applied } = stages;
@@ -128,10 +129,10 @@ impl Passage {
     }
 }
 
-/// A group's handles.
+/// A group's metric handles.
 pub struct Meter {
     recorder: Arc<dyn Recorder + Send + Sync>,
-    /// Made when they are first needed: most kinds never have most outcomes.
+    /// Created on first use, because most kinds never have most outcomes.
     operations: HashMap<(Option<Operation>, &'static str), Counter>,
     stages: HashMap<Operation, [Histogram; 5]>,
     hits: Counter,
@@ -149,7 +150,7 @@ pub struct Meter {
 }
 
 impl Default for Meter {
-    /// Handles that lead nowhere.
+    /// A meter that records nothing.
     fn default() -> Self {
         Self::new(Arc::new(metrics::NoopRecorder))
     }
@@ -162,7 +163,6 @@ impl fmt::Debug for Meter {
 }
 
 impl Meter {
-    /// Handles of this recorder.
     #[must_use]
     pub fn new(recorder: Arc<dyn Recorder + Send + Sync>) -> Self {
         let (hits, conflicts, batch, manual) = metrics::with_local_recorder(&recorder, || {
@@ -197,13 +197,12 @@ impl Meter {
         }
     }
 
-    /// What waits for the group.
     #[must_use]
     pub const fn depth(&self) -> &Depth {
         &self.depth
     }
 
-    /// Takes in what a leader state has counted.
+    /// Publishes a leader state's counts.
     pub(crate) fn take(&mut self, tally: &Tally) {
         for Cell { kind, outcome, requests } in tally.cells() {
             let recorder = &self.recorder;
@@ -224,24 +223,22 @@ impl Meter {
         }
     }
 
-    /// Records what the account actors are doing.
+    /// Publishes the account actors' metrics.
     pub(crate) fn accounts(&self, activity: Activity) {
         self.activations.increment(activity.activations);
         store(&self.depth.actors, activity.live);
         store(&self.depth.account_mailboxes, activity.waiting);
     }
 
-    /// A batch of so many requests went into the log.
+    /// Records the size of a proposed batch.
     pub(crate) fn proposed(&self, requests: u32) {
         self.batch.record(f64::from(requests));
     }
 
-    /// A bank is asked about a repayment that needs a person.
     pub(crate) fn inquired_after_manual(&self) {
         self.manual.increment(1);
     }
 
-    /// A bank has answered about a payment whose fate was final by then.
     pub(crate) fn answered_late(&self) {
         self.ignored.increment(1);
     }
@@ -256,13 +253,12 @@ impl Meter {
         self.depth.webhooks().insert(shard, backlog);
     }
 
-    /// The replica has compared its own hash of a day with the seal.
     pub(crate) fn compared_seal(&self, is_match: bool) {
         let counter = if is_match { &self.seal_matches } else { &self.seal_mismatches };
         counter.increment(1);
     }
 
-    /// A batch with these kinds of requests in it has passed all its stages.
+    /// Records a finished batch's stages, once for each kind of request in it.
     pub(crate) fn passed(&mut self, passage: &Passage, kinds: &[Operation]) {
         let took = passage.stages().map(|(_, begun, ended)| ended.saturating_duration_since(begun));
         for kind in kinds {
@@ -285,7 +281,7 @@ impl Meter {
     }
 }
 
-/// How a kind of request is called in metrics and traces.
+/// The label of a kind of request in metrics and traces.
 pub(crate) const fn name(kind: Operation) -> &'static str {
     match kind {
         Operation::Open => "open",
@@ -320,7 +316,7 @@ pub struct WebhookBacklog {
     pub endpoints: u64,
 }
 
-/// What waits for one group of a node, readable from anywhere.
+/// A group's queue depths, readable from any thread.
 #[derive(Clone, Debug, Default)]
 pub struct Depth {
     messages: Arc<AtomicU64>,
@@ -335,18 +331,17 @@ fn store(gauge: &AtomicU64, count: usize) {
 }
 
 impl Depth {
-    /// A frame was put into the group's mailbox.
+    /// Counts a frame into the group's mailbox.
     pub(crate) fn enter(&self) {
-        // Relaxed, as below: the numbers guard no other memory.
+        // Relaxed ordering is enough, because these counters guard no other memory.
         self.messages.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A frame was taken out of it.
     pub(crate) fn leave(&self) {
         self.messages.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// So many requests wait to be proposed.
+    /// Sets the number of requests that wait to be proposed.
     pub(crate) fn wait(&self, requests: usize) {
         store(&self.requests, requests);
     }
@@ -373,7 +368,7 @@ impl Depth {
         self.actors.load(Ordering::Relaxed)
     }
 
-    /// Requests in their mailboxes.
+    /// Requests in the account actors' mailboxes.
     #[must_use]
     pub fn account_mailboxes(&self) -> u64 {
         self.account_mailboxes.load(Ordering::Relaxed)

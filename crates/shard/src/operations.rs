@@ -1,4 +1,5 @@
-//! The operators' API as a gRPC service: how a node does, and changes of who keeps and leads its shards.
+//! The operator API of a node, as a gRPC service: its status, and changes of membership and
+//! leadership.
 
 mod backup;
 mod regroup;
@@ -31,32 +32,33 @@ use crate::actor::{Addresses, ListDayHashes};
 use crate::recorder::{Recorder, attribution};
 use crate::registrar::Registrar;
 
-/// The longest address that is taken: a host name's 253 bytes, and a port.
+/// A host name of 253 bytes and a port.
 const ADDRESS_LEN_MAX: usize = 260;
 
-/// How long a replica may take to meet a state cut: it may follow its leader at some distance.
+/// How long to wait for a replica to reach a state cut, since it may lag behind its leader.
 const CUT_WAIT_MAX: Duration = Duration::from_secs(20);
 const CUT_LOOK: Duration = Duration::from_millis(20);
 
-/// Readers of states at once: one for each group that a node can have. Each holds a thread that mostly waits.
+/// Concurrent readers of state cuts: one for each group that a node can have. Each holds a thread
+/// that mostly waits.
 const STATE_READERS_MAX: usize = 65;
 
 /// The longest request: a backup's list of 100,000 history files.
 const REQUEST_BYTES_MAX: usize = 16 << 20;
 
-/// Pieces that wait for a reader: a mebibyte each at the most.
+/// The pieces buffered for a reader, each at most 1 MiB.
 const PIECES_WAITING_MAX: usize = 2;
 
-/// How long a process that is to end goes on, so that its asker hears so.
+/// The delay before a restart, so that the caller gets the response first.
 const ANSWER_FIRST: Duration = Duration::from_millis(100);
 
-/// A node's process, as its operators' API knows it.
+/// A node's process, as the operator API sees it.
 #[derive(Clone)]
 pub struct Process {
-    /// Another number after each start.
+    /// Differs after each restart.
     run: u64,
     began: Instant,
-    /// Turns true when the process is to end, for whoever watches over it to start it again.
+    /// Set to true to make the process exit, so that its supervisor restarts it.
     ends: Option<watch::Sender<bool>>,
     /// When the first of its certificates expires, in Unix seconds.
     certificate_expiry_s: Arc<dyn Fn() -> Option<i64> + Send + Sync>,
@@ -69,13 +71,14 @@ impl std::fmt::Debug for Process {
 }
 
 impl Process {
-    /// A process that began now. Without `ends` nobody would start it again, and it is not ended at this API.
+    /// A process that starts now. Without `ends` it has no supervisor, and the API refuses to
+    /// restart it.
     #[must_use]
     pub fn begun(
         ends: Option<watch::Sender<bool>>,
         certificate_expiry_s: impl Fn() -> Option<i64> + Send + Sync + 'static,
     ) -> Self {
-        // Two runs of one node never begin in the same nanosecond.
+        // Two runs of one node never start in the same nanosecond.
         let since =
             SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
         let run = u64::try_from(since & u128::from(u64::MAX)).unwrap_or(0);
@@ -90,17 +93,14 @@ impl Process {
 
 /// A node's record of the topology settings that its data depends on.
 pub trait SettingsRecord: Send + Sync {
-    /// What is recorded.
+    /// The recorded settings.
     fn stored(&self) -> FixedSettings;
 
     /// Stores [`FixedSettings::merged`], and returns whether the record changed. Blocks.
-    ///
-    /// # Errors
-    /// Why nothing was stored.
     fn record(&self, configured: &FixedSettings, accepted: &FixedSettings) -> Result<bool, String>;
 }
 
-/// The operators' API of a node.
+/// The operator API of a node.
 struct Operations {
     node: Arc<Node>,
     process: Process,
@@ -113,8 +113,8 @@ struct Operations {
     settings: Arc<dyn SettingsRecord>,
 }
 
-/// Makes the gRPC service through which a node and its process are operated. `replication` is how many replicas each shard
-/// should have.
+/// Creates the operator API's gRPC service. `replication` is the target number of replicas per
+/// shard.
 #[must_use]
 pub fn cluster_server(
     (node, process): (Arc<Node>, Process),
@@ -163,7 +163,7 @@ impl ClusterRpc for Operations {
         let overview = self.node.overview().await;
         let replicas = self.node.replicas();
         let mut status = node_status(overview);
-        // Who has left for good is nobody's peer, whatever this node was told when it began.
+        // A retired node is not a peer, even if this node's topology lists it.
         status.peers.retain(|peer| !self.registrar.is_retired(peer.node_id));
         status.retired_nodes = self.registrar.retired();
         status.is_started = self.node.has_started();
@@ -284,7 +284,7 @@ impl ClusterRpc for Operations {
         }
         match retired {
             Some(true) => Ok(Response::new(ChangeReply { is_new: true })),
-            // The meta group has no leader, or still hears that the node keeps something.
+            // The meta group has no leader, or its placements still include the node.
             Some(false) => Err(wire::status::failure(Failure::OutcomeUnknown, None)),
             None => Ok(Response::new(ChangeReply { is_new: false })),
         }
@@ -296,7 +296,7 @@ impl ClusterRpc for Operations {
     ) -> Result<Response<ChangeReply>, Status> {
         let by = attribution(&request)?;
         if request.into_inner().run != self.process.run {
-            // It is done already.
+            // The process has already restarted.
             return Ok(Response::new(ChangeReply { is_new: false }));
         }
         let Some(ends) = &self.process.ends else {
@@ -305,7 +305,7 @@ impl ClusterRpc for Operations {
         };
         Operation::RestartAsked.reached();
         self.record(AuditAction::Membership, self.node.id(), "asked to restart", by).await;
-        tracing::info!(node = self.node.id(), "ends, to be started again");
+        tracing::info!(node = self.node.id(), "exiting for a restart");
         let ends = ends.clone();
         tokio::spawn(async move {
             tokio::time::sleep(ANSWER_FIRST).await;
@@ -393,7 +393,7 @@ impl ClusterRpc for Operations {
     }
 }
 
-/// What a state cut found, once the replica has met it; `None` when it does not in time.
+/// Waits for the replica to reach a state cut, and returns its image. `None` on a timeout.
 async fn state_image(replica: &Replica, cut: u64) -> Option<Arc<StateImage>> {
     let began = Instant::now();
     loop {
@@ -405,7 +405,7 @@ async fn state_image(replica: &Replica, cut: u64) -> Option<Arc<StateImage>> {
     }
 }
 
-/// Sends a state as fast as its reader takes it. Blocks.
+/// Streams a state at the reader's pace. Blocks.
 fn send_state(
     replica: &Replica,
     image: &StateImage,
@@ -415,7 +415,7 @@ fn send_state(
         pieces.blocking_send(Ok(StatePiece { piece: Some(on_the_wire(piece)) })).is_ok()
     });
     if sent.is_err() {
-        // The node stops, and has said why.
+        // The node is stopping, and has logged why.
         let _gone = pieces.blocking_send(Err(wire::status::failure(Failure::NoLeader, None)));
     }
 }

@@ -1,5 +1,5 @@
-//! Payments to other shards that are on their way into the log: with those that the ledger knows and nobody has settled
-//! yet, they are what a channel carries at once, and that has a bound.
+//! Backpressure for cross-shard payments. A channel's limit covers the unsettled payments in the
+//! ledger, plus those counted here that are admitted but not yet applied.
 
 use consensus::Replica;
 use hashbrown::HashMap;
@@ -14,7 +14,7 @@ use crate::cross_shard_batch::Channel;
 
 /// The ledgers of a group, of which one is read at a time.
 pub trait GroupBooks {
-    /// One of them.
+    /// One shard's ledger.
     type Shard<'a>: Books;
 
     /// Reads the ledger of one of the group's shards.
@@ -30,19 +30,19 @@ impl<B: Books> GroupBooks for B {
     }
 }
 
-/// What the leader state asks of a ledger.
+/// The leader state's view of a ledger.
 pub trait Books {
     /// How many payments and notices to a peer are not settled.
     fn unsettled(&self, peer: u16) -> u64;
-    /// How many messages between orders wait here or in a channel.
+    /// The number of messages between orders in the mailbox and the channels.
     fn order_messages(&self) -> u64;
-    /// Whom an active hold will pay.
+    /// The payee of an active hold.
     fn payee_of(&self, hold: HoldId) -> Option<AccountId>;
-    /// What a request hears for ever, if the log need not be asked.
+    /// A request's rejection, if no log entry could change it.
     fn refusal_for_ever(&self, request: &Request) -> Option<Rejection>;
-    /// When the meta group last told the time.
+    /// The time of the meta group's last heartbeat.
     fn told(&self) -> Time;
-    /// The cluster's feature level, as the shard's log says it.
+    /// The feature level in the shard's replicated state.
     fn level(&self) -> u32;
     /// Whether an account of this shard is closed.
     fn is_closed(&self, _account: AccountId) -> bool {
@@ -84,7 +84,7 @@ impl Books for Ledger {
     }
 }
 
-/// A replica's ledger, together with what has left its memory.
+/// A replica's ledger together with its volumes.
 pub(crate) struct WholeBooks<'a> {
     pub(crate) ledger: &'a Ledger,
     pub(crate) replica: &'a Replica,
@@ -103,7 +103,8 @@ impl Books for WholeBooks<'_> {
         self.ledger.payee_of(hold)
     }
 
-    /// A key that a volume may have has heard something already, and the log says what (A4).
+    /// A key that may be in a volume may already have an outcome, so it must go through the log
+    /// (A4).
     fn refusal_for_ever(&self, request: &Request) -> Option<Rejection> {
         let refusal = self.ledger.refusal_for_ever(request);
         refusal.filter(|_| !self.replica.may_be_cold(&request.scoped_key()))
@@ -129,7 +130,7 @@ impl Books for WholeBooks<'_> {
 /// The payments of one request in each channel. Most requests use one channel, or none.
 pub(crate) type Away = SmallVec<[(Channel, u32); 2]>;
 
-/// Payments on their way into the log.
+/// The payments that are admitted but not yet applied.
 #[derive(Debug, Default)]
 pub(crate) struct Outgoing {
     by_channel: HashMap<Channel, u32>,
@@ -145,7 +146,7 @@ impl Outgoing {
         })
     }
 
-    /// A request's payments are on their way.
+    /// Counts a request's payments.
     pub(crate) fn begin(&mut self, away: &[(Channel, u32)]) {
         for (channel, payments) in away {
             let on_their_way = self.by_channel.entry(*channel).or_default();
@@ -153,7 +154,7 @@ impl Outgoing {
         }
     }
 
-    /// They have arrived, or never will.
+    /// Uncounts them, after the request was applied or has failed.
     pub(crate) fn end(&mut self, away: &[(Channel, u32)]) {
         for (channel, payments) in away {
             if let Some(on_their_way) = self.by_channel.get_mut(channel) {
@@ -163,7 +164,8 @@ impl Outgoing {
     }
 }
 
-/// Whether a command must wait because too many messages between orders do. Sub-kinds start the exchanges.
+/// Whether a command must wait because too many messages between orders are queued. Only sub-kinds
+/// start such exchanges.
 pub(crate) fn waits_for_messages(command: &Command, books: &impl Books) -> bool {
     let (Command::Make { order, .. } | Command::Act { order, .. }) = command.bare() else {
         return false;
@@ -171,7 +173,7 @@ pub(crate) fn waits_for_messages(command: &Command, books: &impl Books) -> bool 
     matches!(order.product(), Some(OrderKind::Sub(_))) && books.order_messages() >= MESSAGES_MAX
 }
 
-/// The payments of a command to other shards than `place`'s.
+/// A command's payments to shards other than `place`.
 pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) -> Away {
     let mut away = Away::new();
     let mut pays_shard = |peer: u16| {
@@ -207,10 +209,10 @@ pub(crate) fn away(command: &Command, place: (Shards, u16), books: &impl Books) 
         Command::Make { order, terms, .. } => {
             products::recipients(*order, Input::Terms(terms), |told| pays_shard(shard(&told)));
         }
-        // Every shard that has earned something is told of a payout.
+        // A payout sends a message to every shard that has earned income.
         Command::PayIncome { .. } => (0..place.0.count()).for_each(pays_shard),
         Command::SetLimit { .. } => away.push((Channel { to: place.0.meta(), from: place.1 }, 1)),
-        // Who paid from another shard gets his money back there.
+        // The payer of a cross-shard transfer is refunded on its own shard.
         Command::Reverse { transfer, .. } => pays_shard(transfer.shard),
         // A merchant's freeze goes to the shards of its buckets, and a closed account's to all.
         Command::Freeze { account, .. }

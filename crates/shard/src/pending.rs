@@ -1,7 +1,7 @@
-//! Who waits for another shard: requests that are in the ledger, and whose outcome is not final yet.
+//! The callers of requests that are applied but pending on another shard.
 //!
-//! Two entries' answers may reach the leader state in another order than the log's, so a final outcome may be heard before the
-//! news that its request waits for it; it is kept for that moment.
+//! The results of two entries may reach the leader state out of log order. A final outcome can thus
+//! arrive before the result that marks its request as pending, and is kept until then.
 
 use hashbrown::HashMap;
 use ledger::{Outcome, ScopedKey};
@@ -9,10 +9,10 @@ use smallvec::SmallVec;
 
 use crate::frames::{FrameNo, Waiter};
 
-/// The callers of a request, each with whether its call is a repetition. Nearly always there is one.
+/// The callers of a request, each with whether its call is a replay. There is nearly always one.
 type Waiters = SmallVec<[(Waiter, bool); 1]>;
 
-/// The requests that wait.
+/// The pending requests.
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
     waiting: HashMap<ScopedKey, Waiters>,
@@ -20,7 +20,7 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
-    /// Begins to wait, unless the outcome was heard already.
+    /// Registers callers. Returns the outcome if it has already arrived.
     pub(crate) fn wait(
         &mut self,
         key: ScopedKey,
@@ -30,8 +30,8 @@ impl Pending {
         if self.early.is_empty() { None } else { self.early.remove(&key) }
     }
 
-    /// Who has waited for an outcome, each with whether it is a repetition for him. It is kept if a request `flies` under the
-    /// key, which will hear that it waits.
+    /// Removes and returns a key's callers. If a request with this key is still in flight
+    /// (`flies`), the outcome is kept for it.
     pub(crate) fn became_final(
         &mut self,
         key: &ScopedKey,
@@ -44,14 +44,14 @@ impl Pending {
         self.waiting.remove(key).unwrap_or_default()
     }
 
-    /// The request under a key was answered without waiting.
+    /// Drops the early outcome of a key whose request was answered without becoming pending.
     pub(crate) fn needs_not(&mut self, key: &ScopedKey) {
         if !self.early.is_empty() {
             self.early.remove(key);
         }
     }
 
-    /// Forgets those whose frame waits no more: they have been told that the outcome is unknown.
+    /// Drops the callers whose frame has ended with `OUTCOME_UNKNOWN`.
     pub(crate) fn forget_gone(&mut self, is_waiting: impl Fn(FrameNo) -> bool) {
         self.waiting.retain(|_, waiters| {
             waiters.retain(|(waiter, _)| is_waiting(waiter.frame));

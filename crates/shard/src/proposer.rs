@@ -1,4 +1,5 @@
-//! From what waits to log entries: each sealed batch becomes one entry, its records' bytes as the gateway wrote them.
+//! Builds log entries. Each sealed batch becomes one entry, with its records exactly as the
+//! gateways encoded them.
 
 use std::time::Instant;
 
@@ -10,24 +11,26 @@ use ledger::{AccountId, Command, Operation, Request, Time};
 
 use crate::run::Run;
 
-/// Bytes of records in one entry at the most: a batch of the largest transfers is cut into several entries, so that
-/// many entries fit into a message between replicas.
+/// The most bytes of records in one entry, so that many entries fit into one Raft message. A batch
+/// of very large transfers is split.
 pub(crate) const ENTRY_BYTES_MAX: usize = 1 << 20;
 
-/// Entries on their way at once. While they are, the next one gathers; more would only make entries smaller.
+/// While this many entries are in flight, the next one gathers. More would only make entries
+/// smaller.
 pub(crate) const ENTRIES_IN_FLIGHT_MAX: usize = 4;
 
 /// Requests in those entries.
 pub(crate) const REQUESTS_IN_FLIGHT_MAX: usize = ENTRIES_IN_FLIGHT_MAX * BATCH_REQUESTS_MAX;
 
-/// Clients' requests that wait at the most: thirty-two full batches, a fraction of a second's work.
+/// The most queued client requests: 32 full batches, a fraction of a second's work.
 pub(crate) const CLIENTS_WAITING_MAX: usize = 32 * BATCH_REQUESTS_MAX;
 
-/// What waits at the most, cross-shard batches from other shards included: they have room of their own, so that no crowd of clients
-/// keeps out the answers that other clients wait for. A cross-shard batch that finds none is written again.
+/// The most queued records, including cross-shard batches. Those have reserved room, so that a
+/// flood of requests cannot block the answers that other clients wait for. A batch that does not
+/// fit is sent again.
 const WAITING_REQUESTS_MAX: usize = CLIENTS_WAITING_MAX + 32 * BATCH_REQUESTS_MAX;
 
-/// Bytes that wait at the most.
+/// The most queued bytes.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 
 pub(crate) const LIMITS: Limits = Limits {
@@ -48,21 +51,19 @@ pub(crate) fn addressed_to(replica: &Replica, mut request: Request) -> Request {
     request
 }
 
-/// A batch on its way into the log, and whose records it carries.
+/// A batch that is being proposed, with the runs that it contains.
 pub struct Entry {
-    /// The leader term in which it was sealed: its outcome means nothing to a later one.
+    /// The leader term in which it was sealed. A later term ignores its result.
     pub leader_term: u64,
-    /// What to propose.
     pub bytes: Bytes,
     pub(crate) sealed: Sealed<Run>,
-    /// When the frame of its first request arrived; `None` when nobody waits for it, or not any more.
+    /// When the frame of its first request arrived. `None` if no client waits for it.
     pub(crate) arrived: Option<Instant>,
-    /// How many requests it carries.
     pub(crate) count: u32,
 }
 
 impl Entry {
-    /// Stamps a batch and lays it out.
+    /// Encodes a batch with its timestamp.
     pub(crate) fn new(leader_term: u64, at: Time, sealed: Sealed<Run>) -> Self {
         let size: usize = sealed.items.iter().map(|run| run.records.len()).sum();
         let count: usize = sealed.items.iter().map(|run| run.count).sum();
@@ -76,8 +77,8 @@ impl Entry {
         Self { leader_term, bytes: bytes.freeze(), sealed, arrived, count }
     }
 
-    /// What it asks the ledger for, each kind once. What an answer in a cross-shard batch brings to its end went in with another
-    /// entry, and counts there.
+    /// The distinct operations in it. A pending request counts in its own entry, and not in the one
+    /// that settles it.
     pub(crate) fn kinds(&self) -> Vec<Operation> {
         let mut kinds = Vec::new();
         for kind in self.sealed.items.iter().flat_map(Run::kinds) {

@@ -1,4 +1,5 @@
-//! Reads: linearizable by default, or from this replica's own state when that will do.
+//! Reads of a shard. They are linearizable by default, and use the replica's local state if the
+//! caller allows stale data.
 mod transfers;
 
 mod lists;
@@ -27,10 +28,10 @@ use wire::{Failure, Reply};
 
 pub(crate) use self::lists::tenant_events;
 
-/// Answers a question to a shard on this node, which knows that leader.
+/// Answers a read from this node's replica. `leader` is the leader that the node knows of.
 ///
 /// # Errors
-/// When nobody can answer for the ledger now, or the question is none.
+/// If the replica cannot serve the read now, or the request is invalid.
 pub async fn answer(
     (node_id, leader): (u64, Option<Leader>),
     replica: &Replica,
@@ -108,8 +109,8 @@ impl Mentioned {
     }
 }
 
-/// Moves a test clock forward if that is asked for, and says how far the group has caught up. The leader's next tick logs the
-/// new time.
+/// Advances a test clock if requested, and reports how far the group has caught up. The leader's
+/// next tick logs the new time.
 fn clock(replica: &Replica, question: ClockQuestion) -> Result<ReplyAnswer, Failure> {
     if question.advance_to_ms > wire::limits::TEST_CLOCK_MS_MAX {
         return Err(Failure::InvalidRecord);
@@ -238,7 +239,7 @@ async fn outcome(
     let outcome = match replica.with_ledger(|ledger| ledger.outcome(&key)) {
         Some(outcome) => Some(outcome),
         None => match cold(replica, ColdName::Outcome(key)).await? {
-            // What the ledger would do anew it does not know any more.
+            // An outcome before the cut-off is forgotten, even if a volume still has it.
             Some(ColdValue::Outcome(kept)) => {
                 let cut_off = replica.with_ledger(Ledger::cut_off);
                 Some(kept.outcome).filter(|_| kept.at >= cut_off)
@@ -346,7 +347,7 @@ async fn events(
     Ok(Some(ReplyAnswer::Events(EventsPage::from(&page))))
 }
 
-/// Whoever reads an image first sorts it, and every page is encoded: that is no work for the thread that applies.
+/// Runs on a blocking thread, because sorting the image and encoding a page would stall apply.
 async fn cut_page(
     replica: &Replica,
     question: &CutPageQuestion,
@@ -366,14 +367,14 @@ async fn cut_page(
         Ok(rows) => rows.ok_or(Failure::InvalidRecord)?,
         Err(error) => match error.try_into_panic() {
             Ok(panic) => std::panic::resume_unwind(panic),
-            // The node is going down.
+            // The node is shutting down.
             Err(_cancelled) => return Err(Failure::NoLeader),
         },
     };
     Ok(Some(ReplyAnswer::CutPage(CutPage { more: rows.len() == limit, rows })))
 }
 
-/// Reads and encodes a page; `None` when it is not said of what.
+/// Reads and encodes a page. `None` if the kind of row is unspecified.
 fn cut_rows(
     image: &CutImage,
     rows: CutRows,
@@ -407,7 +408,7 @@ fn hold_bytes(hold: &Hold) -> Bytes {
     bytes.into()
 }
 
-/// Why a read brought no answer, in the words of the wire.
+/// Converts a read's error into the failure that the caller gets.
 fn failure(error: ReadError) -> Failure {
     match error {
         ReadError::NotLeader { .. } | ReadError::NoQuorum | ReadError::Stopped => Failure::NoLeader,
@@ -423,7 +424,7 @@ fn status(node_id: u64, leader: Option<Leader>, replica: &Replica) -> ReplyAnswe
         node_id,
         term: status.term,
         leader,
-        // A leader that is cut off may never hear of its successor, and gateways must look for that one.
+        // A partitioned leader may never learn of its successor, so it must not claim to lead.
         leads: replica.group().leadership().borrow().leads && !replica.group().is_cut_off(),
         last_log_index: status.last_log.unwrap_or(0),
         committed_index: status.committed.unwrap_or(0),
@@ -437,7 +438,7 @@ fn status(node_id: u64, leader: Option<Leader>, replica: &Replica) -> ReplyAnswe
     })
 }
 
-/// What has changed in the directory, a bounded number of changes.
+/// One page of the directory's changes.
 fn directory(replica: &Replica, question: &DirectoryQuestion) -> ReplyAnswer {
     let limit = question.limit.clamp(1, wire::limits::PAGE_SIZE_MAX);
     let limit = usize::try_from(limit).unwrap_or(1);

@@ -1,4 +1,4 @@
-//! Writes the audit records of the operators' API.
+//! Writes the audit records of the operator API.
 //!
 //! These actions repair a cluster, so they never depend on their record. It follows the action, and
 //! goes to the first group of this node that can commit, which need not be the meta group.

@@ -1,11 +1,11 @@
-//! The registrar: what a node tells the meta group.
+//! The registrar sends a node's reports to the meta group.
 //!
-//! A node that keeps something reports itself, and who keeps the shards that it leads. Each fact is said until a cross-shard batch with
-//! it was read, and again when it has changed; the meta group knows what it was told before, so saying it twice does nothing.
-//! What the directory says of all nodes comes back to every shard over its channel, so a node can say of a shard that it does
-//! not keep who does.
+//! A node with replicas reports itself and the placements of the shards that it leads. Each report
+//! is repeated until the meta group acknowledges it, and is sent again when it changes. Duplicates
+//! have no effect. The directory sends the result to every shard, so any node knows where the other
+//! shards are.
 //!
-//! Invariant: nothing here is kept. A node that starts again says everything again.
+//! Invariant: nothing here is durable. A restarted node reports everything again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,14 +21,14 @@ use crate::cross_shard_batch;
 use crate::service::Shards;
 use crate::transport::ShardTransport;
 
-/// How often facts are looked at: gateways that looked for a shard in vain ask everybody meanwhile.
+/// How often changes are checked for. Until they are reported, gateways find a shard by asking
+/// every node.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// How long a change that was reported may take to come back over a shard's channel.
+/// How long to wait for a reported change to appear in a local shard's directory.
 const RETURN_MAX: Duration = Duration::from_secs(5);
 const RETURN_LOOK: Duration = Duration::from_millis(100);
 
-/// What tells the meta group of a node.
 #[derive(Clone)]
 pub struct Registrar {
     node: Arc<Node>,
@@ -38,14 +38,14 @@ pub struct Registrar {
 }
 
 impl Registrar {
-    /// A registrar for a node that keeps these shards, of so many.
+    /// `count` is the cluster's shard count, and `shards` are those on this node.
     #[must_use]
     pub fn new(node: Arc<Node>, count: Count, shards: Shards) -> Self {
         let transport = ShardTransport::of_node(node.shard_lane(), shards.clone());
         Self { node, meta: count.meta(), transport, shards }
     }
 
-    /// Says what is so, as long as the node lives.
+    /// Reports changes until the node stops.
     pub fn run(self) -> LocalBoxFuture<'static, ()> {
         Box::pin(async move {
             let mut told: BTreeMap<Name, Record> = BTreeMap::new();
@@ -66,8 +66,8 @@ impl Registrar {
         })
     }
 
-    /// Says that a node which keeps nothing any more has left for good. Whether it is so, after a while; `None` when nobody
-    /// knows such a node.
+    /// Retires a node that has no replicas. Returns whether the directory confirmed that in time,
+    /// or `None` if the node is unknown.
     pub(crate) async fn retire(&self, node: u64) -> Option<bool> {
         let record = self.known(node).or_else(|| self.seen(node))?;
         if record.is_retired {
@@ -75,7 +75,7 @@ impl Registrar {
         }
         let retired = Record::Node(NodeRecord { is_retired: true, ..record });
         let report = BTreeMap::from([(Name::Node(node), retired)]);
-        // Refused as long as a shard's leader has not reported that the node keeps nothing of it.
+        // The meta group refuses this while any placement still includes the node.
         let comes_back = async {
             while self.known(node).is_none_or(|record| !record.is_retired) {
                 let _read = self.say(&report).await;
@@ -85,12 +85,12 @@ impl Registrar {
         Some(tokio::time::timeout(RETURN_MAX, comes_back).await.is_ok())
     }
 
-    /// Whether a node has left for good, as far as was heard here.
+    /// Whether the local directory lists a node as retired.
     pub(crate) fn is_retired(&self, node: u64) -> bool {
         self.known(node).is_some_and(|record| record.is_retired)
     }
 
-    /// All nodes that have left for good, as far as was heard here.
+    /// The retired nodes in the local directory.
     pub(crate) fn retired(&self) -> Vec<u64> {
         let Some(newest) = self.newest() else { return Vec::new() };
         newest.with_ledger(|ledger| {
@@ -99,7 +99,7 @@ impl Registrar {
         })
     }
 
-    /// What a shard here has heard of a node.
+    /// A node's record in the local directory.
     fn known(&self, node: u64) -> Option<NodeRecord> {
         self.newest()?.with_ledger(|ledger| {
             let mut nodes = ledger.directory().nodes();
@@ -107,20 +107,20 @@ impl Registrar {
         })
     }
 
-    /// What memberships say of a node that has not reported itself.
+    /// A record built from the Raft memberships, for a node that has never reported itself.
     fn seen(&self, node: u64) -> Option<NodeRecord> {
         let (address, disk) = (self.node.addresses().get(node)?, self.node.disk_of(node)?);
         Some(NodeRecord { disk, address, level_max: LEVEL_MAX, is_retired: false })
     }
 
-    /// The cluster's feature level, as far as it was heard here.
+    /// The feature level in the local directory, or 0 without any replica.
     pub(crate) fn level(&self) -> u32 {
         let heard =
             |replica: Arc<Replica>| replica.with_ledger(|ledger| ledger.directory().level());
         self.newest().map_or(0, heard)
     }
 
-    /// The replica here whose directory is the newest.
+    /// The local replica with the newest directory.
     fn newest(&self) -> Option<Arc<Replica>> {
         let version =
             |replica: &Arc<Replica>| replica.with_ledger(|ledger| ledger.directory().version());
@@ -132,11 +132,12 @@ impl Registrar {
         self.transport.carry(self.meta, cross_shard_batch::report(reports)).await.is_some()
     }
 
-    /// What this node says now.
+    /// The records that this node should currently report.
     fn facts(&self) -> BTreeMap<Name, Record> {
         let id = self.node.id();
         let handles = self.shards.borrow();
-        // Who keeps nothing has not joined yet, or has been removed: it is not for it to say which.
+        // A node without replicas does not report itself, because it cannot tell whether it is
+        // joining or was removed.
         let own = self.node.addresses().get(id).filter(|_| !handles.is_empty()).map(|address| {
             let disk = self.node.disk();
             let record = NodeRecord { disk, address, level_max: LEVEL_MAX, is_retired: false };
@@ -147,7 +148,7 @@ impl Registrar {
     }
 }
 
-/// Who keeps a shard that this node leads, once no change of it is under way.
+/// The placement of a shard that this node leads, unless its membership is changing.
 fn placement(replica: &Replica) -> Option<(Name, Record)> {
     let status = replica.group().status();
     if !replica.group().leadership().borrow().leads || status.is_changing {

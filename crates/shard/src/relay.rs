@@ -1,14 +1,21 @@
-//! The relay: when a group's messages go to the shards of other groups.
+//! The relay sends a group's outgoing messages to the shards of other groups.
 //!
-//! There is one *lane* to each other group, with one cross-shard batch on its way at a time. The batch carries all channels between the
-//! two groups. What is written meanwhile goes with the next one, so batches grow with the load and an idle channel waits for nothing.
+//! Messages wait in the ledger's replicated channels. The relay only decides when to send them, so
+//! a new leader starts with an empty relay and resends whatever is unacknowledged. The receiver
+//! ignores duplicates.
 //!
-//! The relay takes a peer for a group of its own until an answer names its group, and again after a failure: the group may have been
-//! split, and a part that is down must not block the rest. Two lanes may then carry the same message, which is applied once.
+//! There is one *lane* to each other group, with at most one cross-shard batch in flight. A batch
+//! covers all channels between the two groups. Messages that are added meanwhile go with the next
+//! batch, so batches grow with the load, and an idle channel sends at once.
+//!
+//! The relay treats each peer shard as a separate group until a receipt names its actual group. It
+//! does so again after a failure, because the group may have been split, and a part that is down
+//! must not block the rest. Two lanes may then carry the same message, which is still applied once.
 //!
 //! Invariants:
-//! - The lane of every channel with unconfirmed messages is carrying, or rests after a failure for a bounded time.
-//! - Nothing is dropped from a channel on the relay's word: only the ledger's own entries do that.
+//! - Every channel with unconfirmed messages has a lane that is sending, or is in a bounded backoff
+//!   after a failure.
+//! - The relay never removes a message from a channel. Only an applied log entry does.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,11 +30,12 @@ use crate::cross_shard_batch::{Channel, Receipt, Writer};
 #[cfg(test)]
 mod tests;
 
-/// The pause after an unanswered batch doubles between these. An election takes up to two seconds, and finding its winner a few tries.
+/// The backoff after a failure doubles between these bounds. An election takes up to two seconds,
+/// and finding the new leader takes a few tries.
 const PAUSE_MIN_MS: u64 = 10;
 const PAUSE_MAX_MS: u64 = 160;
 
-/// A lane that is carrying or resting.
+/// A lane that has a batch in flight, or is backing off.
 #[derive(Clone, Copy, Debug, Default)]
 struct Lane {
     rests_until_ms: Option<u64>,
@@ -36,7 +44,7 @@ struct Lane {
     batches: usize,
 }
 
-/// A batch that is on its way.
+/// A batch in flight.
 #[derive(Debug)]
 pub(crate) struct Trip {
     pub(crate) peer: GroupId,
@@ -47,10 +55,10 @@ pub(crate) struct Trip {
 /// The lanes of one leader term.
 #[derive(Debug, Default)]
 pub(crate) struct Relay {
-    /// The groups that answers have named. They do not overlap.
+    /// The groups that receipts have named. They do not overlap.
     groups: Vec<GroupId>,
     lanes: BTreeMap<GroupId, Lane>,
-    /// The lanes whose next batch is to be written.
+    /// The lanes that can send their next batch.
     ready: BTreeSet<GroupId>,
     /// The channels that may have unconfirmed messages.
     due: BTreeSet<Channel>,
@@ -59,7 +67,7 @@ pub(crate) struct Relay {
 }
 
 impl Relay {
-    /// Messages have joined the channels from a shard to these shards of other groups.
+    /// Records that shard `from` has new messages for these shards of other groups.
     pub(crate) fn written(&mut self, from: u16, peers: PeerSet) {
         for to in peers.iter() {
             if self.due.insert(Channel { to, from }) {
@@ -68,7 +76,7 @@ impl Relay {
         }
     }
 
-    /// The next batch to send. `read` shows the ledger of one of this group's shards.
+    /// The next batch to send. `read` gives access to the ledger of one of this group's shards.
     pub(crate) fn next_batch(
         &mut self,
         read: impl Fn(u16, &mut dyn FnMut(&Ledger)),
@@ -82,7 +90,7 @@ impl Relay {
         }
     }
 
-    /// A batch was answered. Whatever is still unconfirmed goes next.
+    /// Handles a receipt. Messages that are still unconfirmed go with the next batch.
     pub(crate) fn answered(&mut self, trip: &Trip, receipt: &Receipt) {
         for (channel, applied) in trip.channels.iter().zip(&receipt.cursors) {
             let confirmed = self.confirmed.entry(*channel).or_default();
@@ -90,7 +98,7 @@ impl Relay {
         }
         self.lanes.entry(trip.peer).or_default().failures = 0;
         self.ready.insert(trip.peer);
-        // Even an older group is believed: if it has ended, the next answer or failure corrects that.
+        // Accept even an older group. If it has ended, the next receipt or failure corrects that.
         if self.group_of(receipt.group.first()) != receipt.group {
             self.groups.retain(|known| !known.overlaps(receipt.group));
             self.groups.push(receipt.group);
@@ -99,7 +107,7 @@ impl Relay {
         }
     }
 
-    /// A batch was not answered, or not taken.
+    /// Starts a backoff after a batch timed out or was refused.
     pub(crate) fn failed(&mut self, trip: &Trip, now_ms: u64) {
         for channel in trip.channels.iter().filter(|_| Plant::SkipGap.is_on()) {
             let confirmed = self.confirmed.entry(*channel).or_default();
@@ -116,7 +124,7 @@ impl Relay {
         }
     }
 
-    /// Resumes the lanes that have rested long enough.
+    /// Resumes the lanes whose backoff has ended.
     pub(crate) fn tick(&mut self, now_ms: u64) {
         for (peer, lane) in &mut self.lanes {
             if lane.rests_until_ms.take_if(|until_ms| *until_ms <= now_ms).is_some() {
@@ -138,7 +146,8 @@ impl Relay {
         }
     }
 
-    /// Gives a lane's channels equal shares of a batch, and then shares out what they have left. `None` if the lane has nothing to carry.
+    /// Fills a batch with an equal share for each of a lane's channels, and then distributes the
+    /// unused room. `None` if the lane has nothing to send.
     fn write(
         &mut self,
         peer: GroupId,

@@ -151,7 +151,7 @@ mod tests {
         let (mut first, mut second) = (pin!(rounds.next()), pin!(rounds.next()));
         entries.truncate(1);
         assert!(poll!(&mut first).is_pending());
-        assert!(!rounds.has_room(), "nobody overtakes a group that waits");
+        assert!(!rounds.has_room(), "no group overtakes one that waits");
         entries.clear();
         assert!(poll!(&mut first).is_ready() && poll!(&mut second).is_ready());
     }

@@ -1,4 +1,5 @@
-//! Records that are proposed together: neighbours of one gateway's frame, or one cross-shard batch.
+//! Runs: records that are proposed together. A run is consecutive records of one frame, or one
+//! cross-shard batch.
 
 use std::time::Instant;
 
@@ -11,7 +12,7 @@ use crate::cross_shard_batch::Channel;
 use crate::frames::Waiter;
 use crate::proposer::ENTRY_BYTES_MAX;
 
-/// A cross-shard batch's number on this leader state.
+/// A cross-shard batch's number within a leader term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CrossShardBatchNo(pub u64);
 
@@ -24,7 +25,7 @@ pub struct Run {
 }
 
 impl Run {
-    /// Since when a client waits for it; nobody waits for a cross-shard batch.
+    /// When its frame arrived. `None` if no client waits for it.
     pub(crate) const fn arrived(&self) -> Option<Instant> {
         match &self.load {
             Load::Requests(requests) => requests.arrived,
@@ -32,7 +33,7 @@ impl Run {
         }
     }
 
-    /// What its records ask for, neighbours of one kind as one.
+    /// The operations of its records, without consecutive duplicates.
     pub(crate) fn kinds(&self) -> impl Iterator<Item = Operation> {
         let (keys, cross_shard_batch) = match &self.load {
             Load::Requests(requests) => (requests.keys.as_slice(), None),
@@ -43,12 +44,12 @@ impl Run {
     }
 }
 
-/// Whose records they are.
+/// The source of a run's records.
 #[derive(Debug)]
 pub(crate) enum Load {
-    /// Clients', each with who waits for it.
+    /// A gateway's frame.
     Requests(Requests),
-    /// Another shard's.
+    /// Another group.
     CrossShardBatch(CrossShardBatchNo),
 }
 
@@ -63,14 +64,14 @@ pub(crate) struct Requests {
     pub(crate) arrived: Option<Instant>,
 }
 
-/// A run that is being gathered out of one frame's orders.
+/// A run that is being built from one frame's requests.
 pub(crate) struct Gathering {
     requests: Requests,
     records: Vec<u8>,
 }
 
 impl Gathering {
-    /// Begins with an order, and with room for those of its frame that follow it.
+    /// Starts with `first`, and preallocates for the following requests of the same frame.
     pub(crate) fn new(first: &QueuedRequest, next: &[QueuedRequest]) -> Self {
         let beside = next.iter().take_while(|next| next.waiter.frame == first.waiter.frame);
         let orders = std::iter::once(first).chain(beside).take(BATCH_REQUESTS_MAX);
@@ -84,7 +85,7 @@ impl Gathering {
         run
     }
 
-    /// Whether an order may join: it is of the same frame, and there is room.
+    /// Whether a request belongs to the same frame, and fits.
     pub(crate) fn takes(&self, order: &QueuedRequest) -> bool {
         self.requests.waiters.first().is_some_and(|first| first.frame == order.waiter.frame)
             && self.requests.keys.len() < BATCH_REQUESTS_MAX

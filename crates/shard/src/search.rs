@@ -1,37 +1,40 @@
-//! The search for a shard's leader, when cross-shard batches to it go wrong.
+//! The search for a shard's leader, after a cross-shard batch has failed.
 //!
-//! Whoever is asked may name somebody, and is believed; but two nodes that have left a group can name one another for ever,
-//! and a group can have moved to nodes that nobody here has ever written to. So words are followed for a few steps, and then
-//! the next node is asked: those that probably keep the group, then one of all others, and so on. A cluster may know many
-//! nodes, most of them long gone; who has just been elected is found without asking them all.
+//! A node that is not the leader may answer with a hint. Hints alone are not enough: two nodes that
+//! have left a group can point at each other for ever, and a group can move to nodes that this one
+//! has never contacted. So hints are followed only for a few steps. Then the search tries the
+//! likely replicas, then one other node, and repeats. That finds a new leader quickly, even among
+//! many nodes that are long gone.
 //!
-//! Invariant: as long as cross-shard batches go wrong, every node is asked again and again.
+//! Invariant: while batches keep failing, every node is tried repeatedly.
 
-/// How often one word after the other is followed: a leader that handed over names its heir, who may have handed over too.
+/// The most consecutive hints to follow. A former leader names its successor, which may have handed
+/// over too.
 const WORDS_MAX: u8 = 3;
 
-/// Where the search for one shard's leader stands.
+/// The state of the search for one shard's leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Search {
-    /// Who led when somebody last said so.
+    /// The last known leader, or the last hint.
     named: Option<u64>,
-    /// How many words were followed since a node was asked in its turn.
+    /// The number of consecutive hints followed.
     words: u8,
-    /// How many of the likely ones have been asked since one of the others was.
+    /// The number of likely nodes tried since the last other node.
     likely_asked: usize,
-    /// How many of the others have been asked.
+    /// The number of other nodes tried.
     others_asked: usize,
 }
 
 impl Search {
-    /// Whom words say to write to next, if any do.
+    /// The hinted node to try next, if any.
     pub(crate) fn named(&mut self) -> Option<u64> {
         let named = self.named.take().filter(|_| self.words < WORDS_MAX)?;
         self.words = self.words.saturating_add(1);
         Some(named)
     }
 
-    /// Whose turn it is else: of the likely ones, the likeliest first, or of all others. A node may stand among them twice.
+    /// The next node to try without a hint: each likely one in order, then one of the others. A
+    /// node may be in both lists.
     pub(crate) fn in_turn(&mut self, likely: &[u64], others: &[u64]) -> Option<u64> {
         self.words = 0;
         if let Some(node) = likely.get(self.likely_asked) {
@@ -46,12 +49,12 @@ impl Search {
         others.get(next).copied()
     }
 
-    /// The node that was asked leads the shard.
+    /// Records that the node that was tried is the leader.
     pub(crate) fn found(&mut self, leader: u64) {
         *self = Self { named: Some(leader), ..Self::default() };
     }
 
-    /// It does not, and names somebody else, or nobody.
+    /// Records that the node that was tried is not the leader, with its hint if it gave one.
     pub(crate) fn missed(&mut self, named: Option<u64>) {
         self.named = named;
     }
@@ -74,7 +77,7 @@ mod tests {
         let mut search = Search::default();
         assert_eq!(search.next(&[4], &[1, 2]), Some(4), "the likeliest first");
         search.missed(Some(9));
-        assert_eq!(search.next(&[4], &[1, 2]), Some(9), "whoever is named is asked");
+        assert_eq!(search.next(&[4], &[1, 2]), Some(9), "a hint is followed");
         for _ in 0..20 {
             search.found(9);
             assert_eq!(search.next(&[4], &[1, 2]), Some(9));
@@ -84,7 +87,7 @@ mod tests {
         assert_eq!(Search::default().next(&[], &[]), None);
     }
 
-    /// After a leader's death its followers know for a while of nobody; then one has been elected.
+    /// After a leader dies, its followers have no hint until a new one is elected.
     #[test]
     fn a_new_leader_is_found_soon_however_many_nodes_there_have_ever_been() {
         let (keepers, all): ([u64; 3], Vec<u64>) = ([41, 42, 43], (1..=43).collect());
@@ -100,13 +103,13 @@ mod tests {
                 search.missed(Some(43).filter(|_| node == Some(42)));
                 node == Some(43)
             });
-            assert!(asked <= Some(4), "{asked:?} letters, after {batches_before}");
+            assert!(asked <= Some(4), "{asked:?} batches, after {batches_before}");
         }
     }
 
-    /// Nodes 1 to 3 have left the group and name one another, or nobody; it is kept by others now.
+    /// Nodes 1 to 3 have left the group, and point at each other or give no hint.
     #[test]
-    fn whatever_is_said_everybody_is_asked_again_and_again() {
+    fn every_node_is_tried_repeatedly_whatever_the_hints() {
         for nodes in 4..=9_u64 {
             for says in [[2, 1, 1], [2, 3, 1], [3, 3, 2], [1, 1, 1], [0, 0, 0], [0, 3, 2]] {
                 let all: Vec<u64> = (1..=nodes).collect();

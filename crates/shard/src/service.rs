@@ -1,4 +1,4 @@
-//! The shard's APIs as a gRPC service: frames in and out, and reads.
+//! The gRPC service that gateways call on a node: streams of frames, and reads.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,24 +23,23 @@ use crate::leader_state::SessionId;
 use crate::meter::Depth;
 use crate::reads;
 
-/// Answers that may wait for the network. Behind them each stream's own wait ([`ANSWERS_MAX`]).
+/// Answers that may wait for the network. Further ones wait in the stream's own queue
+/// ([`ANSWERS_MAX`]).
 const OUTGOING_MAX: usize = 64;
 
-/// One shard on this node, as the APIs know it.
+/// The handles of one shard on this node.
 #[derive(Clone)]
 pub struct ShardHandle {
-    /// Its group's actor.
     pub actor: Addr<GroupActor>,
-    /// Its replica.
     pub replica: Arc<Replica>,
-    /// What waits for its group.
+    /// Its group's queue depths.
     pub depth: Depth,
 }
 
-/// The shards that a node keeps now, as they come and go. Those of others have no API here: it says that nobody leads.
+/// The shards that are currently on this node. A request for any other gets `NO_LEADER`.
 pub type Shards = watch::Receiver<BTreeMap<u32, ShardHandle>>;
 
-/// The APIs of all shards on a node.
+/// The service for all shards on a node.
 struct ShardService {
     node_id: u64,
     shards: Shards,
@@ -48,7 +47,7 @@ struct ShardService {
     sessions: AtomicU64,
 }
 
-/// Makes the gRPC service of a node's shards.
+/// Creates the gRPC service of a node's shards.
 #[must_use]
 pub fn shard_server(
     node_id: u64,
@@ -75,7 +74,7 @@ impl ShardRpc for ShardService {
         let mut visit = GatewayStream { session, shards, out, begun: BTreeMap::new() };
         tokio::spawn(async move {
             if let Err(status) = serve(&mut visit, request.into_inner(), answers, &replies).await {
-                // The stream may have ended already; then nobody is left to be told.
+                // The stream may have ended already.
                 let _ = replies.send(Err(status)).await;
             }
             for actor in visit.begun.values() {
@@ -102,8 +101,8 @@ impl ShardRpc for ShardService {
     }
 }
 
-/// A read looks at the ledger several times, and relies on no step falling between two looks unless it awaits. That holds on the
-/// group's thread, until a successor takes the ledger to another.
+/// A read accesses the ledger several times, and relies on no step running in between unless it
+/// awaits. That holds on the group's thread, until a successor group moves the ledger to another.
 async fn read_on_worker(
     node_id: u64,
     leader: Option<Leader>,
@@ -123,7 +122,7 @@ impl ShardService {
     }
 }
 
-/// A stream, and the shards that it has spoken to.
+/// A gateway's stream, and the shards that it has sent frames to.
 struct GatewayStream {
     session: SessionId,
     shards: Shards,
@@ -132,7 +131,7 @@ struct GatewayStream {
 }
 
 impl GatewayStream {
-    /// Hands a frame to the group of the shard that it names. On success the frame will be answered.
+    /// Passes a frame to the group of its shard. On success the frame will be answered.
     async fn hand_on(&mut self, frame: Frame) -> Result<(), Status> {
         let (session, shard) = (self.session, frame.shard);
         let handles = self.shards.borrow().get(&shard).cloned();
@@ -140,7 +139,7 @@ impl GatewayStream {
             handles.ok_or_else(|| not_here(&self.shards, shard))?;
         if self.begun.get(&shard) != Some(&actor) {
             let begin = Begin { session, out: self.out.clone() };
-            // Who has just ended keeps the shard no more.
+            // If the actor has just ended, the shard has left this node.
             actor.send(begin).await.map_err(|_| not_here(&self.shards, shard))?;
             self.begun.insert(shard, actor.clone());
         }
@@ -156,7 +155,7 @@ impl GatewayStream {
     }
 }
 
-/// Hands frames to their shards, as many at once as there is room for answers.
+/// Passes frames to their shards and answers back, with flow control.
 async fn serve(
     visit: &mut GatewayStream,
     mut frames: Streaming<Frame>,
@@ -184,7 +183,7 @@ async fn serve(
     }
 }
 
-/// The gateway sends no more: what is under way is still answered.
+/// Answers the frames still in progress after the gateway has closed its side.
 async fn finish(
     mut flow: Flow,
     mut answers: mpsc::Receiver<FrameAnswer>,
@@ -200,7 +199,8 @@ async fn finish(
     Ok(())
 }
 
-/// Nobody leads that shard here; but who keeps it may be known from the directory, and one of those knows who does.
+/// The `NO_LEADER` error for a shard that is not on this node. Its hint is a replica from the
+/// directory, which knows the leader.
 fn not_here(shards: &Shards, shard: u32) -> Status {
     tracing::debug!(shard, "asked for a shard that is not on this node");
     let shard = u16::try_from(shard).ok();
@@ -208,7 +208,7 @@ fn not_here(shards: &Shards, shard: u32) -> Status {
     wire::status::failure(Failure::NoLeader, keeper.as_ref())
 }
 
-/// The nodes that keep a shard, as the newest directory here says; nobody, when it does not.
+/// A shard's voters according to the newest local directory. Empty if they are unknown.
 pub(crate) fn keepers(shards: &Shards, shard: u16) -> Vec<Leader> {
     let handles = shards.borrow();
     let version =

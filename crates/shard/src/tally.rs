@@ -1,15 +1,16 @@
-//! What became of requests, counted as a plain value: the leader state writes it, the actor hands it on once a message.
+//! Counts of requests by operation and outcome. The leader state updates them, and the meter
+//! publishes them once per actor message.
 //!
-//! One more request costs a look at the cell that was counted last, which almost always is the one: batches hold many
-//! requests of one kind with one outcome.
+//! Counting a request usually checks only the newest cell, because a batch has many requests of one
+//! kind with one outcome.
 
 use ledger::{Operation, Rejection};
 use wire::{Failure, Reply};
 
-/// What a request was posted as, among the codes of those that were not.
+/// The outcome label of a success. Any other label is an error code.
 const POSTED: &str = "posted";
 
-/// What requests came to since the tally was last taken.
+/// The counts since the tally was last taken.
 #[derive(Debug, Default)]
 pub struct Tally {
     cells: Vec<Cell>,
@@ -20,11 +21,10 @@ pub struct Tally {
 /// Requests of one kind with one outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Cell {
-    /// What they asked for; `None` for those of which it was not known, or not looked up, when they were answered.
+    /// `None` for requests that were answered without being decoded.
     pub(crate) kind: Option<Operation>,
-    /// `posted`, or the code.
+    /// `posted`, or the error code.
     pub(crate) outcome: &'static str,
-    /// How many.
     pub(crate) requests: u64,
 }
 
@@ -52,7 +52,7 @@ impl Tally {
         self.add(kind, outcome, 1);
     }
 
-    /// Counts requests that nobody looked at one by one.
+    /// Counts requests that failed together, without being decoded.
     pub(crate) fn count_failed(&mut self, failure: Failure, requests: usize) {
         let requests = u64::try_from(requests).unwrap_or(u64::MAX);
         if requests > 0 {
@@ -61,8 +61,8 @@ impl Tally {
     }
 
     fn add(&mut self, kind: Option<Operation>, outcome: &'static str, requests: u64) {
-        // Newest last, so that a run of equals is found at once. By place: a code that lies in memory twice would only
-        // get two cells, which the meter adds up.
+        // Search from the newest cell, and compare codes by address. A code at two addresses merely
+        // gets two cells, which the meter adds up.
         let same = |cell: &&mut Cell| std::ptr::eq(cell.outcome, outcome) && cell.kind == kind;
         match self.cells.iter_mut().rev().find(same) {
             Some(cell) => cell.requests = cell.requests.saturating_add(requests),
@@ -70,7 +70,7 @@ impl Tally {
         }
     }
 
-    /// Takes what was counted, and begins anew.
+    /// Takes the counts and resets them.
     pub(crate) fn take(&mut self) -> Self {
         std::mem::take(self)
     }
@@ -84,7 +84,7 @@ impl Tally {
         self.hits
     }
 
-    /// Requests whose key had been used for something else.
+    /// Requests whose key had been used with different fields.
     pub(crate) const fn conflicts(&self) -> u64 {
         self.conflicts
     }
@@ -124,6 +124,6 @@ mod tests {
             ]
         );
         assert_eq!((taken.hits(), taken.conflicts()), (2, 1));
-        assert_eq!((tally.cells(), tally.hits()), (&[][..], 0), "it begins anew");
+        assert_eq!((tally.cells(), tally.hits()), (&[][..], 0), "taking resets the counts");
     }
 }

@@ -1,7 +1,9 @@
-//! The leader's part in the trace of a call: one span for the frame that carried it, and one for each stage.
+//! The leader's part of a call's trace: one span for the frame that carried it, and one for each
+//! stage.
 //!
-//! Spans are written when a frame is answered, out of times that are taken anyway. A frame in which nothing is traced
-//! costs nothing; of one that went into several entries, the last one's stages are told.
+//! Spans are written when a frame is answered, from timestamps that the metrics take anyway. A
+//! frame without traced calls costs nothing. If a frame spans several entries, the stages are those
+//! of the last one.
 
 use std::collections::HashMap as ShardTransport;
 use std::time::{Instant, SystemTime};
@@ -16,7 +18,7 @@ use crate::meter::Passage;
 /// The instrumentation's name in every span.
 const SCOPE: &str = "paycore.shard";
 
-/// Traced calls of one frame that get spans here; more is not worth anybody's time.
+/// The most traced calls of one frame that get spans.
 const PER_FRAME_MAX: usize = 16;
 
 type FrameId = (SessionId, u64);
@@ -37,7 +39,7 @@ impl Traces {
         self.0.is_empty()
     }
 
-    /// A frame arrived that carries these calls.
+    /// Registers a frame with the `traceparent` headers of its calls.
     pub(crate) fn begin(&mut self, id: FrameId, requests: u32, callers: Vec<String>) {
         let callers = callers.into_iter().take(PER_FRAME_MAX).map(|traceparent| {
             let transport = ShardTransport::from([("traceparent".to_owned(), traceparent)]);
@@ -52,7 +54,7 @@ impl Traces {
         }
     }
 
-    /// A frame was answered; `passage` is that of the entry whose landing did it, if one did.
+    /// Writes an answered frame's spans. `passage` is that of the entry that completed it, if any.
     pub(crate) fn end(&mut self, id: FrameId, shard: u16, passage: Option<&Passage>) {
         let Some(Frame { arrived, requests, callers }) = self.0.remove(&id) else { return };
         let clock = Clock::new();
@@ -77,7 +79,7 @@ impl Traces {
     }
 }
 
-/// Both clocks at one moment, so that what the one measured can be told by the other.
+/// A simultaneous reading of both clocks, for converting monotonic times to wall time.
 struct Clock {
     now: Instant,
     wall: SystemTime,

@@ -1,7 +1,8 @@
-//! How cross-shard batches find their way: to the node that leads a peer's shard, and from the node's API to its group's actor.
+//! The transport of cross-shard batches: to the node that leads the peer shard, and from that
+//! node's port to the group's actor.
 //!
-//! Nobody has to know for certain who leads: a node that does not says whom it believes to, and a cross-shard batch that went wrong
-//! is written again.
+//! The sender only guesses the leader. A node that does not lead answers with a hint, and the relay
+//! resends a batch that failed.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,14 +17,14 @@ use crate::cross_shard_batch::{CrossShardAnswer, Receipt};
 use crate::search::Search;
 use crate::service::{self, Shards};
 
-/// How long a cross-shard batch may take: some entries and their syncs, on a busy node. A leader that stalls longer has lost its
-/// lease, and another one is asked.
+/// The timeout of a batch: several entries and their syncs on a busy node. A leader that stalls
+/// longer has lost its lease, so another node is tried.
 const CROSS_SHARD_BATCH_MAX: Duration = Duration::from_secs(3);
 
-/// Who probably leads a shard, as far as a node can tell by itself, the likeliest first.
+/// The likely leaders of a shard from local knowledge, the likeliest first.
 type LikelyLeaders = Arc<dyn Fn(u16) -> Vec<u64> + Send + Sync>;
 
-/// One node's way to the leaders of all shards.
+/// One node's transport to the leaders of all shards.
 #[derive(Clone)]
 pub struct ShardTransport {
     lane: ShardLane,
@@ -33,12 +34,12 @@ pub struct ShardTransport {
 
 impl std::fmt::Debug for ShardTransport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Carrier").field("mail", &self.lane).finish_non_exhaustive()
+        f.debug_struct("ShardTransport").field("lane", &self.lane).finish_non_exhaustive()
     }
 }
 
 impl ShardTransport {
-    /// A way for a node that believes this of who leads a shard, the likeliest first.
+    /// `believes` gives a shard's likely leaders, the likeliest first.
     #[must_use]
     pub fn new(
         lane: ShardLane,
@@ -47,8 +48,8 @@ impl ShardTransport {
         Self { lane, believes: Arc::new(believes), searches: Arc::default() }
     }
 
-    /// A way for a node that keeps these shards: it knows whom its own replica follows, and from the directory who keeps
-    /// the others.
+    /// A transport that tries the leader known to the local replica first, and then the voters in
+    /// the directory.
     pub(crate) fn of_node(lane: ShardLane, shards: Shards) -> Self {
         Self::new(lane, move |shard| {
             let followed = || {
@@ -82,7 +83,7 @@ impl ShardTransport {
         None
     }
 
-    /// Who probably leads a shard.
+    /// The node to try next for a shard.
     fn guess(&self, peer: u16) -> Option<u64> {
         let named = self.searches().entry(peer).or_default().named();
         named.or_else(|| {
@@ -94,18 +95,18 @@ impl ShardTransport {
     }
 
     fn searches(&self) -> MutexGuard<'_, BTreeMap<u16, Search>> {
-        // A search is changed whole: a panic elsewhere leaves nothing half done.
+        // Each update is a single call, so a poisoned lock still has consistent data.
         self.searches.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// What a node says to a cross-shard batch for a shard that it does not keep.
+/// The answer to a cross-shard batch for a shard that is not on this node.
 #[must_use]
 pub fn nobody_leads() -> Bytes {
     CrossShardAnswer::NotLeader(None).write()
 }
 
-/// Reads a node's mail: hands each cross-shard batch to its shard.
+/// The handler that passes each incoming cross-shard batch to its shard's actor.
 #[must_use]
 pub fn mailbox(shards: Shards) -> BatchHandler {
     Arc::new(move |shard, cross_shard_batch| {

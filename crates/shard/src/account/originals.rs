@@ -6,7 +6,8 @@ use smallvec::SmallVec;
 
 use crate::frames::Waiter;
 
-/// Most accounts have no more open requests than this. Those lie within the actor, and need neither a hash nor an allocation.
+/// Most accounts have at most this many open requests. Those are stored inline, and need neither a
+/// hash nor an allocation.
 const FEW: usize = 4;
 
 /// A key within one account.
@@ -26,7 +27,7 @@ pub(super) struct Original {
 #[derive(Debug, Default)]
 pub(super) struct Originals {
     few: SmallVec<[(OwnKey, Original); FEW]>,
-    /// Dropped when the account calms down, so that pooled actors stay small.
+    /// Dropped when the burst ends, so that pooled actors stay small.
     rest: Option<Box<Rest>>,
 }
 

@@ -19,7 +19,7 @@ const POOLED_MAX: usize = 2 * REQUESTS_IN_FLIGHT_MAX;
 /// The smallest share. Below it, a busy account would be limited by round trips on a group that has room.
 const SHARE_MIN: usize = 256;
 
-/// What the actors of a group are doing.
+/// The metrics of a group's account actors.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Activity {
     pub(crate) live: usize,
@@ -98,7 +98,7 @@ impl<A: AccountActor> Accounts<A> {
 
     /// An equal part of the batches in flight for each live account.
     fn share(&self) -> usize {
-        // Every request asks twice, and a division is slow.
+        // Every request calls this twice, so avoid the division.
         if self.live.len() >= REQUESTS_IN_FLIGHT_MAX / SHARE_MIN {
             return SHARE_MIN;
         }

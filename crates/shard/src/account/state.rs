@@ -1,7 +1,7 @@
 //! The logic of an account's actor.
 //!
 //! Invariants:
-//! - Requests leave in the order in which they came.
+//! - Requests leave in arrival order.
 //! - A request waits only while another is in flight, whose completion will release it.
 
 use std::collections::VecDeque;
@@ -24,10 +24,9 @@ const MAILBOX_MAX: usize = 4 * BATCH_REQUESTS_MAX;
 
 /// The messages of an account's actor, and their replies.
 pub trait AccountActor: Default {
-    /// Takes a new request.
     fn submit(&mut self, message: Submit) -> Admission;
 
-    /// Learns that a request is no longer in flight.
+    /// Records that a request is no longer in flight.
     fn complete(&mut self, message: Complete) -> Completed;
 
     /// Whether a request with this key waits or is in flight.
@@ -39,7 +38,7 @@ pub trait AccountActor: Default {
 pub struct QueuedRequest {
     pub(crate) waiter: Waiter,
     pub(crate) key: ScopedKey,
-    /// The record with its length in front, as it will lie in the log.
+    /// The length-prefixed record, exactly as it will be in the log.
     pub(crate) record: Bytes,
     /// Its payments to other shards.
     pub(crate) away: Away,
@@ -51,18 +50,20 @@ pub struct Submit {
     pub(super) request: QueuedRequest,
     /// The requests that the account may have in flight at present.
     pub(super) share: usize,
-    /// The request binds the actor to its account. Whatever the actor remembers is about its previous one.
+    /// Whether this request binds the actor to a new account. Any remaining state belongs to the
+    /// previous one.
     pub(super) activates: bool,
 }
 
-/// What becomes of a new request.
+/// The actor's decision on a new request.
 #[derive(Debug)]
 pub enum Admission {
-    /// It is to be proposed now.
+    /// Propose it now.
     Propose(QueuedRequest),
     /// It waits in the mailbox, with these payments to other shards.
     Wait(Away),
-    /// It is a copy, and gets the original's answer. The ledger would replay it too; joining saves the log a retry storm.
+    /// It duplicates an open request, and gets that one's answer. The ledger would replay it too,
+    /// but joining keeps retry storms out of the log.
     Join,
     /// There is no room for it.
     Refuse,
@@ -77,12 +78,12 @@ pub struct Complete {
     pub(super) share: usize,
 }
 
-/// What follows from a completion.
+/// The result of a completion.
 #[derive(Debug, Default)]
 pub struct Completed {
     /// The callers that get the same answer.
     pub(crate) copies: Vec<Waiter>,
-    /// The waiting requests that are to be proposed now.
+    /// The waiting requests to propose now.
     pub(crate) released: Vec<QueuedRequest>,
 }
 
@@ -110,7 +111,7 @@ impl AccountActor for AccountState {
                 return Admission::Join;
             }
             _ if self.mailbox.len() >= MAILBOX_MAX => return Admission::Refuse,
-            // Another request under a used key goes on as well: the ledger answers it.
+            // A different request under the same key is proposed too, and the ledger rejects it.
             Some(_) => {}
             None => self.originals.insert(request.key, Original { waiter, digest }),
         }
@@ -133,7 +134,7 @@ impl AccountActor for AccountState {
             if self.in_flight <= 1 {
                 self.mailbox.shrink_to_fit();
             }
-        // Waiting for half of the share to be free releases runs, and not single requests.
+        // Waiting until half of the share is free releases requests in runs instead of one by one.
         } else if self.in_flight <= share / 2 {
             let room = share.saturating_sub(self.in_flight).min(self.mailbox.len());
             self.in_flight = self.in_flight.saturating_add(room);

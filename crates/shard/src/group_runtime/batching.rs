@@ -1,4 +1,4 @@
-//! Seals what waits into entries, in step with the thread's other groups.
+//! Seals queued records into entries, in step with the thread's other groups.
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         }
     }
 
-    /// Proposes what waits, or waits for the next round.
+    /// Proposes the queued records, or waits for the next round.
     pub(super) fn propose_waiting(&mut self) {
         while let Some(records) = self.leader_state.as_ref().and_then(LeaderState::sealable) {
             if records < LARGE_BATCH {

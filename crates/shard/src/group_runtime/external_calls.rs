@@ -1,11 +1,14 @@
-//! External calls: what a leader does outside the cluster for the ledger's orders: it asks a bank, or sends events to an endpoint.
+//! External calls: the leader's requests to banks and its webhook deliveries, on behalf of the
+//! ledger's orders.
 //!
-//! An entry says which orders have one ([`consensus::ShardEffects::external_calls`]). The leader runs it once the entry has landed, and asks of the
-//! order what came of it, like anybody else who asks something of an order. Nothing here is remembered: an external call that is lost with its
-//! leader, or for want of room, is said again when the order is next due.
+//! An applied entry lists the orders that need a call
+//! ([`consensus::ShardEffects::external_calls`]). The leader makes the call, and proposes its
+//! result as an ordinary action on the order. Nothing here is durable: a call that is lost with its
+//! leader, or to a full queue, is requested again when the order is next due.
 //!
-//! An order has one call at a time in each [`Lane`]; only endpoints use the second. A lane's next round waits until the ledger has recorded
-//! the previous one, so that no event is sent twice without need.
+//! An order has one call at a time in each [`Lane`]; only endpoints use the second. A lane's next
+//! round waits until the ledger has recorded the previous one, so that no event is sent twice
+//! without need.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Debug;
@@ -31,26 +34,26 @@ use super::{End, GroupRuntime};
 use crate::account::AccountActor;
 use crate::leader_state::{FrameIn, SessionId};
 
-/// External calls of a kind that a shard runs at once.
+/// The most concurrent calls in each of a shard's queues.
 const RUNNING_MAX: usize = 64;
 
-/// External calls that wait for their turn.
+/// The most waiting calls in each queue.
 const WAITING_MAX: usize = 65_536;
 
-/// How long what came of an external call may wait to be proposed.
+/// The deadline for proposing a call's result.
 const PATIENCE_MS: u64 = 10_000;
 
 /// A round whose result has not reached the ledger is repeated after this long.
 const LOST_MS: u64 = 60_000;
 
-/// No gateway's stream: nobody waits for what the order says.
+/// A session id that no stream has, because no caller waits for these answers.
 const NOBODY: SessionId = SessionId(u64::MAX);
 
 /// Runs external calls.
 pub trait ExternalCalls: Debug + Send + Sync {
-    /// Asks outside what an order wants to know, or sends an endpoint its events, each with its name. Says what is then to be asked of the
-    /// order, one after the other; nothing when nobody has said anything certain. `now` is the cluster's time. No result may need a
-    /// feature level above `level`.
+    /// Makes an order's call to a bank, or sends events to an endpoint. Returns the actions to run
+    /// on the order in sequence, or none if the result is uncertain. `now` is the cluster's time.
+    /// No result may need a feature level above `level`.
     fn run(
         &self,
         order: Order,
@@ -61,7 +64,8 @@ pub trait ExternalCalls: Debug + Send + Sync {
     ) -> BoxFuture<'static, Vec<ExternalResult>>;
 }
 
-/// One shard's external calls in a leader term. No bank waits for a webhook receiver, and no new event for a retry.
+/// One shard's external calls in a leader term. The queues are separate so that webhooks cannot
+/// delay banks, nor retries new events.
 #[derive(Debug, Default)]
 pub(super) struct Queues {
     banks: Queue,
@@ -72,15 +76,15 @@ pub(super) struct Queues {
 #[derive(Debug, Default)]
 struct Queue {
     waiting: VecDeque<OrderId>,
-    /// The same: an order waits once, however much comes up for it meanwhile.
+    /// The same orders as a set, so that each is queued only once.
     queued: BTreeSet<OrderId>,
-    /// Whose external calls are run, and whether something has come up since.
+    /// The orders with a call in progress, and whether another call was requested meanwhile.
     running: BTreeMap<OrderId, bool>,
     /// The rounds whose results were proposed, and when, by the replica's clock.
     proposed: BTreeMap<OrderId, (Progress, u64)>,
 }
 
-/// Where an endpoint's lane stands. Every result that the ledger records changes it.
+/// The position of an endpoint's lane. Every result that the ledger records changes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Progress {
     round: u64,
@@ -95,7 +99,7 @@ impl Progress {
 }
 
 impl Queues {
-    /// Forgets what has not begun.
+    /// Drops the calls that have not started.
     pub(super) fn clear(&mut self) {
         for queue in [&mut self.banks, &mut self.endpoints, &mut self.retries] {
             queue.waiting.clear();
@@ -123,7 +127,7 @@ impl Queues {
         }
     }
 
-    /// The next external call whose turn has come.
+    /// The next call that may start.
     fn next(&mut self) -> Option<(OrderId, Lane)> {
         match self.banks.next().or_else(|| self.endpoints.next()) {
             Some(order) => Some((order, Lane::Main)),
@@ -133,7 +137,7 @@ impl Queues {
 }
 
 impl Queue {
-    /// Lets an order wait for its turn; `false` when there is no room.
+    /// Queues an order. Returns `false` if the queue is full.
     fn push(&mut self, order: OrderId) -> bool {
         if self.waiting.len() < WAITING_MAX && self.queued.insert(order) {
             self.waiting.push_back(order);
@@ -157,7 +161,7 @@ impl Queue {
     }
 }
 
-/// How an external call ended.
+/// A finished external call.
 #[derive(Debug)]
 pub(super) struct ExternalCall {
     shard: u16,
@@ -165,13 +169,13 @@ pub(super) struct ExternalCall {
     order: OrderId,
     tenant: TenantId,
     lane: Lane,
-    /// Where the lane stood at the start, if the order is an endpoint.
+    /// The lane's position at the start, if the order is an endpoint.
     progress: Option<Progress>,
     heard: Vec<ExternalResult>,
 }
 
 impl<A: AccountActor> GroupRuntime<A> {
-    /// Takes in the events that an entry brought: those who have an endpoint are sent them.
+    /// Queues a webhook round for each account or tenant that has new events and an endpoint.
     pub(super) fn take_reports(&mut self, shard: u16, reported: &[(TenantId, AccountId)]) {
         if reported.is_empty() || self.outbound.external_calls.is_none() {
             return;
@@ -193,7 +197,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         self.run_external_calls(shard);
     }
 
-    /// Takes in the external calls that an entry brought.
+    /// Queues the external calls that an entry requested.
     pub(super) fn take_external_calls(&mut self, shard: u16, orders: &[OrderId]) {
         for &order in orders {
             self.shards[shard].external_calls.push(order, Lane::Main);
@@ -288,14 +292,15 @@ impl<A: AccountActor> GroupRuntime<A> {
         Some(())
     }
 
-    /// An external call has ended: what was heard is asked of its order, if this is still the leader term in which it began.
+    /// Proposes a finished call's results, if the leader term in which it began has not ended.
     pub(super) fn external_call_ended(&mut self, external_call: ExternalCall) {
         let ExternalCall { shard, leader_term, order, tenant, lane, progress, heard } =
             external_call;
         let now_ms = self.now_ms();
         let queue = self.shards[shard].external_calls.of(order, lane);
         let again = queue.running.remove(&order).unwrap_or(false);
-        // Once an endpoint has heard how it went, it says itself whether there is more to do.
+        // Once the ledger has recorded a round's result, the endpoint itself requests any further
+        // round.
         if let Some(progress) = progress
             && let Some(result) = heard.first()
             && leader_term == self.leader_terms
@@ -333,12 +338,13 @@ impl<A: AccountActor> GroupRuntime<A> {
         }
     }
 
-    /// Whether a bank's answer comes when its repayment knows already. The ledger is told all the same: it alone decides.
+    /// Whether a bank's answer comes too late to change its repayment. It is proposed anyway,
+    /// because only the ledger decides.
     fn is_late(&self, shard: u16, id: OrderId, heard: &[ExternalResult]) -> bool {
         let now = self.log_now();
         let are_ignored =
             |order: &Order| heard.iter().all(|it| repayment::is_ignored(order, &it.action, now));
-        // What memory no longer has, has ended.
+        // An order that has left memory has ended.
         id.kind() == Some(AccountKind::Repayment)
             && !heard.is_empty()
             && self.shards.with_ledger(shard, |ledger| ledger.order(&id).is_none_or(are_ignored))
@@ -350,7 +356,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             let request = Request { key, tenant, command: Command::Act { order, action } };
             match put_record(&request, &mut records) {
                 Ok(()) => count = count.saturating_add(1),
-                Err(why) => tracing::error!(%order, %why, "what was heard cannot be written"),
+                Err(why) => tracing::error!(%order, %why, "cannot encode the result of an external call"),
             }
         }
         let frame = FrameIn {
@@ -371,7 +377,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_busy_account_takes_one_place_while_all_errands_are_slow() {
+    fn a_busy_account_is_queued_once_while_all_calls_are_slow() {
         let order = |number: usize| OrderId::from_u128(number as u128);
         let mut queue = Queue::default();
         for slow in 0..RUNNING_MAX {
@@ -384,6 +390,6 @@ mod tests {
         assert!(queue.push(other) && queue.next().is_none());
         queue.running.clear();
         assert_eq!([queue.next(), queue.next(), queue.next()], [Some(busy), Some(other), None]);
-        assert!(queue.push(busy) && queue.waiting.len() == 1, "it may wait anew");
+        assert!(queue.push(busy) && queue.waiting.len() == 1, "it can be queued again");
     }
 }

@@ -1,4 +1,4 @@
-//! Sends the relay's cross-shard batches, and takes in those of other groups.
+//! Sends the relay's cross-shard batches, and receives those of other groups.
 
 use bytes::Bytes;
 use consensus::failpoint::{Moment, Traffic};
@@ -23,7 +23,7 @@ pub(super) struct Incoming {
 }
 
 impl<A: AccountActor> GroupRuntime<A> {
-    /// Takes in a cross-shard batch. The future gives the encoded answer.
+    /// Receives a cross-shard batch. The future gives the encoded answer.
     pub fn deliver(&mut self, bytes: &Bytes) -> (Vec<Work>, BoxFuture<'static, Bytes>) {
         let group = self.group.id();
         let at_once = |answer: CrossShardAnswer| std::future::ready(answer.write()).boxed();
@@ -58,7 +58,7 @@ impl<A: AccountActor> GroupRuntime<A> {
         (self.finish_step(), answer.boxed())
     }
 
-    /// Tells a batch's sender what became of it.
+    /// Answers a batch's sender.
     pub(super) fn delivered(&mut self, batch: CrossShardBatchNo, result: Result<(), Failure>) {
         let Some(Incoming { channels, sender }) = self.incoming.remove(&batch) else { return };
         let cursor = |it: &Channel| self.shards.with_ledger(it.to, |ledger| ledger.inbox(it.from));

@@ -1,4 +1,4 @@
-//! Runs each shard's [`Sealer`] beside apply: one bounded step a tick at the most.
+//! Runs each shard's [`Sealer`] beside apply, at most one bounded step per tick.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

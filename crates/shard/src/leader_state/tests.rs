@@ -1,6 +1,6 @@
-//! A leader state in front of a real ledger: frames in, replies out.
+//! Tests of a leader state with a real ledger: frames in, replies out.
 
-#![allow(clippy::arithmetic_side_effects, reason = "small numbers of a test's own")]
+#![allow(clippy::arithmetic_side_effects, reason = "tests use small numbers")]
 
 use std::collections::BTreeMap;
 
@@ -22,14 +22,14 @@ mod parts;
 
 const NOW: Time = Time(1_767_225_600_000);
 
-/// A leader state, the ledger behind it, and what has come out so far.
+/// A leader state, its ledger, and its output so far.
 struct Counter {
     leader_state: LeaderState<crate::account::ActixAccount>,
     ledger: Ledger,
     under_way: Vec<Entry>,
-    /// Of frames whose every record is answered.
+    /// The replies of fully answered frames.
     answers: BTreeMap<u64, Vec<Reply>>,
-    /// Of all others, what is known so far.
+    /// The replies so far of partly answered frames.
     heard: BTreeMap<u64, BTreeMap<u32, Reply>>,
     told: Vec<Answered>,
     relay: Relay,
@@ -80,7 +80,7 @@ impl Counter {
         }
     }
 
-    /// Puts a frame's answers together. Every record is answered once.
+    /// Assembles a frame's answers, and checks that each record is answered once.
     fn hear(&mut self, answered: Answered) {
         let Answered { id, replies, places, goes_on, .. } = &answered;
         let count = replies.len() / reply::REPLY_BYTES;
@@ -102,7 +102,7 @@ impl Counter {
         self.told.push(answered);
     }
 
-    /// Applies the oldest entry under way.
+    /// Applies the oldest entry in flight.
     fn land(&mut self) {
         self.land_at(NOW);
     }
@@ -132,7 +132,7 @@ impl Counter {
     }
 }
 
-/// A frame; if its id is odd, one that may be answered in parts.
+/// A frame. Those with an odd id accept partial answers.
 fn frame(id: u64, count: u32, records: Bytes) -> FrameIn {
     let (session, arrived, in_parts) = (SessionId(1), Instant::now(), id % 2 == 1);
     FrameIn { session, id, count, records, deadline_ms: 1_000, arrived, in_parts }
@@ -246,7 +246,7 @@ fn a_hot_account_waits_in_a_queue_of_its_own_and_keeps_its_order() {
         counter.take(frame, &requests);
     }
     assert_eq!(counter.leader_state.take_activity().waiting, 8_192);
-    // Its queue is full; another account's is not.
+    // The hot account's mailbox is full, but the other account's is not.
     counter.take(10, &[hot(full), request(900_000, transfer(2, 1, 1))]);
     assert_eq!(counter.under_way.len(), 2);
     counter.land_all();
@@ -269,7 +269,7 @@ fn a_hot_account_waits_in_a_queue_of_its_own_and_keeps_its_order() {
 }
 
 #[test]
-fn who_was_never_proposed_hears_so_and_who_was_hears_that_it_is_unknown() {
+fn only_a_proposed_request_times_out_as_unknown() {
     let mut counter = Counter::new();
     counter.open(2);
     for frame in 0..6 {
@@ -286,7 +286,7 @@ fn who_was_never_proposed_hears_so_and_who_was_hears_that_it_is_unknown() {
     for frame in 4..6 {
         assert_eq!(counter.answers[&frame], vec![Reply::Failure(Failure::DeadlinePassed)]);
     }
-    // What lands later is nobody's, and a retry hears the one outcome.
+    // The late results are dropped, and a retry gets the stored outcome.
     counter.land_all();
     counter.take(10, &[request(0, transfer(0, 1, 1)), request(4, transfer(0, 1, 1))]);
     counter.land_all();
@@ -295,7 +295,7 @@ fn who_was_never_proposed_hears_so_and_who_was_hears_that_it_is_unknown() {
 }
 
 #[test]
-fn a_reign_ends_and_everybody_is_answered() {
+fn the_end_of_a_term_answers_every_request() {
     let mut counter = Counter::new();
     counter.open(2);
     for frame in 0..6 {
@@ -315,7 +315,7 @@ fn a_reign_ends_and_everybody_is_answered() {
 
 #[test]
 #[should_panic(expected = "another leader term")]
-fn an_entry_of_another_reign_is_not_this_ones() {
+fn an_entry_of_another_term_is_refused() {
     let mut counter = Counter::new();
     counter.take(1, &[request(1, open(1))]);
     counter.leader_state = LeaderState::open(2, Shards::new(1).unwrap(), GroupId::single(0));
@@ -323,7 +323,7 @@ fn an_entry_of_another_reign_is_not_this_ones() {
 }
 
 #[test]
-fn who_comes_too_late_for_an_envelope_hears_so_without_the_log() {
+fn a_late_envelope_claim_is_rejected_without_the_log() {
     let mut counter = Counter::new();
     counter.ledger = counter.ledger.with_products(&products::Business);
     counter.open(3);
@@ -348,7 +348,7 @@ fn who_comes_too_late_for_an_envelope_hears_so_without_the_log() {
     counter.take(4, &[claim(5, 2)]);
     assert!(counter.under_way.is_empty(), "nothing is written");
     assert_eq!(counter.answers[&4], [Reply::Answer(late)]);
-    // Whoever has a share, and whoever used the key, hears it from the log.
+    // A receiver with a share, and a key that was used before, still go through the log.
     counter.take(6, &[claim(6, 1), claim(4, 2), claim(3, 2)]);
     counter.land_all();
     let again = &counter.answers[&6];
@@ -369,7 +369,7 @@ fn bad_frames_are_refused_and_their_good_neighbours_are_not() {
     records.extend_from_slice(&[3, 0, 1, 2, 3]);
     records.extend_from_slice(&good);
     counter.take_bytes(1, 3, records.clone());
-    // Says more than it has; says less; ends in the middle; says nothing.
+    // A count that is too high, one that is too low, a truncated record, and a count of zero.
     counter.take_bytes(2, 3, good.clone());
     counter.take_bytes(3, 2, records);
     counter.take_bytes(4, 2, [good.clone(), vec![200, 0, 1]].concat());
@@ -420,7 +420,7 @@ fn keys_from_the_future_and_records_of_another_shard_are_not_proposed() {
     );
 }
 
-/// What a log with other shards' messages in it would say, about every request alike.
+/// A fake result that gives every request the same answer.
 fn decided(requests: usize, said: Said, finals: &[(ScopedKey, Outcome)]) -> Decided {
     Decided { answers: vec![said; requests], finals: finals.to_vec(), ..Decided::default() }
 }
@@ -429,7 +429,7 @@ const WAITS: Said = Said::Later { replayed: false };
 const STILL_WAITS: Said = Said::Later { replayed: true };
 
 #[test]
-fn whoever_waits_for_another_shard_is_told_when_it_has_answered() {
+fn a_pending_request_is_answered_when_the_other_shard_answers() {
     for early in [false, true] {
         let mut counter = Counter::new();
         let one = request(7, transfer(0, 1, 100));
@@ -445,7 +445,7 @@ fn whoever_waits_for_another_shard_is_told_when_it_has_answered() {
             landings.reverse();
         }
         for (entry, decided) in landings {
-            assert!(!counter.answers.contains_key(&1), "nobody has answered yet");
+            assert!(!counter.answers.contains_key(&1), "the request is still pending");
             let effects = counter.leader_state.landed(entry, Ok(&decided));
             counter.perform(effects);
         }
@@ -471,7 +471,7 @@ fn a_copy_of_what_waits_waits_too_and_a_deadline_ends_it() {
     let unknown = vec![Reply::Failure(Failure::OutcomeUnknown)];
     assert_eq!((&counter.answers[&1], &counter.answers[&2]), (&unknown, &unknown));
 
-    // The outcome comes, and nobody is left to hear it.
+    // The outcome arrives after all callers have timed out.
     counter.take(4, &[request(8, transfer(0, 1, 1))]);
     let entry = counter.under_way.remove(0);
     let finals = [(one.scoped_key(), Err(ledger::Rejection::AccountClosed))];
@@ -479,7 +479,7 @@ fn a_copy_of_what_waits_waits_too_and_a_deadline_ends_it() {
     assert!(effects.is_empty());
 }
 
-/// A request of frame 1 that waits for another shard.
+/// A leader state in which frame 1 waits for another shard.
 fn one_that_waits() -> (Counter, Request) {
     let mut counter = Counter::new();
     let one = request(7, transfer(0, 1, 100));
@@ -491,7 +491,7 @@ fn one_that_waits() -> (Counter, Request) {
 }
 
 #[test]
-fn who_repeats_what_waits_is_told_so_even_when_the_first_who_asked_has_gone() {
+fn a_retry_of_a_pending_request_is_a_replay_after_the_first_caller_timed_out() {
     let (mut counter, one) = one_that_waits();
     let effects = counter.leader_state.tick(1_000);
     counter.perform(effects);
@@ -508,7 +508,7 @@ fn who_repeats_what_waits_is_told_so_even_when_the_first_who_asked_has_gone() {
 }
 
 #[test]
-fn who_repeats_what_waits_hears_the_outcome_even_when_it_came_before_the_news_that_it_waits() {
+fn a_retry_of_a_pending_request_gets_an_outcome_that_arrived_early() {
     let (mut counter, one) = one_that_waits();
     counter.take(2, std::slice::from_ref(&one));
     let repeated = counter.under_way.remove(0);
@@ -523,10 +523,10 @@ fn who_repeats_what_waits_hears_the_outcome_even_when_it_came_before_the_news_th
     assert_eq!(counter.answers[&2], [Reply::Answer(Answer { outcome, replayed: true })]);
 }
 
-/// Two shards, each with a leader state and a ledger, and a wire between them that the test holds.
+/// Two shards, each with a leader state and a ledger. The test delivers their batches.
 struct Pair([Counter; 2]);
 
-/// An account of one of two shards.
+/// An account on one of the two shards.
 fn of_shard(shard: u16, number: u128) -> AccountId {
     AccountId::in_slot(number << 20, Shards::new(2).unwrap().first_slot(shard))
 }
@@ -538,7 +538,7 @@ fn pays_across(key: u128, minor: u64) -> Request {
 }
 
 impl Pair {
-    /// Both have an account each.
+    /// Each shard gets one account.
     fn new() -> Self {
         let shards = Shards::new(2).unwrap();
         let mut pair = Self([0, 1].map(|shard| Counter::of(Books { shard, shards })));
@@ -564,7 +564,7 @@ impl Pair {
         Some((trip, batch))
     }
 
-    /// Carries a shard's next batch to the other shard, and the answer back.
+    /// Delivers a shard's next batch to the other shard, and returns the receipt to its relay.
     fn carry(&mut self, from: usize) -> Option<()> {
         let (trip, cross_shard_batch) = self.cross_shard_batch(from)?;
         let to = &mut self.0[1 - from];
@@ -599,19 +599,19 @@ fn money_for_another_shard_is_carried_and_its_payer_is_told() {
 }
 
 #[test]
-fn a_letter_that_is_lost_or_doubled_moves_its_money_once() {
+fn a_lost_or_duplicated_batch_moves_its_money_once() {
     let mut pair = Pair::new();
     pair.0[0].take(1, &[pays_across(7, 100)]);
     pair.0[0].land_all();
     let (trip, cross_shard_batch) = pair.cross_shard_batch(0).unwrap();
     let now_ms = 1;
     pair.0[0].relay.failed(&trip, now_ms);
-    // It arrived all the same, twice.
+    // The batch arrives anyway, twice.
     for _ in 0..2 {
         let to = &mut pair.0[1];
         let effects = to.leader_state.deliver(CrossShardBatchNo(1), cross_shard_batch.clone());
         to.perform(effects);
-        assert!(to.under_way[0].arrived.is_none(), "no client waits for a letter");
+        assert!(to.under_way[0].arrived.is_none(), "no client waits for a cross-shard batch");
         assert_eq!(to.under_way[0].kinds(), [Operation::Deliver]);
         to.land_all();
     }
@@ -620,7 +620,7 @@ fn a_letter_that_is_lost_or_doubled_moves_its_money_once() {
     let open = (Some(Operation::Open), "posted", 1);
     assert_eq!(cells.collect::<Vec<_>>(), [open, (Some(Operation::Deliver), "posted", 2)]);
     assert_eq!(tally.hits(), 0, "no client has repeated anything");
-    assert_eq!(pair.0[0].ledger.unread_len(), 1, "nobody has told the writer");
+    assert_eq!(pair.0[0].ledger.unread_len(), 1, "the sender has no acknowledgement yet");
     let effects = pair.0[0].leader_state.tick(1_000);
     pair.0[0].relay.tick(1_000);
     pair.0[0].answers.clear();
@@ -629,7 +629,7 @@ fn a_letter_that_is_lost_or_doubled_moves_its_money_once() {
     assert_eq!(pair.0[1].ledger.account(&of_shard(1, 1)).unwrap().posted, 1_000_100);
     assert_eq!(pair.0[0].ledger.unsettled(1), 0);
     assert_eq!(pair.0[0].ledger.unread_len(), 0);
-    // Whoever asks again hears the one outcome.
+    // A retry replays the outcome.
     pair.0[0].take(2, &[pays_across(7, 100)]);
     pair.0[0].land_all();
     assert!(is_replayed(&pair.0[0].answers[&2][0]));
@@ -652,7 +652,7 @@ fn a_new_leader_carries_what_an_earlier_one_left() {
     assert!(is_replayed(&pair.0[0].answers[&2][0]), "it was begun before");
 }
 
-/// A ledger whose channels are as full as the test says.
+/// A fake ledger with the given number of unsettled payments per channel.
 struct Full(u64);
 
 impl Standing for Full {
@@ -718,7 +718,7 @@ fn a_full_channel_takes_no_more_payments_and_settling_goes_on() {
     assert!(effects.is_empty() && counter.leader_state.sealable() == Some(1), "room again");
 }
 
-/// A ledger of a cluster whose level nobody has raised to the first.
+/// A fake ledger whose feature level is below the first.
 struct Young;
 
 impl Standing for Young {
@@ -759,7 +759,7 @@ fn what_the_level_does_not_have_yet_is_not_proposed() {
 }
 
 #[test]
-fn what_is_no_clients_to_ask_for_is_not_proposed() {
+fn an_internal_command_in_a_frame_is_not_proposed() {
     let mut counter = Counter::of(Books { shard: 0, shards: Shards::new(2).unwrap() });
     let books = account(0);
     let deliver = Command::Deliver { books, from: 1, acked: 0, message: None };
@@ -790,9 +790,10 @@ fn the_meta_group_takes_what_is_its_own_and_shards_take_the_rest() {
     assert_eq!(meta.answers[&1], [Reply::Failure(Failure::InvalidRecord)]);
 }
 
-/// A key may be ten minutes ahead of the clock that judges it, and is looked for no further back than that.
+/// A key may be up to ten minutes ahead of the clock that admits it, so its entry must not be
+/// stamped earlier than that clock.
 #[test]
-fn what_was_let_in_by_a_clock_is_not_executed_before_it() {
+fn an_entry_is_not_stamped_before_its_keys_were_admitted() {
     let mut counter = Counter::new();
     counter.open(2);
     for id in 0..4 {

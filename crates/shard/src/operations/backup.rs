@@ -14,7 +14,7 @@ use wire::status::failure;
 
 use super::{Operations, PIECES_WAITING_MAX};
 
-/// A reader that takes nothing for so long is dropped, because the checkpoint's files stay on the disk for it.
+/// A reader that stalls this long is dropped, because it keeps the checkpoint's files on disk.
 const READER_PATIENCE: Duration = Duration::from_secs(60);
 
 pub(super) type Pieces = ReceiverStream<Result<CheckpointPiece, Status>>;

@@ -58,10 +58,11 @@ async fn records(
     names: &[TransferId],
 ) -> Result<Vec<TransferRecord>, ReadError> {
     let mut journals = replica.journals_named(names).await?;
-    // Arrivals and returns go by the name of the transfer that they continue.
+    // Arrivals and returns use the id of the transfer that they continue.
     journals.retain(|_, journal| journal.legs.iter().all(|leg| leg.part_of.is_none()));
     let reversals = reversals(replica, journals.keys().copied().collect()).await?;
-    // Channels first: a leg that returns between the two reads must not pass for posted.
+    // Read the channels first, so that a leg that returns between the two reads is not shown as
+    // posted.
     let mut records: Vec<TransferRecord> = replica.with_ledger(|ledger| {
         let record = |journal: BookedJournal| TransferRecord {
             states: channel_states(ledger, &journal),

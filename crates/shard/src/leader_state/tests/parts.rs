@@ -1,8 +1,8 @@
-//! Frames that are answered in parts: what is deferred holds up nobody.
+//! Partial answers: a deferred record does not delay the rest of its frame.
 
 use super::*;
 
-/// What went out of a frame, one after the other: to which places, and whether more follows.
+/// A frame's answers in order: the positions in each, and whether more follows.
 fn told(counter: &Counter, id: u64) -> Vec<(Vec<u32>, bool)> {
     let its = counter.told.iter().filter(|answered| answered.id == id);
     its.map(|answered| (answered.places.clone(), answered.goes_on)).collect()
@@ -19,7 +19,7 @@ const POSTED: Said =
     Said::Now(Answer { outcome: Err(ledger::Rejection::KeyReused), replayed: false });
 
 #[test]
-fn who_pays_another_shard_holds_up_nobody_in_the_same_frame() {
+fn a_cross_shard_payment_does_not_delay_its_frame() {
     let mut counter = Counter::new();
     let requests: Vec<_> = (0..4).map(|n| request(n, transfer(0, 1, 1))).collect();
     counter.take(1, &requests);
@@ -29,7 +29,7 @@ fn who_pays_another_shard_holds_up_nobody_in_the_same_frame() {
     let outcome = Err(ledger::Rejection::AccountClosed);
     land_as(&mut counter, vec![POSTED], &[(requests[3].scoped_key(), outcome)]);
     assert_eq!(told(&counter, 1), [(vec![0, 2], true), (vec![3], true)]);
-    // The last one's shard says nothing.
+    // The last record's shard never answers.
     let effects = counter.leader_state.tick(1_000);
     counter.perform(effects);
     assert_eq!(told(&counter, 1)[2..], [(vec![1], false)]);
@@ -37,7 +37,7 @@ fn who_pays_another_shard_holds_up_nobody_in_the_same_frame() {
 }
 
 #[test]
-fn a_frame_of_which_everything_lingers_says_so() {
+fn a_fully_deferred_frame_gets_an_empty_part() {
     let mut counter = Counter::new();
     let one = request(7, transfer(0, 1, 1));
     for id in [1, 2] {
@@ -69,7 +69,7 @@ fn a_part_waits_for_what_the_shard_works_on() {
 }
 
 #[test]
-fn who_waits_for_a_hot_account_holds_up_nobody_either() {
+fn a_request_for_a_hot_account_does_not_delay_its_frame() {
     let mut counter = Counter::new();
     counter.open(3);
     let hot = |n: u128| request(n, transfer(0, 1, 1));

@@ -1,4 +1,4 @@
-//! The names of a tenant's transfers in a window, from one of the shard's indexes.
+//! The ids of a tenant's transfers in a window, from one of the shard's indexes.
 //!
 //! A window is bounded by sequences, which begin with a time. Most of these indexes are keyed by
 //! *place*, a log index and position, so a bound that is only a time is translated first.
@@ -124,7 +124,7 @@ impl Reader<'_> {
         Ok(start..end)
     }
 
-    /// The place that parts the index's rows before a time from the others.
+    /// The place that separates the index's rows before a time from the later ones.
     async fn place_at(&self, at: Time) -> Result<Place, ReadError> {
         if at == Sequence::MIN.at {
             return Ok((0, 0));
