@@ -1,13 +1,14 @@
-//! Many callers, one flush: a bounded batch that gathers while the one before it is on its way.
+//! Group commit: a bounded queue that gathers the next batch while earlier ones are in flight.
 //!
 //! A log entry costs about the same whether it carries one request or two thousand. So callers do
-//! not write entries; they [join](GroupCommit::join) a queue. The caller that finds nobody driving
-//! becomes the [`Driver`], and [seals](Driver::seal) what waits into [`Batch`]es, each holding one
-//! place in [`Flight`] until it [lands](Flight::land).
+//! not write entries; they [join](GroupCommit::join) a queue. A caller that finds no active driver
+//! becomes the [`Driver`], and [seals](Driver::seal) the queued items into [`Batch`]es. Each batch
+//! holds an in-flight slot, a [`Flight`], until it [lands](Flight::land), that is, completes. A
+//! driver's *turn* lasts until it can seal no further batch.
 //!
-//! No timer decides when a batch is full. While a place in flight is free, a batch goes at once,
-//! however small. While none is, items gather, and whoever lands a batch drives the next. So the
-//! size of a batch follows the load by itself.
+//! There is no batching timer. While a slot is free, a batch is sealed at once, however small.
+//! While all slots are taken, items accumulate, and the caller that lands a batch drives the next.
+//! Batch size thus adapts to the load.
 //!
 //! ```no_run
 //! use group_commit::{Driver, Flight, GroupCommit, Limits, Weight};
@@ -33,32 +34,31 @@
 //!
 //! # Invariants
 //!
-//! - **G1** What joined is handed out exactly once: in a batch, by [`GroupCommit::cancel`], or by
-//!   [`GroupCommit::close`]. What was refused never joined, and is given back with the refusal.
-//! - **G2** First in, first out: within a batch, and from batch to batch. A heavy item at the head
-//!   ends a batch; light ones behind it do not overtake.
+//! - **G1** Each queued item is handed out exactly once: in a batch, by [`GroupCommit::cancel`], or
+//!   by [`GroupCommit::close`]. A refused item is never queued, and is returned with the error.
+//! - **G2** Order is FIFO, within and across batches. An item that does not fit ends the batch, and
+//!   smaller items behind it do not overtake it.
 //! - **G3** There are never two drivers.
-//! - **G4** Bounds hold: what waits, what a batch carries, and how many batches are in flight. No
-//!   batch is empty.
-//! - **G5** No wake-up is lost: while something waits and a place in flight is free, somebody
-//!   drives, unless a turn was lost (below).
-//! - **G6** Each operation is one critical section, and nobody else's code runs inside it: a caller
-//!   that panics or is cancelled leaves nothing half changed.
+//! - **G4** The queue, each batch and the number of batches in flight are bounded. No batch is
+//!   empty.
+//! - **G5** No wake-up is lost: while an item is queued and a slot is free, there is a driver,
+//!   unless a turn was lost (below).
+//! - **G6** Each operation is one critical section that runs no caller code, so a caller that
+//!   panics or is cancelled leaves the queue consistent.
 //!
 //! # A lost turn
 //!
 //! A turn is lost when a [`Driver`] is dropped before [`Driver::seal`] returned `None`, or a
-//! [`Flight`] is dropped without landing. Both happen to a task that panics or is cancelled. The
-//! turn ends, the place in flight is free again, and every item still waiting keeps its place. Only
-//! nobody may be driving now. Whichever comes first makes the next driver: a join that is not
-//! refused, a landing, or [`GroupCommit::drive`].
+//! [`Flight`] is dropped without landing. Both happen when a task panics or is cancelled. The turn
+//! ends or the slot is freed, and queued items keep their order, but there may be no driver. The
+//! next accepted join, landing or [`GroupCommit::drive`] creates one.
 //!
-//! A full queue refuses joins, and with nothing in flight nothing lands. So whoever withdraws
-//! overdue items should also call [`GroupCommit::drive`] each time: then a lost turn lasts no longer
-//! than that timer's period, whatever the callers do.
+//! A full queue refuses joins, and with no batch in flight there are no landings. So the timer that
+//! cancels overdue items should also call [`GroupCommit::drive`]. A lost turn then lasts at most
+//! one timer period.
 //!
-//! A drop makes no driver by itself, for it would have to run the owner's code in the middle of a
-//! shutdown or of another panic.
+//! A drop does not create a driver, because that would run the owner's code during a shutdown or a
+//! panic.
 
 mod queue;
 mod turn;

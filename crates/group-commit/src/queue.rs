@@ -1,15 +1,15 @@
-//! What waits, what is in flight, and whether somebody drives: a plain value, no lock and no thread.
+//! The state of the queue as a plain value, without locks or threads.
 //!
-//! Every function here is one whole step. `turn.rs` runs each under one lock, so two steps never
-//! mix, and what remains to be checked about threads is small.
+//! Each method is one atomic step. `turn.rs` runs it under a single lock, which leaves little
+//! concurrency to verify.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// How much something weighs: one thing that joins may be a frame of many requests.
+/// The size of an item. One item may be a frame of many requests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Weight {
-    /// Requests. What joins counts as one at least, so this also bounds how many things wait.
+    /// Requests. Each item counts as at least one, so this also bounds the queue's length.
     pub items: usize,
     /// Encoded bytes.
     pub bytes: usize,
@@ -32,34 +32,33 @@ impl Weight {
         items
             .zip(bytes)
             .map(|(items, bytes)| Self { items, bytes })
-            .expect("G4: what leaves the queue was weighed when it joined")
+            .expect("G4: the total includes every queued item")
     }
 }
 
 /// The bounds of one queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// What may wait. Past this, joins are refused as [`Refused::Full`].
+    /// The queue's capacity. Beyond it, joins fail with [`Refused::Full`].
     pub waiting_max: Weight,
-    /// What one batch may carry. One item above this is [`Refused::TooLarge`].
+    /// The largest batch. A larger item is [`Refused::TooLarge`].
     pub batch_max: Weight,
-    /// Batches on their way at the same time. Past this, items gather.
+    /// While this many batches are in flight, items accumulate.
     pub batches_in_flight_max: usize,
 }
 
-/// Why an item did not join. It is given back, and no batch will ever hold it.
+/// Why an item was not queued. The item is returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused<T> {
     /// The queue is full. Try again later.
     Full(T),
-    /// The queue was closed, for good. Look for its successor.
+    /// The queue is permanently closed.
     Closed(T),
-    /// It would not fit a batch of its own. Never send it again as it is.
+    /// The item exceeds the batch limit. A retry cannot succeed.
     TooLarge(T),
 }
 
 impl<T> Refused<T> {
-    /// The item that was refused.
     pub fn into_item(self) -> T {
         match self {
             Self::Full(item) | Self::Closed(item) | Self::TooLarge(item) => item,
@@ -67,15 +66,15 @@ impl<T> Refused<T> {
     }
 }
 
-/// Names an item that joined. Tickets of one queue are ordered as their items joined.
+/// Identifies a queued item. The tickets of one queue are in join order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket {
-    /// A ticket kept past its queue must not withdraw a stranger's item from the next one.
+    /// Prevents a stale ticket from cancelling an item of another queue.
     queue: u64,
     number: u64,
 }
 
-/// Tells queues apart, within this process. It guards no data, so loom need not see it.
+/// The source of queue ids in this process. It guards no data, so loom need not see it.
 static QUEUES: AtomicU64 = AtomicU64::new(0);
 
 #[derive(Debug)]
@@ -88,11 +87,11 @@ struct Waiting<T> {
 #[derive(Debug)]
 pub(crate) struct Queue<T> {
     limits: Limits,
-    /// The ticket of whoever joins next.
+    /// The next ticket to issue.
     next: Ticket,
-    /// In the order of joining, hence of tickets.
+    /// In join order, and thus sorted by ticket.
     waiting: VecDeque<Waiting<T>>,
-    /// Of all that waits together.
+    /// The total weight of `waiting`.
     weight: Weight,
     in_flight: usize,
     is_driven: bool,
@@ -102,9 +101,9 @@ pub(crate) struct Queue<T> {
 impl<T> Queue<T> {
     pub(crate) fn new(limits: Limits) -> Self {
         let Limits { waiting_max, batch_max, batches_in_flight_max } = limits;
-        assert!(batches_in_flight_max > 0, "no batch could ever go");
-        assert!(batch_max.items > 0, "no item could ever join");
-        assert!(batch_max.fits(waiting_max), "an item might fit a batch, but never the queue");
+        assert!(batches_in_flight_max > 0, "batches_in_flight_max is zero");
+        assert!(batch_max.items > 0, "batch_max.items is zero");
+        assert!(batch_max.fits(waiting_max), "batch_max exceeds waiting_max");
         Self {
             limits,
             next: Ticket { queue: QUEUES.fetch_add(1, Ordering::Relaxed), number: 0 },
@@ -116,7 +115,7 @@ impl<T> Queue<T> {
         }
     }
 
-    /// Adds an item at the end; `true` begins a turn, and the caller is the driver.
+    /// Appends an item. Returns `true` if the caller becomes the driver.
     pub(crate) fn join(&mut self, item: T, weight: Weight) -> Result<(Ticket, bool), Refused<T>> {
         let weight = Weight { items: weight.items.max(1), ..weight };
         if !weight.fits(self.limits.batch_max) {
@@ -137,19 +136,20 @@ impl<T> Queue<T> {
         Ok((ticket, self.begin_turn()))
     }
 
-    /// Begins a turn if there is something to drive, room for it, and nobody drives.
+    /// Begins a turn if an item is queued, a slot is free, and there is no driver.
     pub(crate) fn begin_turn(&mut self) -> bool {
         let begins = !self.is_driven && !self.waiting.is_empty() && self.has_place();
         self.is_driven |= begins;
         begins
     }
 
-    /// Ends the turn, whatever waits. Asserts nothing, since it runs in drops, maybe while unwinding.
+    /// Ends the turn. Asserts nothing, because it runs in `Drop`, possibly during unwinding.
     pub(crate) fn end_turn(&mut self) {
         self.is_driven = false;
     }
 
-    /// Takes the longest head of the queue that fits a batch, or ends the turn if nothing can go.
+    /// Takes the longest prefix of the queue that fits a batch. Ends the turn if the queue is empty
+    /// or no slot is free.
     pub(crate) fn seal(&mut self) -> Option<Vec<T>> {
         assert!(self.is_driven, "G3: only the driver seals");
         if self.waiting.is_empty() || !self.has_place() {
@@ -160,17 +160,16 @@ impl<T> Queue<T> {
         let (weight, len) = self.next_batch();
         let items: Vec<T> = self.waiting.drain(..len).map(|waiting| waiting.item).collect();
         self.weight = self.weight.minus(weight);
-        self.in_flight = self.in_flight.checked_add(1).expect("G4: a place was free");
+        self.in_flight = self.in_flight.checked_add(1).expect("G4: a slot was free");
         self.check();
         Some(items)
     }
 
-    /// Frees a place in flight.
     pub(crate) fn free_place(&mut self) {
-        self.in_flight = self.in_flight.checked_sub(1).expect("G4: a flight frees its place once");
+        self.in_flight = self.in_flight.checked_sub(1).expect("G4: a flight frees its slot once");
     }
 
-    /// Takes one item out of the middle, if it still waits.
+    /// Removes an item if it is still queued.
     pub(crate) fn cancel(&mut self, ticket: Ticket) -> Option<T> {
         let at = self.waiting.binary_search_by_key(&ticket, |waiting| waiting.ticket).ok()?;
         let Waiting { weight, item, .. } = self.waiting.remove(at)?;
@@ -179,7 +178,7 @@ impl<T> Queue<T> {
         Some(item)
     }
 
-    /// Lets nobody in any more, and empties the queue.
+    /// Refuses further joins and drains the queue.
     pub(crate) fn close(&mut self) -> Vec<T> {
         self.is_closed = true;
         self.weight = Weight::default();
@@ -205,18 +204,18 @@ impl<T> Queue<T> {
         ticket
     }
 
-    /// How much goes in the next batch, and how many of those that wait. Never none of them.
+    /// The weight and the number of items of the next batch, which is never empty.
     fn next_batch(&self) -> (Weight, usize) {
         let sums = self.waiting.iter().scan(Weight::default(), |sum, waiting| {
             *sum = sum.plus(waiting.weight)?;
             sum.fits(self.limits.batch_max).then_some(*sum)
         });
-        sums.zip(1..).last().expect("G4: something waits, and what joined fits a batch of its own")
+        sums.zip(1..).last().expect("G4: the first queued item fits a batch")
     }
 
     fn check(&self) {
-        assert!(self.weight.fits(self.limits.waiting_max), "G4: too much waits");
+        assert!(self.weight.fits(self.limits.waiting_max), "G4: the queue exceeds its limit");
         assert!(self.in_flight <= self.limits.batches_in_flight_max, "G4: too many in flight");
-        assert_eq!(self.waiting.is_empty(), self.weight.items == 0, "G1: the queue is misweighed");
+        assert_eq!(self.waiting.is_empty(), self.weight.items == 0, "G1: the total weight is wrong");
     }
 }

@@ -1,7 +1,7 @@
-//! Whose turn it is: the lock, and the tokens that pass the turn from caller to caller.
+//! The lock around the queue, and the handles that pass the driver's role between callers.
 
 use std::fmt;
-// Loom need not count handles: all that callers share lies under the lock.
+// Loom need not track the `Arc`, because all shared state is under the lock.
 use std::sync::Arc;
 #[cfg(not(loom))]
 use std::sync::{Mutex, MutexGuard};
@@ -14,72 +14,66 @@ use crate::queue::{Limits, Queue, Refused, Ticket, Weight};
 #[cfg(all(test, not(loom)))]
 mod tests;
 
-/// A queue that turns many callers into few batches. Clones are handles to the same queue.
+/// A queue that combines the items of many callers into batches. Clones share the queue.
 ///
-/// Dropping the last handle, driver and flight drops what waits; [`Self::close`] gives it back.
+/// Dropping the last handle, driver and flight drops the queued items. [`Self::close`] returns them
+/// instead.
 pub struct GroupCommit<T> {
     queue: Arc<Mutex<Queue<T>>>,
 }
 
 impl<T> GroupCommit<T> {
-    /// An empty queue.
-    ///
     /// # Panics
-    /// When no batch could ever go: a limit of zero, or a batch larger than the queue.
+    /// If a limit is zero, or the batch limit exceeds the queue limit.
     pub fn new(limits: Limits) -> Self {
         Self { queue: Arc::new(Mutex::new(Queue::new(limits))) }
     }
 
-    /// Adds an item to the next batch, and makes the caller the driver if nobody drives and a place
-    /// in flight is free.
-    ///
-    /// # Errors
-    /// With the item, when it did not join.
+    /// Queues an item. The caller becomes the driver if there is none and a slot is free.
     pub fn join(&self, item: T, weight: Weight) -> Result<Joined<T>, Refused<T>> {
         let (ticket, drives) = self.lock().join(item, weight)?;
         Ok(Joined { ticket, driver: drives.then(|| Driver::new(self)) })
     }
 
-    /// Makes the caller the driver if something waits, a place in flight is free, and nobody drives.
+    /// Makes the caller the driver if an item is queued, a slot is free, and there is no driver.
     ///
-    /// Only a lost turn leaves things so; see the crate's documentation for who should call this.
+    /// That state arises only from a lost turn; see the crate documentation.
     #[must_use = "a driver that is dropped drives nothing"]
     pub fn drive(&self) -> Option<Driver<T>> {
         let drives = self.lock().begin_turn();
         drives.then(|| Driver::new(self))
     }
 
-    /// Withdraws an item that still waits: no batch held it, nor will.
+    /// Removes an item that is still queued, so that no batch will contain it.
     ///
-    /// `None` means that it was handed out before, so for all this queue knows it may be proposed.
+    /// `None` means that the item was already handed out, and may have been proposed.
     #[must_use = "the item is handed out here, and nowhere else"]
     pub fn cancel(&self, ticket: Ticket) -> Option<T> {
         self.lock().cancel(ticket)
     }
 
-    /// Refuses every later join, and hands out what still waits. Batches in flight stay there, but
-    /// once this has returned, no further batch is sealed.
+    /// Refuses all later joins and returns the queued items. Batches in flight are unaffected, and
+    /// no further batch is sealed.
     #[must_use = "the items are handed out here, and nowhere else"]
     pub fn close(&self) -> Vec<T> {
         self.lock().close()
     }
 
-    /// How much waits for a batch.
+    /// The total weight of the queued items.
     pub fn waiting(&self) -> Weight {
         self.lock().waiting()
     }
 
-    /// How many batches are on their way.
     pub fn in_flight(&self) -> usize {
         self.lock().in_flight()
     }
 
     fn lock(&self) -> MutexGuard<'_, Queue<T>> {
-        self.queue.lock().expect("G6: only a broken invariant panics in here, and ends the queue")
+        self.queue.lock().expect("G6: only a broken invariant poisons the queue")
     }
 
-    /// Runs the step that a drop owes. A poisoned queue is left alone: its broken invariant has been
-    /// reported, and a second panic during that unwinding would hide it.
+    /// Runs a cleanup step from `Drop`. Skips a poisoned queue, because a second panic during
+    /// unwinding would hide the first.
     fn on_drop(&self, step: impl FnOnce(&mut Queue<T>)) {
         if let Ok(mut queue) = self.queue.lock() {
             step(&mut queue);
@@ -99,21 +93,20 @@ impl<T> fmt::Debug for GroupCommit<T> {
     }
 }
 
-/// What a join brought.
 #[derive(Debug)]
-#[must_use = "it may hold the driver, and items wait until somebody drives"]
+#[must_use = "it may hold the driver, which must seal the queued items"]
 pub struct Joined<T> {
-    /// Names the item, should it be withdrawn.
+    /// Identifies the item for [`GroupCommit::cancel`].
     pub ticket: Ticket,
-    /// Nobody else drives: the caller must, or hand this on to a task that does.
+    /// If present, the caller must drive, or pass this to a task that does.
     pub driver: Option<Driver<T>>,
 }
 
-/// The right to seal batches, of which there is one at most.
+/// The exclusive right to seal batches.
 ///
-/// Call [`Self::seal`] until it returns `None`, and do not wait for a batch's landing in between:
-/// nobody else can seal meanwhile. A driver dropped earlier ends its turn; what waits, waits for
-/// the next driver.
+/// Call [`Self::seal`] until it returns `None`. Do not wait for a batch to land in between, because
+/// no other caller can seal meanwhile. Dropping the driver early ends its turn and leaves the
+/// queued items to the next driver.
 #[derive(Debug)]
 #[must_use = "a driver that is dropped drives nothing"]
 pub struct Driver<T> {
@@ -126,9 +119,8 @@ impl<T> Driver<T> {
         Self { group: group.clone(), has_turn: true }
     }
 
-    /// Takes the next batch, oldest items first. `None` ends the turn: nothing waits, or all places
-    /// in flight are taken, and a later join or landing makes the next driver. After that, `None`
-    /// for ever.
+    /// Takes the next batch, oldest items first. Returns `None` and ends the turn if the queue is
+    /// empty or no slot is free. All later calls on this driver also return `None`.
     pub fn seal(&mut self) -> Option<Batch<T>> {
         if !self.has_turn {
             return None;
@@ -147,26 +139,26 @@ impl<T> Drop for Driver<T> {
     }
 }
 
-/// Items that go together, and their place in flight.
+/// The items of one batch, and its in-flight slot.
 #[derive(Debug)]
 #[must_use = "these items are handed out here, and nowhere else"]
 pub struct Batch<T> {
-    /// In the order of joining; never none.
+    /// In join order, and never empty.
     pub items: Vec<T>,
-    /// To be landed when the batch's fate is known, good or bad.
+    /// Land this when the batch has succeeded or failed.
     pub flight: Flight<T>,
 }
 
-/// One place in flight, taken until this lands or is dropped.
+/// An in-flight slot, held until it lands or is dropped.
 #[derive(Debug)]
-#[must_use = "a flight that is dropped frees its place, but wakes nobody"]
+#[must_use = "dropping a flight frees its slot, but starts no driver"]
 pub struct Flight<T> {
     group: GroupCommit<T>,
     is_aloft: bool,
 }
 
 impl<T> Flight<T> {
-    /// Frees the place, and makes the caller the driver if something waits and nobody drives.
+    /// Frees the slot. The caller becomes the driver if an item is queued and there is no driver.
     #[must_use = "a driver that is dropped drives nothing"]
     pub fn land(mut self) -> Option<Driver<T>> {
         self.is_aloft = false;

@@ -4,10 +4,10 @@
 //! RUSTFLAGS="--cfg loom" cargo test -p paycore-group-commit --release
 //! ```
 //!
-//! In each model a few items join while others are sealed, cancelled, landed or dropped. Whatever
-//! happened in between, each end must answer the same questions: was every item handed out once
-//! (G1), in the order of joining (G2, which two drivers at once would break, G3), within bounds (G4),
-//! and is nothing left waiting though nobody lost a turn (G5)?
+//! In each model a few items join while others are sealed, cancelled, landed or dropped. Each
+//! execution ends with the same checks: every item was handed out once (G1), in join order (G2,
+//! which two concurrent drivers would break, G3) and within bounds (G4), and no item is still
+//! queued unless a turn was lost (G5).
 #![cfg(loom)]
 
 use std::sync::Arc;
@@ -18,10 +18,10 @@ use loom::thread::{JoinHandle, spawn};
 
 const ONE: Weight = Weight { items: 1, bytes: 1 };
 
-/// An item that joined, and its place in the order of joining.
+/// A queued item with its ticket, which gives the join order.
 type Place = (Ticket, char);
 
-/// A queue, and the log to which its drivers write what they seal.
+/// A queue, and the log to which its drivers append sealed items.
 #[derive(Clone)]
 struct Scene {
     group: GroupCommit<char>,
@@ -41,20 +41,21 @@ impl Scene {
         spawn(move || act(&scene))
     }
 
-    /// Joins an item that finds room.
+    /// Joins an item, and expects the queue to have room.
     fn join(&self, item: char) -> (Place, Option<Driver<char>>) {
         let Joined { ticket, driver } = self.group.join(item, ONE).expect("the queue has room");
         ((ticket, item), driver)
     }
 
-    /// Joins as a caller does, who drives if nobody else drives.
+    /// Joins, and drives if required.
     fn call(&self, item: char) -> Result<Place, Refused<char>> {
         let Joined { ticket, driver } = self.group.join(item, ONE)?;
         self.drive(driver);
         Ok((ticket, item))
     }
 
-    /// Drives to the end of the turn, then lands all it sealed, and drives again if that falls to it.
+    /// Drives until the turn ends, lands all sealed batches, and repeats if a landing starts a new
+    /// turn.
     fn drive(&self, mut next: Option<Driver<char>>) {
         while let Some(mut driver) = next.take() {
             let flights: Vec<_> = std::iter::from_fn(|| self.seal(&mut driver)).collect();
@@ -72,11 +73,12 @@ impl Scene {
         Some(flight)
     }
 
-    /// The end: all threads have finished. Of what joined, the log has all but what was withdrawn.
+    /// The final checks, after all threads have finished. The log must hold every joined item that
+    /// was not withdrawn.
     fn settle(&self, joined: &[Place], withdrawn: &[char]) {
-        assert!(self.group.drive().is_none(), "G5: something waits, and nobody drives");
-        assert_eq!(self.group.waiting(), Weight::default(), "G5: something waits");
-        assert_eq!(self.group.in_flight(), 0, "G4: a place was not freed");
+        assert!(self.group.drive().is_none(), "G5: items are queued without a driver");
+        assert_eq!(self.group.waiting(), Weight::default(), "G5: items are still queued");
+        assert_eq!(self.group.in_flight(), 0, "G4: a slot was not freed");
         if let Ok(last) = self.group.join('z', ONE) {
             assert!(last.driver.is_some(), "G5: the turn never ended");
         }
@@ -184,9 +186,9 @@ fn close_against_join_when_no_place_is_free() {
     loom::model(|| {
         let scene = Scene::new(4, 1, 1);
         let (first, driver) = scene.join('a');
-        let mut driver = driver.expect("nobody else drives");
+        let mut driver = driver.expect("there is no other driver");
         let flight = scene.seal(&mut driver).expect("'a' waits");
-        assert!(driver.seal().is_none(), "no place is free");
+        assert!(driver.seal().is_none(), "no slot is free");
         let other = scene.spawn(|scene| scene.call('b'));
         let withdrawn = scene.group.close();
         assert!(flight.land().is_none(), "nothing is sealed after a close");
@@ -219,7 +221,8 @@ fn a_dropped_driver_against_join() {
         let dying = scene.spawn(move |_| drop(driver));
         let second = scene.call('b').expect("room");
         end(dying);
-        // The turn was lost after the join, or the join took it up. Nobody else was there to.
+        // Either the join took over the lost turn, or the turn was lost afterwards and needs
+        // `drive`.
         scene.drive(scene.group.drive());
         scene.settle(&[first, second], &[]);
     });
@@ -230,7 +233,7 @@ fn a_driver_dropped_half_way_against_join_and_land() {
     loom::model(|| {
         let scene = Scene::new(4, 1, 2);
         let (first, driver) = scene.join('a');
-        let mut driver = driver.expect("nobody else drives");
+        let mut driver = driver.expect("there is no other driver");
         let flight = scene.seal(&mut driver).expect("'a' waits");
         let (second, _) = scene.join('b');
         let landing = scene.spawn(move |scene| scene.drive(flight.land()));
@@ -244,7 +247,7 @@ fn a_driver_dropped_half_way_against_join_and_land() {
 }
 
 #[test]
-fn two_who_take_up_a_lost_turn() {
+fn two_callers_race_for_a_lost_turn() {
     loom::model(|| {
         let scene = Scene::new(4, 1, 1);
         let (first, driver) = scene.join('a');
@@ -261,9 +264,9 @@ fn land_against_join_when_no_place_is_free() {
     loom::model(|| {
         let scene = Scene::new(4, 2, 1);
         let (first, driver) = scene.join('a');
-        let mut driver = driver.expect("nobody else drives");
+        let mut driver = driver.expect("there is no other driver");
         let flight = scene.seal(&mut driver).expect("'a' waits");
-        assert!(driver.seal().is_none(), "no place is free");
+        assert!(driver.seal().is_none(), "no slot is free");
         let landing = scene.spawn(move |scene| scene.drive(flight.land()));
         let other = scene.spawn(|scene| scene.call('b'));
         let third = scene.call('c').expect("room");
@@ -277,10 +280,11 @@ fn join_against_the_end_of_a_turn() {
     loom::model(|| {
         let scene = Scene::new(4, 1, 1);
         let (first, driver) = scene.join('a');
-        let mut driver = driver.expect("nobody else drives");
+        let mut driver = driver.expect("there is no other driver");
         let flight = scene.seal(&mut driver).expect("'a' waits");
-        // With this landing over, no later one can make up for a wake-up lost at the turn's end.
-        assert!(flight.land().is_none(), "somebody drives");
+        // Land first, so that no later landing can mask a wake-up that is lost at the end of the
+        // turn.
+        assert!(flight.land().is_none(), "there already is a driver");
         let other = scene.spawn(|scene| scene.call('b'));
         scene.drive(Some(driver));
         scene.settle(&[first, end(other).expect("room")], &[]);
@@ -292,7 +296,7 @@ fn land_against_the_end_of_a_turn() {
     loom::model(|| {
         let scene = Scene::new(4, 1, 1);
         let (first, driver) = scene.join('a');
-        let mut driver = driver.expect("nobody else drives");
+        let mut driver = driver.expect("there is no other driver");
         let (second, _) = scene.join('b');
         let flight = scene.seal(&mut driver).expect("'a' waits");
         let landing = scene.spawn(move |scene| scene.drive(flight.land()));
@@ -307,12 +311,12 @@ fn two_landings_and_one_driver() {
     loom::model(|| {
         let scene = Scene::new(4, 1, 2);
         let (first, driver) = scene.join('a');
-        let mut driver = driver.expect("nobody else drives");
+        let mut driver = driver.expect("there is no other driver");
         let (second, _) = scene.join('b');
-        let flights = [(); 2].map(|()| scene.seal(&mut driver).expect("something waits"));
-        assert!(driver.seal().is_none(), "nothing waits");
+        let flights = [(); 2].map(|()| scene.seal(&mut driver).expect("an item is queued"));
+        assert!(driver.seal().is_none(), "the queue is empty");
         let (third, none) = scene.join('c');
-        assert!(none.is_none(), "no place is free");
+        assert!(none.is_none(), "no slot is free");
         let landings = flights.map(|flight| scene.spawn(move |scene| scene.drive(flight.land())));
         landings.into_iter().for_each(end);
         scene.settle(&[first, second, third], &[]);
@@ -324,13 +328,13 @@ fn a_dropped_flight_against_join() {
     loom::model(|| {
         let scene = Scene::new(4, 2, 1);
         let (first, driver) = scene.join('a');
-        let mut driver = driver.expect("nobody else drives");
+        let mut driver = driver.expect("there is no other driver");
         let flight = scene.seal(&mut driver).expect("'a' waits");
         let dying = scene.spawn(move |_| drop(flight));
         scene.drive(Some(driver));
         let second = scene.call('b').expect("room");
         end(dying);
-        // The place was freed before the join, which then drove, or after it, and nobody saw.
+        // If the slot was freed before the join, the join drove. Otherwise `drive` is needed.
         scene.drive(scene.group.drive());
         scene.settle(&[first, second], &[]);
     });

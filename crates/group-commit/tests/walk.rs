@@ -1,4 +1,4 @@
-//! Long random walks through every operation, each step foretold by a naive model of the queue.
+//! Long random sequences of operations, each step compared with a naive model of the queue.
 #![cfg(not(loom))]
 #![allow(
     clippy::arithmetic_side_effects,
@@ -28,7 +28,7 @@ impl Dice {
         let mut z = self.0;
         z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        usize::try_from((z ^ (z >> 31)) % end).expect("the dice are small")
+        usize::try_from((z ^ (z >> 31)) % end).expect("the bound is small")
     }
 }
 
@@ -43,12 +43,12 @@ fn fits(weight: Weight, max: Weight) -> bool {
     weight.items <= max.items && weight.bytes <= max.bytes
 }
 
-/// The queue, and beside it all that it should hold and should have handed out.
+/// The queue and its model.
 struct Walk {
     group: GroupCommit<u64>,
     waiting: VecDeque<(u64, Weight)>,
     driver: Option<Driver<u64>>,
-    /// A driver that has ended its turn, and is asked again now and then.
+    /// A driver whose turn has ended. It is called again occasionally.
     spent: Option<Driver<u64>>,
     flights: Vec<Flight<u64>>,
     tickets: Vec<Ticket>,
@@ -79,7 +79,7 @@ impl Walk {
         self.driver = driver.or(self.driver.take());
     }
 
-    /// An item is named by the number of those that joined before it.
+    /// Items are numbered in join order.
     fn join(&mut self, dice: &mut Dice) {
         let item = u64::try_from(self.tickets.len()).expect("walks are short");
         let weight = Weight { items: dice.below(7), bytes: dice.below(24) };
@@ -131,7 +131,7 @@ impl Walk {
     }
 
     fn cancel(&mut self, dice: &mut Dice) {
-        // One of the last few to join: long ago is surely gone.
+        // Pick a recent item, because older ones have already left the queue.
         let ago = dice.below(16);
         let Some(number) = self.tickets.len().checked_sub(ago + 1) else {
             return;
@@ -183,7 +183,7 @@ impl Walk {
 }
 
 #[test]
-fn every_step_of_a_random_walk_is_foretold() {
+fn every_step_of_a_random_walk_matches_the_model() {
     for seed in 0..WALKS {
         let mut dice = Dice(seed);
         let mut walk = Walk::new();

@@ -1,4 +1,4 @@
-//! One behaviour a test, in one thread; then many threads at once.
+//! Single-threaded tests of each behaviour, and one stress test with many threads.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -10,7 +10,7 @@ use crate::queue::{Limits, Refused, Ticket, Weight};
 
 const ONE: Weight = Weight { items: 1, bytes: 1 };
 
-/// Room for eight in the queue and three in a batch; bytes are tight only for the heavy.
+/// Holds eight items, and three in a batch. Only heavy items reach the byte limits.
 fn group(batches_in_flight_max: usize) -> GroupCommit<u32> {
     GroupCommit::new(Limits {
         waiting_max: Weight { items: 8, bytes: 100 },
@@ -19,22 +19,22 @@ fn group(batches_in_flight_max: usize) -> GroupCommit<u32> {
     })
 }
 
-/// Joins as a caller who finds somebody driving, or no place in flight.
+/// Joins, and expects not to become the driver.
 fn follow(group: &GroupCommit<u32>, item: u32) -> Ticket {
     let Joined { ticket, driver } = group.join(item, ONE).expect("the queue has room");
     assert!(driver.is_none(), "{item} should not drive");
     ticket
 }
 
-/// Joins as the caller who must drive.
+/// Joins, and expects to become the driver.
 fn lead(group: &GroupCommit<u32>, item: u32) -> Driver<u32> {
     let joined = group.join(item, ONE).expect("the queue has room");
-    joined.driver.expect("nobody else drives")
+    joined.driver.expect("there is no other driver")
 }
 
-/// Seals a batch that must hold exactly these.
+/// Seals a batch that must contain exactly `expected`.
 fn seal(driver: &mut Driver<u32>, expected: &[u32]) -> Flight<u32> {
-    let Batch { items, flight } = driver.seal().expect("something waits, and a place is free");
+    let Batch { items, flight } = driver.seal().expect("an item is queued and a slot is free");
     assert_eq!(items, expected);
     flight
 }
@@ -52,8 +52,8 @@ fn the_first_caller_drives_and_a_batch_goes_at_once_however_small() {
     let other = seal(&mut driver, &[2]);
     ends(driver);
     assert_eq!(group.in_flight(), 2);
-    assert!(flight.land().is_none(), "nothing waits");
-    assert!(other.land().is_none(), "nothing waits");
+    assert!(flight.land().is_none(), "the queue is empty");
+    assert!(other.land().is_none(), "the queue is empty");
     assert_eq!((group.in_flight(), group.waiting()), (0, Weight::default()));
 }
 
@@ -66,13 +66,13 @@ fn items_gather_while_no_place_is_free_and_the_lander_drives() {
     ends(driver);
     follow(&group, 3);
     assert_eq!(group.waiting(), Weight { items: 2, bytes: 2 });
-    assert!(group.drive().is_none(), "no place is free");
+    assert!(group.drive().is_none(), "no slot is free");
 
     let mut driver = flight.land().expect("the lander drives");
     follow(&group, 4);
     let flight = seal(&mut driver, &[2, 3, 4]);
     ends(driver);
-    assert!(flight.land().is_none(), "nothing waits");
+    assert!(flight.land().is_none(), "the queue is empty");
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn a_landing_during_a_turn_leaves_the_driving_to_the_driver() {
     let mut driver = lead(&group, 1);
     let flight = seal(&mut driver, &[1]);
     follow(&group, 2);
-    assert!(flight.land().is_none(), "somebody drives");
+    assert!(flight.land().is_none(), "there already is a driver");
     let flight = seal(&mut driver, &[2]);
     ends(driver);
     drop(flight);
@@ -149,11 +149,11 @@ fn what_no_batch_could_carry_is_refused_for_ever() {
 }
 
 #[test]
-fn sums_near_the_end_of_the_numbers_are_full_not_wrapped() {
+fn weights_that_overflow_count_as_full() {
     let all = Weight { items: usize::MAX, bytes: usize::MAX };
     let limits = Limits { waiting_max: all, batch_max: all, batches_in_flight_max: 1 };
     let group = GroupCommit::new(limits);
-    let mut driver = group.join(1, all).expect("it just fits").driver.expect("nobody else drives");
+    let mut driver = group.join(1, all).expect("it just fits").driver.expect("there is no other driver");
     assert_eq!(group.join(2, ONE).expect_err("not one more"), Refused::Full(2));
     drop(seal(&mut driver, &[1]));
 }
@@ -169,9 +169,9 @@ fn cancel_withdraws_only_what_still_waits() {
     assert_eq!(group.cancel(three), None, "only once");
     assert_eq!(group.waiting(), Weight { items: 2, bytes: 2 });
 
-    assert!(flight.land().is_none(), "somebody drives");
+    assert!(flight.land().is_none(), "there already is a driver");
     let flight = seal(&mut driver, &[2, 4]);
-    assert_eq!(group.cancel(four), None, "it is on its way");
+    assert_eq!(group.cancel(four), None, "it is in flight");
     follow(&group, 5);
     drop((driver, flight));
 }
@@ -186,7 +186,7 @@ fn cancel_makes_room_and_may_leave_the_driver_nothing() {
     let nine = follow(&group, 9);
     let cancelled = rest.into_iter().chain([nine]).filter_map(|ticket| group.cancel(ticket));
     assert!(cancelled.eq(2..=9));
-    ends(driver.expect("nobody else drives"));
+    ends(driver.expect("there is no other driver"));
     drop(lead(&group, 10));
 }
 
@@ -213,8 +213,8 @@ fn close_hands_out_what_waits_and_lets_the_rest_land() {
     assert_eq!(group.join(4, ONE).expect_err("closed"), Refused::Closed(4));
     assert_eq!((group.waiting(), group.in_flight()), (Weight::default(), 1));
     ends(driver);
-    assert!(flight.land().is_none(), "nothing waits");
-    assert!(group.drive().is_none(), "nothing waits");
+    assert!(flight.land().is_none(), "the queue is empty");
+    assert!(group.drive().is_none(), "the queue is empty");
     assert_eq!(group.in_flight(), 0);
 }
 
@@ -242,17 +242,17 @@ fn after_a_dropped_driver_the_next_landing_drives() {
 }
 
 #[test]
-fn after_a_dropped_driver_anybody_may_ask_to_drive_even_when_the_queue_is_full() {
+fn after_a_dropped_driver_drive_works_even_on_a_full_queue() {
     let group = group(1);
     let driver = lead(&group, 0);
     for item in 1..8 {
         follow(&group, item);
     }
-    assert!(group.drive().is_none(), "somebody drives");
+    assert!(group.drive().is_none(), "there already is a driver");
     drop(driver);
     assert_eq!(group.join(8, ONE).expect_err("eight wait"), Refused::Full(8));
-    let mut driver = group.drive().expect("nobody drives");
-    assert!(group.drive().is_none(), "somebody drives");
+    let mut driver = group.drive().expect("there is no driver");
+    assert!(group.drive().is_none(), "there already is a driver");
     drop(seal(&mut driver, &[0, 1, 2]));
 }
 
@@ -271,7 +271,7 @@ fn a_dropped_flight_frees_its_place_and_the_next_caller_drives() {
     follow(&group, 4);
     ends(driver);
     drop(flight);
-    let mut driver = group.drive().expect("nobody drives");
+    let mut driver = group.drive().expect("there is no driver");
     let flight = seal(&mut driver, &[4]);
 
     follow(&group, 5);
@@ -281,12 +281,12 @@ fn a_dropped_flight_frees_its_place_and_the_next_caller_drives() {
 }
 
 #[test]
-fn a_driver_whose_turn_has_ended_is_nobody() {
+fn a_driver_whose_turn_has_ended_has_no_effect() {
     let group = group(1);
     let mut spent = lead(&group, 1);
     let flight = seal(&mut spent, &[1]);
-    assert!(spent.seal().is_none(), "no place is free");
-    assert!(flight.land().is_none(), "nothing waits");
+    assert!(spent.seal().is_none(), "no slot is free");
+    assert!(flight.land().is_none(), "the queue is empty");
     let mut driver = lead(&group, 2);
     assert!(spent.seal().is_none(), "it is another's turn");
     drop(spent);
@@ -309,13 +309,13 @@ fn a_panic_in_the_driver_loses_its_turn_and_nothing_else() {
 }
 
 #[test]
-#[should_panic(expected = "no batch could ever go")]
+#[should_panic(expected = "batches_in_flight_max is zero")]
 fn a_queue_without_flights_is_refused() {
     drop(group(0));
 }
 
 #[test]
-#[should_panic(expected = "no item could ever join")]
+#[should_panic(expected = "batch_max.items is zero")]
 fn a_queue_without_items_is_refused() {
     let batch_max = Weight { items: 0, bytes: 1 };
     let limits = Limits { waiting_max: ONE, batch_max, batches_in_flight_max: 1 };
@@ -323,7 +323,7 @@ fn a_queue_without_items_is_refused() {
 }
 
 #[test]
-#[should_panic(expected = "never the queue")]
+#[should_panic(expected = "batch_max exceeds waiting_max")]
 fn a_batch_larger_than_the_queue_is_refused() {
     let batch_max = Weight { items: 1, bytes: 2 };
     let limits = Limits { waiting_max: ONE, batch_max, batches_in_flight_max: 1 };
@@ -333,10 +333,10 @@ fn a_batch_larger_than_the_queue_is_refused() {
 const CALLERS: usize = 4;
 const ITEMS_PER_CALLER: usize = 2_000;
 const ITEMS_ALL: usize = CALLERS * ITEMS_PER_CALLER;
-/// Far above what the test takes: past it, a wake-up was lost.
+/// Far longer than the test takes. A timeout means a lost wake-up.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Many callers join at once, as a shard's do; one thread plays the log, and lands what it gets.
+/// Many callers join concurrently. One thread acts as the log and lands each batch.
 #[test]
 fn many_callers_lose_nothing_double_nothing_and_keep_their_order() {
     let group = group(3);
@@ -357,7 +357,7 @@ fn many_callers_lose_nothing_double_nothing_and_keep_their_order() {
     assert_eq!((group.waiting(), group.in_flight()), (Weight::default(), 0));
 }
 
-/// Joins item after item, drives when it must, and comes back when the queue is full.
+/// Joins a series of items, drives when required, and retries when the queue is full.
 fn call(group: &GroupCommit<u32>, to_log: &Sender<Batch<u32>>, caller: u32) -> Vec<(Ticket, u32)> {
     let mut joined = Vec::new();
     for item in (caller..).step_by(CALLERS).take(ITEMS_PER_CALLER) {
@@ -368,7 +368,7 @@ fn call(group: &GroupCommit<u32>, to_log: &Sender<Batch<u32>>, caller: u32) -> V
                     break ticket;
                 }
                 Err(Refused::Full(_)) => thread::yield_now(),
-                Err(Refused::Closed(_) | Refused::TooLarge(_)) => panic!("neither can be"),
+                Err(Refused::Closed(_) | Refused::TooLarge(_)) => panic!("unexpected refusal"),
             }
         };
         joined.push((ticket, item));
