@@ -1,5 +1,5 @@
-//! What a deadline says.
+//! The error of a timeout.
 
-/// It was not done in time.
+/// The deadline passed before the future completed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Late;

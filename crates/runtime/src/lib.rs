@@ -1,11 +1,15 @@
-//! Tasks, time and chance, as everything takes them that has to run in a simulation too.
+//! Tasks, time and randomness for all code that must also run in the simulator.
 //!
-//! Production has tokio's. With the feature `simulated` they are those of one thread with a clock and a chance of its own
-//! (`simulated`), and the same seed gives the same run. Four rules keep it that way for whoever builds on this crate:
-//! nothing else spawns, sleeps or draws; no other clock decides; a `select!` says in which order its branches are asked; and
-//! what is iterated over has an order.
+//! In production these are tokio's. With the feature `simulated` they run on one thread with a
+//! virtual clock and a seeded RNG (`simulated`), so the same seed gives the same run. Code that
+//! uses this crate must follow four rules:
 //!
-//! - **Invariant:** in production a call here costs what tokio's own costs: there is nothing between.
+//! - Spawn, sleep and draw random numbers only through this crate.
+//! - Base no decision on any other clock.
+//! - Make every `select!` biased.
+//! - Iterate only over ordered collections.
+//!
+//! In production, a call here adds no overhead to tokio's.
 
 mod blocking;
 mod late;

@@ -1,4 +1,4 @@
-//! Tokio's tasks and time, and the thread's chance.
+//! The production runtime: tokio's tasks and time, and the thread's RNG.
 
 use std::future::Future;
 use std::ops::RangeInclusive;
@@ -9,7 +9,7 @@ pub use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::Late;
 
-/// Begins a task. Dropping the handle lets it go on.
+/// Spawns a task. Dropping the handle detaches it.
 ///
 /// # Panics
 /// Outside a runtime.
@@ -21,10 +21,8 @@ where
     tokio::spawn(task)
 }
 
-/// Gives something a deadline, counted from this call. What is done at the deadline counts as done.
-///
-/// # Errors
-/// [`Late`], when it was not done in time; then it is dropped.
+/// Runs a future for at most `within`, counted from this call, and drops it on [`Late`]. A future
+/// that is ready at the deadline succeeds.
 pub fn timeout<F: Future>(
     within: Duration,
     doing: F,
@@ -33,15 +31,12 @@ pub fn timeout<F: Future>(
     async { doing.await.map_err(|_late| Late) }
 }
 
-/// Gives something a deadline. What is done at the deadline counts as done.
-///
-/// # Errors
-/// [`Late`], when it was not done in time; then it is dropped.
+/// Like [`timeout`], with an absolute deadline.
 pub async fn timeout_at<F: Future>(deadline: Instant, doing: F) -> Result<F::Output, Late> {
     tokio::time::timeout_at(deadline, doing).await.map_err(|_late| Late)
 }
 
-/// A time between two, drawn at random.
+/// A uniformly random duration.
 pub fn random_between(range: RangeInclusive<Duration>) -> Duration {
     rand::random_range(range)
 }

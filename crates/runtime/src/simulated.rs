@@ -1,7 +1,8 @@
-//! A simulated runtime: one thread, a clock and a chance of its own, and lives that can end at any moment.
+//! The simulated runtime: one thread, a virtual clock, a seeded RNG, and processes that can be
+//! killed at any moment.
 //!
-//! [`run`] runs everything from one seed. What belongs to one process runs within a [`Life`]: whatever it spawns belongs to
-//! the same life, and nothing of it runs any more once the life is over.
+//! [`run`] runs everything from one seed. A [`Life`] represents one simulated process. Tasks
+//! inherit the life of the task that spawned them, and stop running when it ends.
 //!
 //! **Invariant:** equal seeds and equal futures give equal runs, on any machine.
 
@@ -22,27 +23,27 @@ use openraft_rt_sim::{SimInstant, SimRuntime};
 /// Runs a future, and everything that it spawns, from a seed.
 ///
 /// # Panics
-/// When the future waits for something that will never happen.
+/// On a deadlock.
 pub fn run<T>(seed: u64, future: impl Future<Output = T>) -> T {
     SimRuntime::with_seed(seed).block_on(future)
 }
 
-/// Begins a task within the life that is running now, if any.
+/// Spawns a task in the current life, if any.
 pub fn spawn(task: impl Future<Output = ()> + Send + 'static) {
     let _goes_on = seam::spawn(task);
 }
 
-/// Waits, by the simulated clock.
+/// Sleeps in simulated time.
 pub async fn sleep(duration: Duration) {
     seam::sleep(duration).await;
 }
 
-/// Gives something a deadline; `None` when it passed.
+/// Returns `None` on a timeout.
 pub async fn timeout<F: Future + Send>(within: Duration, doing: F) -> Option<F::Output> {
     seam::timeout(within, doing).await.ok()
 }
 
-/// Since the run began.
+/// The simulated time since the run began.
 ///
 /// # Panics
 /// Outside a run.
@@ -51,7 +52,7 @@ pub fn elapsed() -> Duration {
     <SimInstant as openraft_rt::Instant>::now().elapsed_since_start()
 }
 
-/// A process's life: clones are the same one.
+/// One simulated process, from its start to its kill. Clones refer to the same process.
 #[derive(Clone, Debug, Default)]
 pub struct Life(Arc<State>);
 
@@ -60,7 +61,7 @@ struct State {
     is_over: AtomicBool,
     has_panicked: AtomicBool,
     is_paused: AtomicBool,
-    /// What wanted a turn meanwhile.
+    /// The tasks that were woken during a pause.
     paused: Mutex<Vec<Waker>>,
 }
 
@@ -69,52 +70,52 @@ thread_local! {
 }
 
 impl Life {
-    /// Runs a future within this life. When the life is over, the future is dropped at its next turn and never ends.
+    /// Runs a future in this life. After the life ends, the future is dropped at its next poll and
+    /// never completes.
     pub fn live<F: Future>(&self, future: F) -> impl Future<Output = F::Output> + use<F> {
         Lived { life: self.clone(), future: Some(Box::pin(future)) }
     }
 
-    /// Begins a task within this life, whichever life is running now.
+    /// Spawns a task in this life, from any life.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         let _goes_on = SimRuntime::spawn(self.live(task));
     }
 
-    /// Ends it: nothing of it takes another turn.
+    /// Kills the process. None of its tasks runs again.
     pub fn end(&self) {
         self.0.is_over.store(true, Ordering::Relaxed);
     }
 
-    /// Stops it in the middle of whatever it does, as a stopped process: time goes on without it.
+    /// Suspends its tasks while time continues, like `SIGSTOP`.
     pub fn pause(&self) {
         self.0.is_paused.store(true, Ordering::Relaxed);
     }
 
-    /// Lets it go on.
+    /// Resumes its tasks after a pause.
     pub fn resume(&self) {
         self.0.is_paused.store(false, Ordering::Relaxed);
         let paused = std::mem::take(&mut *self.paused());
         paused.into_iter().for_each(Waker::wake);
     }
 
-    /// Whether the caller runs within this life.
+    /// Whether the caller runs in this life.
     #[must_use]
     pub fn is_running(&self) -> bool {
         CURRENT.with_borrow(|current| Arc::ptr_eq(&current.0, &self.0))
     }
 
-    /// Whether it stands still.
     #[must_use]
     pub fn is_paused(&self) -> bool {
         self.0.is_paused.load(Ordering::Relaxed)
     }
 
-    /// Whether something of it has panicked: a bug, whatever else comes of it.
+    /// Whether any of its tasks has panicked, which is always a bug.
     #[must_use]
     pub fn has_panicked(&self) -> bool {
         self.0.has_panicked.load(Ordering::Relaxed)
     }
 
-    /// Whether a turn has to wait until the life goes on. Whoever asks is woken then.
+    /// Whether the life is paused. If so, the waker is woken on resume.
     fn holds_back(&self, waker: &Waker) -> bool {
         let is_paused = self.0.is_paused.load(Ordering::Relaxed) && !self.is_over();
         if is_paused {
@@ -124,7 +125,7 @@ impl Life {
     }
 
     fn paused(&self) -> MutexGuard<'_, Vec<Waker>> {
-        // Each use is a single call: a panic elsewhere leaves nothing half done.
+        // Each use is a single call, so a poisoned lock still has consistent data.
         self.0.paused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -133,13 +134,13 @@ impl Life {
     }
 }
 
-/// A future within a life.
+/// A future that belongs to a life.
 struct Lived<F> {
     life: Life,
     future: Option<Pin<Box<F>>>,
 }
 
-/// Which life ran before this turn.
+/// Restores the previous life after a poll, and records a panic.
 struct Turn {
     before: Life,
     life: Life,
@@ -173,7 +174,7 @@ impl<F: Future> Future for Lived<F> {
     }
 }
 
-/// The runtime of processes whose life can end.
+/// An openraft runtime whose tasks belong to a [`Life`].
 #[derive(Debug)]
 pub struct Runtime;
 

@@ -1,4 +1,4 @@
-//! What the crate gives in a simulation, under the names that it has in production.
+//! The simulated implementation of the crate's API, under the same names as in production.
 
 use std::future::{Future, poll_fn};
 use std::ops::{Add, RangeInclusive};
@@ -12,16 +12,14 @@ use rand::RngExt;
 use super::{Runtime, elapsed};
 use crate::Late;
 
-/// A task's end: what it gave, or that it panicked or was dropped.
+/// A task's result, or an error if it panicked or was dropped.
 pub type JoinHandle<T> = <Runtime as AsyncRuntime>::JoinHandle<T>;
 
-/// A point of simulated time: how long after the run's beginning.
+/// A point in simulated time, measured from the start of the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(Duration);
 
 impl Instant {
-    /// Now.
-    ///
     /// # Panics
     /// Outside a run.
     #[must_use]
@@ -29,26 +27,24 @@ impl Instant {
         Self(elapsed())
     }
 
-    /// So much later; `None` when no clock ever shows that.
+    /// `None` on overflow.
     #[must_use]
     pub fn checked_add(&self, duration: Duration) -> Option<Self> {
         self.0.checked_add(duration).map(Self)
     }
 
-    /// How long after another; nothing when it is before that.
+    /// Saturates at zero.
     #[must_use]
     pub fn duration_since(&self, earlier: Self) -> Duration {
         self.saturating_duration_since(earlier)
     }
 
-    /// How long after another; nothing when it is before that.
+    /// Saturates at zero.
     #[must_use]
     pub fn saturating_duration_since(&self, earlier: Self) -> Duration {
         self.0.saturating_sub(earlier.0)
     }
 
-    /// How long ago.
-    ///
     /// # Panics
     /// Outside a run.
     #[must_use]
@@ -60,14 +56,12 @@ impl Instant {
 impl Add<Duration> for Instant {
     type Output = Self;
 
-    /// # Panics
-    /// When no clock ever shows that.
     fn add(self, duration: Duration) -> Self {
-        self.checked_add(duration).expect("a time that a clock can show")
+        self.checked_add(duration).expect("the instant does not overflow")
     }
 }
 
-/// Begins a task within the life that is running now. Dropping the handle lets it go on.
+/// Spawns a task in the current life. Dropping the handle detaches it.
 ///
 /// # Panics
 /// Outside a run.
@@ -79,26 +73,20 @@ where
     Runtime::spawn(task)
 }
 
-/// Waits.
-///
 /// # Panics
 /// Outside a run.
 pub fn sleep(for_: Duration) -> <Runtime as AsyncRuntime>::Sleep {
     Runtime::sleep(for_)
 }
 
-/// Waits until then.
-///
 /// # Panics
 /// Outside a run.
 pub fn sleep_until(then: Instant) -> <Runtime as AsyncRuntime>::Sleep {
     Runtime::sleep(then.saturating_duration_since(Instant::now()))
 }
 
-/// Gives something a deadline, counted from this call. What is done at the deadline counts as done.
-///
-/// # Errors
-/// [`Late`], when it was not done in time; then it is dropped.
+/// Runs a future for at most `within`, counted from this call, and drops it on [`Late`]. A future
+/// that is ready at the deadline succeeds.
 pub fn timeout<F: Future + Send>(
     within: Duration,
     doing: F,
@@ -107,10 +95,7 @@ pub fn timeout<F: Future + Send>(
     async { doing.await.map_err(|_late| Late) }
 }
 
-/// Gives something a deadline. What is done at the deadline counts as done.
-///
-/// # Errors
-/// [`Late`], when it was not done in time; then it is dropped.
+/// Like [`timeout`], with an absolute deadline.
 pub async fn timeout_at<F: Future>(deadline: Instant, doing: F) -> Result<F::Output, Late> {
     let (mut doing, mut late) = (pin!(doing), pin!(sleep_until(deadline)));
     poll_fn(|context| match doing.as_mut().poll(context) {
@@ -120,7 +105,7 @@ pub async fn timeout_at<F: Future>(deadline: Instant, doing: F) -> Result<F::Out
     .await
 }
 
-/// A time between two, drawn from the run's seed.
+/// A random duration from the run's seeded RNG.
 ///
 /// # Panics
 /// Outside a run.
