@@ -95,7 +95,7 @@ fn trial_balance(lines: &[Balance]) -> Result<BTreeMap<Key, Balance>, String> {
         if !listed.insert((key.clone(), has_limit(line).then_some(&line.name))) {
             return Err(format!("the balances list {} twice", line.name));
         }
-        // A posting does not say of which kind its account is, so all of the customers' are one sum.
+        // A posting does not record its account's kind, so all customer accounts form one sum.
         let sum =
             indexed.entry(key).or_insert_with(|| Balance { balance: Text(0), ..line.clone() });
         sum.balance.0 = add(sum.balance.0, signed(line.balance.0, line.side == sum.side)?)?;

@@ -1,4 +1,4 @@
-//! Between the ledger's records and the export's.
+//! Conversions between the ledger's records and the export's.
 
 use ledger::days::Total;
 use ledger::{
@@ -21,7 +21,7 @@ impl Journal {
         }
     }
 
-    /// The bytes that the ledger stored. Only a journal that balances has any.
+    /// The bytes that the ledger stored. Fails if the journal does not balance.
     pub(crate) fn stored(&self) -> Result<Vec<u8>, String> {
         let legs = self.legs.iter().map(Leg::booked).collect::<Result<Vec<_>, _>>()?;
         Ok(encoded(&(self.id.0.position, self.kind, self.reverses, legs)))

@@ -50,14 +50,14 @@ struct Day {
 }
 
 impl Export {
-    /// An export of two dates and those between them.
+    /// An export of the dates `from` to `to`, inclusive.
     #[must_use]
     pub fn new(shards: Shards, from: BusinessDate, to: BusinessDate) -> Self {
         let (shards, numbering) = (shards.count(), Numbering::default());
         Self { shards, from, to, shard: 0, next: Next::Header, numbering }
     }
 
-    /// Continues from [`Self::token`]. `None` if it is not a token of such a cluster.
+    /// Continues from [`Self::token`]. `None` if the token is invalid for this number of shards.
     #[must_use]
     pub fn resume(token: &str, shards: Shards) -> Option<Self> {
         let export: Self = codec::get_cold(from_hex(token)?.split_last_chunk::<8>()?.0).ok()?;

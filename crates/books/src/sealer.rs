@@ -23,7 +23,7 @@ const STEP_RECORDS: u16 = if cfg!(test) { 2 } else { 2_048 };
 /// Bytes hashed between two logged states: about a million transfers, or a second of catching up.
 const PROGRESS_BYTES: u64 = if cfg!(test) { 8 << 10 } else { 64 << 20 };
 
-/// What an audit record counts for among those bytes.
+/// The number of bytes that one audit record counts as.
 const RECORD_BYTES: u64 = 1 << 10;
 
 /// The result of a step.
@@ -42,11 +42,10 @@ pub enum Step {
 /// A replica's own hash of a day, and the replicated one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Comparison {
-    /// The day's date.
     pub date: Date,
-    /// What this replica computed.
+    /// The hash that this replica computed.
     pub own: Hash,
-    /// What the seal says.
+    /// The hash in the replicated seal.
     pub sealed: Hash,
 }
 
@@ -80,7 +79,7 @@ struct Progress {
 }
 
 impl Sealer {
-    /// Notes how far the ledger has come. The next step reads no further.
+    /// Records the ledger's applied position. The next step reads no further.
     pub fn observe(&mut self, ledger: &Ledger) {
         self.chain.clone_from(ledger.chain());
         self.applied = (ledger.index(), ledger.now());
@@ -157,7 +156,7 @@ impl Day {
         Ok(Self { number, cursor, hasher: DayHasher::default(), bytes: 0, hashed_to: 0 })
     }
 
-    /// Hashes one step's worth of what lies before `end`, and returns whether that was all.
+    /// Hashes one step of the records before `end`, and returns whether it reached `end`.
     async fn hash<S: Source>(
         &mut self,
         source: &S,

@@ -17,7 +17,6 @@ use crate::text::Text;
 
 /// The child records of one shard, or of the meta group.
 pub trait Source: Sync {
-    /// Why a read failed.
     type Error: Send;
 
     /// The group's number.
@@ -33,7 +32,6 @@ pub trait Source: Sync {
 /// Why the books could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError<E> {
-    /// The source failed.
     #[error("{0}")]
     Source(E),
     /// A record is missing, or does not decode.
@@ -46,10 +44,7 @@ pub enum ReadError<E> {
 
 pub(crate) type Read<T, S> = Result<T, ReadError<<S as Source>::Error>>;
 
-/// The audit records of some actions, in the order of the log.
-///
-/// # Errors
-/// When they cannot be read.
+/// The audit records of some actions, in log order.
 pub async fn audit_records<S: Source>(
     source: &S,
     actions: &[AuditAction],
@@ -60,9 +55,6 @@ pub async fn audit_records<S: Source>(
 }
 
 /// The seals of the dates that start within a window.
-///
-/// # Errors
-/// When they cannot be read.
 pub async fn seals<S: Source>(source: &S, window: Window) -> Read<Slice<Seal>, S> {
     records(source, &[Seal::PARENT], window).await
 }
@@ -104,7 +96,7 @@ pub(crate) async fn day_end<S: Source>(
     }))
 }
 
-/// The same for a day that is known to have ended.
+/// Like `day_end`, for a day that is known to have ended.
 pub(crate) async fn ended<S: Source>(source: &S, number: u64) -> Read<(Sequence, DayEnd), S> {
     let end = day_end(source, number).await?;
     Ok(end.ok_or_else(|| corrupt(format!("the end of day {number} is missing")))?)

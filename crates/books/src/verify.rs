@@ -9,14 +9,13 @@ use crate::balances::Balances;
 use crate::format::{Closing, FORMAT, Header, Journal, Line, Numbering, Opening, Record, Side};
 use crate::hash::{DayHasher, Hash};
 
-/// The first thing that is wrong with an export.
+/// The first error in an export.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct Fault {
     /// The line of the file, from 1. `None` if the fault concerns the whole file.
     pub line: Option<u64>,
     /// The shard and date of the day that the line is in.
     pub day: Option<(u16, BusinessDate)>,
-    /// What is wrong.
     pub problem: String,
 }
 
@@ -33,14 +32,11 @@ impl fmt::Display for Fault {
     }
 }
 
-/// What a valid export has of one shard, or of the meta group.
+/// The summary of one shard, or of the meta group, in a valid export.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShardSummary {
-    /// The number of sealed days.
     pub days: u64,
-    /// The number of journals.
     pub journals: u64,
-    /// The number of audit records.
     pub audit_records: u64,
     /// The first day's date, and the hash that it continues.
     pub first: Option<(BusinessDate, Hash)>,
@@ -53,7 +49,7 @@ pub struct ShardSummary {
 /// Verifies one export. Its memory grows only with the accounts that one shard's journals name.
 #[derive(Debug, Default)]
 pub struct Verifier {
-    /// The trusted hashes that no day has had yet.
+    /// The trusted hashes that no day has matched yet.
     trusted: Vec<Hash>,
     line: u64,
     numbering: Numbering,
