@@ -1,7 +1,7 @@
-//! API keys: 32 random bytes that are shown once. What is kept of one is its MAC.
+//! API keys: 32 random bytes that are shown once. Only a key's MAC is stored.
 //!
-//! A key is looked up by its MAC, so that how long the look-up takes says nothing about the key itself: whoever tries
-//! keys cannot choose what their MACs begin with without knowing the secret under which they are made.
+//! Keys are looked up by MAC, so lookup timing reveals nothing about the key: an attacker cannot
+//! choose the prefix of a MAC without the MAC secret.
 
 use std::fmt;
 
@@ -10,43 +10,38 @@ use rand::TryRng;
 use rand::rngs::{SysError, SysRng};
 use sha2::Sha256;
 
-/// What every key begins with, so that people and scanners for leaked secrets know one when they see it.
+/// Makes keys recognizable to people and to secret scanners.
 const PREFIX: &str = "pk_";
 
 /// A caller's secret. It is never logged: its debug text hides it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ApiKey([u8; 32]);
 
-/// The secret under which a keyring keeps its keys.
+/// The secret with which a keyring computes the MACs of its keys.
 #[derive(Clone, PartialEq, Eq)]
 pub struct MacKey([u8; 32]);
 
-/// What is kept of a key.
+/// The stored form of an API key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct KeyMac([u8; 32]);
 
 impl ApiKey {
-    /// A new key, from the system's own randomness.
-    ///
-    /// # Errors
-    /// When the system has none.
     pub fn random() -> Result<Self, SysError> {
         random().map(Self)
     }
 
-    /// Reads a key as it was shown; `None` when it is none.
+    /// Parses the output of [`Self::reveal`].
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         read_hex(text.strip_prefix(PREFIX)?).map(Self)
     }
 
-    /// The key as it is shown, once: `pk_` and 64 hexadecimal digits.
+    /// The key as shown to its owner: `pk_` and 64 hexadecimal digits.
     #[must_use]
     pub fn reveal(&self) -> String {
         format!("{PREFIX}{}", hex(&self.0))
     }
 
-    /// What is kept of it.
     #[must_use]
     pub fn mac(&self, under: &MacKey) -> KeyMac {
         let mac = <Hmac<Sha256> as KeyInit>::new_from_slice(&under.0);
@@ -56,10 +51,6 @@ impl ApiKey {
 }
 
 impl MacKey {
-    /// A new secret, from the system's own randomness.
-    ///
-    /// # Errors
-    /// When the system has none.
     pub fn random() -> Result<Self, SysError> {
         random().map(Self)
     }
@@ -70,19 +61,19 @@ impl MacKey {
         read_hex(text).map(Self)
     }
 
-    /// The secret as it is kept.
+    /// The secret as 64 hexadecimal digits.
     #[must_use]
     pub fn reveal(&self) -> String {
         hex(&self.0)
     }
 
-    /// Sixteen hexadecimal digits that tell this secret from another and reveal nothing about it.
+    /// Sixteen hexadecimal digits that identify this secret without revealing it.
     #[must_use]
     pub fn fingerprint(&self) -> String {
         hex(&self.derive(b"secret fingerprint", b"")).chars().take(16).collect()
     }
 
-    /// A key for another purpose that follows from it, and says nothing about it.
+    /// Derives a key for another purpose. The derived key reveals nothing about this secret.
     pub fn derive(&self, purpose: &[u8], name: &[u8]) -> [u8; 32] {
         let mac = <Hmac<Sha256> as KeyInit>::new_from_slice(&self.0);
         let mac = mac.expect("HMAC takes a key of any length");
@@ -102,17 +93,15 @@ impl KeyMac {
         read_hex(text).map(Self)
     }
 
-    /// The MAC as it is.
     pub const fn bytes(&self) -> &[u8; 32] {
         &self.0
     }
 
-    /// A MAC as it is.
     pub(crate) const fn of(bytes: [u8; 32]) -> Self {
         Self(bytes)
     }
 
-    /// The MAC as it is kept.
+    /// The MAC as 64 hexadecimal digits.
     #[must_use]
     pub fn text(&self) -> String {
         hex(&self.0)
@@ -160,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_read_as_it_was_shown_and_shown_to_nobody_else() {
+    fn a_key_round_trips_and_is_hidden_in_debug_output() {
         let key = ApiKey::random().unwrap();
         let shown = key.reveal();
         assert_eq!((shown.len(), ApiKey::read(&shown)), (67, Some(key.clone())));
@@ -172,7 +161,7 @@ mod tests {
         assert_eq!(ApiKey::read(&format!("pk_{}", "é".repeat(32))), None);
     }
 
-    /// The MAC was made by another implementation of HMAC-SHA256.
+    /// The expected MAC comes from an independent implementation of HMAC-SHA256.
     #[test]
     fn a_mac_depends_on_key_and_secret() {
         let mac = ApiKey([1; 32]).mac(&MacKey([2; 32]));

@@ -15,20 +15,20 @@ use url::{Host, Url};
 use crate::api_key::MacKey;
 use crate::secrets::Secrets;
 
-/// The cluster's own secret for callbacks, and whether they may go anywhere.
+/// The cluster's webhook secret and address policy.
 #[derive(Clone, Debug)]
 pub struct Callbacks {
     secrets: Secrets,
-    /// Whether receivers may be in private networks, and do without TLS: for tests.
+    /// Allows receivers on private networks and without TLS. For tests.
     pub is_private: bool,
 }
 
-/// What one endpoint's messages are signed and sealed with.
+/// The keys that sign and encrypt one endpoint's webhooks.
 #[derive(Clone, PartialEq, Eq)]
 pub struct EndpointKeys {
-    /// The key of their signature (HMAC-SHA-256).
+    /// The HMAC-SHA-256 key.
     pub signing: [u8; 32],
-    /// The key of their data (AES-256-GCM).
+    /// The AES-256-GCM key.
     pub sealing: [u8; 32],
 }
 
@@ -39,19 +39,18 @@ impl fmt::Debug for EndpointKeys {
 }
 
 impl Callbacks {
-    /// Callbacks under a secret of the cluster's.
     #[must_use]
     pub fn new(secrets: impl Into<Secrets>, is_private: bool) -> Self {
         Self { secrets: secrets.into(), is_private }
     }
 
-    /// An endpoint's keys by their number, under the current secret.
+    /// An endpoint's keys after `number` rotations, under the current secret.
     #[must_use]
     pub fn keys(&self, endpoint: OrderId, number: u32) -> EndpointKeys {
         EndpointKeys::derive(self.secrets.current(), endpoint, number)
     }
 
-    /// The same under each accepted secret, the current one first.
+    /// An endpoint's keys under each accepted secret, the current one first.
     pub fn all_keys(
         &self,
         endpoint: OrderId,
@@ -86,18 +85,13 @@ impl Callbacks {
         })
     }
 
-    /// Checks that webhooks may be sent to a URL.
-    ///
-    /// # Errors
-    /// Says what is wrong. It does not repeat the path or query, which may hold a secret.
+    /// Checks that webhooks may be sent to a URL. The error omits the path and query, which may
+    /// hold a secret.
     pub fn check(&self, url: &str) -> Result<(), String> {
         Self::check_url(url, self.is_private)
     }
 
     /// [`Self::check`] for a sender that has no secret.
-    ///
-    /// # Errors
-    /// As [`Self::check`].
     pub fn check_url(url: &str, allows_private: bool) -> Result<(), String> {
         let url = Url::parse(url).map_err(|why| format!("{why}; write https://HOST/PATH"))?;
         let (scheme, host) = (url.scheme(), url.host_str().unwrap_or_default());
@@ -119,7 +113,7 @@ fn header_key(secret: &MacKey, endpoint: OrderId) -> LessSafeKey {
     LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).expect("the key has 32 bytes"))
 }
 
-/// Whether an address names a machine of a private network by number. Names are looked at when they are looked up.
+/// Whether the URL's host is a private IP address. Domain names are checked when they are resolved.
 fn names_private(url: &Url) -> bool {
     match url.host() {
         Some(Host::Ipv4(ip)) => is_private(ip.into()),
@@ -136,20 +130,20 @@ impl EndpointKeys {
         Self { signing: derive(b"callbacks/sign"), sealing: derive(b"callbacks/seal") }
     }
 
-    /// The signing key as Standard Webhooks writes it.
+    /// The signing key in the Standard Webhooks format.
     #[must_use]
     pub fn signing_secret(&self) -> String {
         format!("whsec_{}", BASE64.encode(self.signing))
     }
 
-    /// The sealing key in base64.
+    /// The encryption key in base64.
     #[must_use]
     pub fn sealing_key(&self) -> String {
         BASE64.encode(self.sealing)
     }
 }
 
-/// Whether an address is none of a machine that everybody reaches (the registries of RFC 6890).
+/// Whether an address is not globally reachable (RFC 6890).
 #[must_use]
 pub fn is_private(ip: IpAddr) -> bool {
     match ip {
@@ -170,7 +164,7 @@ const fn is_private_v4(ip: Ipv4Addr) -> bool {
         || ip.is_documentation()
         || first == 0
         || first >= 240
-        // Carriers' own networks, protocol assignments, benchmarks.
+        // Carrier-grade NAT, protocol assignments and benchmarking.
         || first == 100 && second >= 64 && second < 128
         || first == 192 && second == 0 && third == 0
         || first == 198 && (second == 18 || second == 19)
@@ -178,7 +172,8 @@ const fn is_private_v4(ip: Ipv4Addr) -> bool {
 
 const fn is_private_v6(ip: Ipv6Addr) -> bool {
     let [first, second, ..] = ip.segments();
-    // Only 2000::/3 is given out, and of that 2001::/23, 2001:db8::/32 and 6to4 are no ordinary machine's.
+    // Only 2000::/3 is global unicast. Within it, 2001::/23, 2001:db8::/32 and 6to4 are
+    // special-purpose.
     first & 0xe000 != 0x2000
         || first == 0x2001 && (second < 0x200 || second == 0xdb8)
         || first == 0x2002
@@ -220,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_inside_is_reached() {
+    fn private_addresses_are_refused() {
         for private in [
             "127.0.0.1",
             "10.1.2.3",
@@ -247,7 +242,7 @@ mod tests {
             assert!(!is_private(public.parse().unwrap()), "{public}");
         }
         let callbacks = Callbacks::new(MacKey::random().unwrap(), false);
-        // 127.0.0.1 in other spellings, and what is no address at all.
+        // Other spellings of loopback, and an invalid address.
         for url in ["127.0.0.1", "[::1]:8080", "2130706433", "0x7f.1", "1.2.3.4.5"] {
             assert!(callbacks.check(&format!("https://{url}/")).is_err(), "{url}");
         }

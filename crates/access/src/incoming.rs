@@ -83,11 +83,11 @@ fn handshakes(
         .boxed()
 }
 
-/// The next connection; a refused accept is tried again.
+/// Accepts the next connection, retrying on errors.
 async fn accept(listener: &TcpListener) -> TcpStream {
     loop {
         match listener.accept().await {
-            // A client that hung up already is found out by the first read.
+            // If the client has already disconnected, the first read reports it.
             Ok((stream, _)) => {
                 let _ = stream.set_nodelay(true);
                 return stream;

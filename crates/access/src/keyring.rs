@@ -1,8 +1,8 @@
-//! The keyring: which API keys there are, what each may do, and how often its tenant may ask.
+//! The keyring: API keys, their scopes, and the rate limits of their tenants.
 //!
-//! A keyring is a value that never changes. Its sources are a file, which has the secret and the operator's first key, and
-//! the cluster's directory; when one of them changes, a new keyring is made, and the next call is judged by it. What a tenant has used of its rate
-//! goes over to the next keyring, so that changing a key gives nobody a fresh allowance.
+//! A keyring is immutable. It is built from the cluster's directory and from a file that holds the
+//! secret and the operator's first key. When either changes, a new keyring replaces the old one.
+//! Rate-limit state carries over, so changing a key does not reset a tenant's allowance.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::num::NonZeroU32;
@@ -20,16 +20,15 @@ use crate::secrets::Secrets;
 
 pub use crate::rate::Rate;
 
-/// Keys of one keyring at the most: it is read whole, and every key takes a few hundred bytes.
+/// A keyring is loaded whole, and each key takes a few hundred bytes.
 pub const KEYS_MAX: usize = 10_000;
 
-/// A key's name at the most, in bytes.
 const NAME_BYTES_MAX: usize = 64;
 
-/// The operator: the tenant of keys that may act for all.
+/// The tenant whose keys may act for any other tenant.
 const OPERATOR: TenantId = TenantId(0);
 
-/// Something that a key may do.
+/// A permission of an API key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scope {
     /// Read its tenant's accounts, holds and outcomes.
@@ -38,15 +37,13 @@ pub enum Scope {
     Lender,
     /// Read, and move its tenant's money.
     Tenant,
-    /// All of that for whichever tenant the call names, and whatever concerns the whole cluster.
+    /// Everything, for any tenant that the call names, and cluster-wide operations.
     Admin,
 }
 
 impl Scope {
-    /// Every scope.
     pub const ALL: [Self; 4] = [Self::Read, Self::Lender, Self::Tenant, Self::Admin];
 
-    /// Its name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -67,18 +64,16 @@ impl FromStr for Scope {
     }
 }
 
-/// What a key may do: everything that one of its scopes allows.
+/// A key's scopes. The key may do whatever any of them allows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Scopes(BTreeSet<Scope>);
 
 impl Scopes {
-    /// The highest of them.
     #[must_use]
     pub fn widest(&self) -> Option<Scope> {
         self.0.last().copied()
     }
 
-    /// Whether they allow what a scope stands for.
     #[must_use]
     pub fn allow(&self, scope: Scope) -> bool {
         match scope {
@@ -95,23 +90,17 @@ impl FromIterator<Scope> for Scopes {
     }
 }
 
-/// A key, as a keyring knows it.
+/// A stored API key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyEntry {
-    /// What the operator calls it.
     pub name: String,
-    /// Whose it is.
     pub tenant: TenantId,
-    /// What it may do.
     pub scopes: Scopes,
-    /// What is kept of it.
     pub mac: KeyMac,
-    /// From when on it is no longer good.
     pub expires: Option<SystemTime>,
 }
 
 impl KeyEntry {
-    /// Whether it is good at a time.
     pub fn is_good_at(&self, now: SystemTime) -> bool {
         self.expires.is_none_or(|expires| now < expires)
     }
@@ -141,10 +130,7 @@ pub struct Keyring {
 }
 
 impl Keyring {
-    /// A keyring. A tenant without a rate may ask as often as it likes.
-    ///
-    /// # Errors
-    /// What is wrong with one of the keys.
+    /// A tenant without an entry in `rates` is not rate-limited.
     pub fn new(
         secrets: impl Into<Secrets>,
         entries: Vec<KeyEntry>,
@@ -168,7 +154,7 @@ impl Keyring {
         Ok(Self { secrets: secrets.into(), keys, buckets: rates.into_iter().map(bucket).collect() })
     }
 
-    /// The same keyring as the successor of another one: tenants whose rate is the same go on where they are.
+    /// Takes over the rate-limit state of `before` for each tenant whose rate is unchanged.
     #[must_use]
     pub fn after(mut self, before: &Self) -> Self {
         for (tenant, bucket) in &mut self.buckets {
@@ -181,8 +167,8 @@ impl Keyring {
         self
     }
 
-    /// This keyring and what the directory has beside it. Where both know a name or a tenant, this keyring wins: its file is
-    /// the operator's way in when the directory cannot be changed.
+    /// Adds the directory's keys and rates. On a conflict this keyring wins, because its file gives
+    /// the operator access when the directory cannot be changed.
     #[must_use]
     pub fn with(&self, directory: &Directory) -> Self {
         let names: BTreeSet<&str> = self.keys.values().map(|key| key.name.as_str()).collect();
@@ -208,24 +194,22 @@ impl Keyring {
         Self { secrets: self.secrets.clone(), keys, buckets }
     }
 
-    /// The keys, in no particular order.
     pub fn entries(&self) -> impl Iterator<Item = &KeyEntry> {
         self.keys.values()
     }
 
-    /// How many keys there are.
     #[must_use]
     pub fn len(&self) -> usize {
         self.keys.len()
     }
 
-    /// Whether there is no key: then nobody is let in.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }
 
-    /// What is stored of a key: under the secret that it is known by, or under the current one if it is new.
+    /// The key's MAC under the secret that it was stored with, or under the current secret if the
+    /// key is unknown.
     pub fn mac(&self, key: &ApiKey) -> KeyMac {
         let mut macs = self.secrets.all().map(|secret| key.mac(secret));
         let known =
@@ -233,18 +217,17 @@ impl Keyring {
         known.flatten().unwrap_or_else(|| key.mac(self.secrets.current()))
     }
 
-    /// A key, if it is one of these.
     pub fn find(&self, mac: &KeyMac) -> Option<&KeyEntry> {
         self.keys.get(mac)
     }
 
-    /// What a tenant has left of its rate, if it has one.
+    /// The tenant's token bucket. `None` if it has no rate limit.
     pub fn bucket(&self, tenant: TenantId) -> Option<Arc<Bucket>> {
         self.buckets.get(&tenant).cloned()
     }
 }
 
-/// A key as the directory has it.
+/// Converts a directory record.
 fn entry(name: &str, record: &ApiKeyRecord) -> KeyEntry {
     let scope = match wire::convert::scope(record.scopes) {
         v1::ApiKeyScope::Unspecified => None,
@@ -263,39 +246,27 @@ fn entry(name: &str, record: &ApiKeyRecord) -> KeyEntry {
     }
 }
 
-/// What is wrong with a keyring.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyringError {
-    /// Give the key 1 to 64 letters, digits, `_`, `-`, `.` as its name.
-    #[error("`{0}` is no key's name: 1 to {NAME_BYTES_MAX} letters, digits, `_`, `-`, `.`")]
+    #[error("`{0}` is not a valid key name: use 1 to {NAME_BYTES_MAX} letters, digits, `_`, `-`, `.`")]
     Name(String),
-    /// Use `read`, `lender`, `tenant` or `admin`.
-    #[error("`{0}` is no scope; there are `read`, `lender`, `tenant` and `admin`")]
+    #[error("`{0}` is not a scope; use one of `read`, `lender`, `tenant` and `admin`")]
     Scope(String),
-    /// Give the key a scope.
     #[error("key `{0}` has no scope")]
     NoScope(String),
-    /// Only keys of tenant 0, the operator, may be of scope `admin`.
     #[error("key `{0}` has the scope `admin`, but its tenant is not the operator (0)")]
     AdminOfTenant(String),
-    /// Name every key differently.
     #[error("two keys are called `{0}`")]
     Twice(String),
-    /// Take one of the two entries out.
-    #[error("key `{0}` is there twice, under two names")]
+    #[error("key `{0}` appears twice, under two names")]
     SameKey(String),
-    /// Take keys out that nobody uses.
-    #[error("{0} keys; a keyring holds {KEYS_MAX} at the most")]
+    #[error("{0} keys; a keyring holds at most {KEYS_MAX}")]
     TooMany(usize),
-    /// Let the tenant send 1 or more requests a second, and 1 or more at once.
     #[error("tenant {0}'s rate: at least 1 request a second, and 1 at once")]
     Rate(u32),
 }
 
-/// Reads a rate as it is written.
-///
-/// # Errors
-/// [`KeyringError::Rate`] when a number is 0.
+/// Returns [`KeyringError::Rate`] if either number is 0.
 pub fn rate(tenant: TenantId, per_second: u32, burst: u32) -> Result<Rate, KeyringError> {
     let read = NonZeroU32::new(per_second).zip(NonZeroU32::new(burst));
     let (per_second, burst) = read.ok_or(KeyringError::Rate(tenant.0))?;
@@ -363,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_keyring_gives_nobody_a_fresh_allowance() {
+    fn a_new_keyring_does_not_reset_rate_limits() {
         let keyring = |burst| {
             let rates = BTreeMap::from([(TenantId(7), rate(TenantId(7), 1, burst).unwrap())]);
             Keyring::new(MacKey::random().unwrap(), Vec::new(), rates).unwrap()
@@ -373,7 +344,7 @@ mod tests {
         let same = keyring(100).after(&first);
         assert!(same.bucket(TenantId(7)).unwrap().take(200) < 100);
         let other = keyring(200).after(&same);
-        assert_eq!(other.bucket(TenantId(7)).unwrap().take(200), 200, "another rate begins anew");
+        assert_eq!(other.bucket(TenantId(7)).unwrap().take(200), 200, "a changed rate starts with a full bucket");
         assert!(other.bucket(TenantId(8)).is_none());
     }
 }

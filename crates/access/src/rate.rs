@@ -1,4 +1,4 @@
-//! How often a tenant may ask.
+//! Per-tenant rate limits.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -6,16 +6,14 @@ use std::time::Duration;
 use governor::clock::{Clock, DefaultClock};
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 
-/// Requests that a tenant may send: so many a second, and so many at once after a pause.
+/// A sustained request rate and a burst size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
-    /// A second.
     pub per_second: NonZeroU32,
-    /// At once.
     pub burst: NonZeroU32,
 }
 
-/// What a tenant has left. One bucket for all its keys and connections on this gateway.
+/// A tenant's token bucket, shared by all its keys and connections on this gateway.
 #[derive(Debug)]
 pub struct Bucket {
     rate: Rate,
@@ -33,12 +31,12 @@ impl Bucket {
         self.rate
     }
 
-    /// Takes one; or says how long to wait for it.
+    /// Takes one token, or returns how long to wait for it.
     pub fn take_one(&self) -> Result<(), Duration> {
         self.limiter.check().map_err(|not_until| not_until.wait_time_from(self.clock.now()))
     }
 
-    /// Takes as many of so many as there are, and says how many.
+    /// Takes up to `wanted` tokens and returns how many it took.
     pub fn take(&self, wanted: usize) -> usize {
         let whole = u32::try_from(wanted).ok().and_then(NonZeroU32::new);
         if whole.is_some_and(|whole| matches!(self.limiter.check_n(whole), Ok(Ok(())))) {
@@ -55,7 +53,7 @@ mod tests {
     #[test]
     fn a_bucket_gives_what_it_has_and_says_how_long_the_next_takes() {
         let number = |number| NonZeroU32::new(number).unwrap();
-        // One a second: what comes back while this runs is less than what is asked for.
+        // At one token a second, the refill during this test is negligible.
         let bucket = Bucket::new(Rate { per_second: number(1), burst: number(1_000) });
         assert_eq!(bucket.take(0), 0);
         assert_eq!(bucket.take(400), 400);

@@ -1,11 +1,12 @@
-//! A secret that is being replaced, side by side with its predecessors or its successor.
+//! Secret rotation: the current secret and others that are also accepted.
 
 use crate::api_key::MacKey;
 
 /// Secrets that may be accepted beside the current one.
 pub const ALSO_ACCEPTED_MAX: usize = 7;
 
-/// The secret under which new things are made, and others under which things still count.
+/// The current secret, which creates new keys and tokens, and others that only verify existing
+/// ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Secrets {
     current: MacKey,
@@ -13,14 +14,11 @@ pub struct Secrets {
 }
 
 impl Secrets {
-    /// A secret that appears twice counts once.
-    ///
-    /// # Errors
-    /// When there are too many.
+    /// Ignores duplicates. Fails if there are more than [`ALSO_ACCEPTED_MAX`] others.
     pub fn new(current: MacKey, others: Vec<MacKey>) -> Result<Self, String> {
         if others.len() > ALSO_ACCEPTED_MAX {
             return Err(format!(
-                "`also_accept` has {} secrets; keep {ALSO_ACCEPTED_MAX} at the most",
+                "`also_accept` has {} secrets; keep at most {ALSO_ACCEPTED_MAX}",
                 others.len()
             ));
         }
@@ -33,13 +31,11 @@ impl Secrets {
         Ok(secrets)
     }
 
-    /// The secret under which new things are made.
     #[must_use]
     pub const fn current(&self) -> &MacKey {
         &self.current
     }
 
-    /// Whether there is more than one.
     #[must_use]
     pub const fn is_rotating(&self) -> bool {
         !self.also_accepted.is_empty()

@@ -1,19 +1,21 @@
-//! TLS: who connects inside a cluster shows a certificate of the cluster's authority, before a byte of his is read.
+//! Mutual TLS. A connection inside a cluster must present a certificate from the cluster's CA
+//! before any of its data is read.
 //!
-//! What a certificate is for stands among its alternative names, as [`Role::name_in`] writes it: a node of the cluster
-//! `prod` has `node.prod.paycore`, a gateway `gateway.prod.paycore`, beside the host names under which it is dialled. So
-//! a gateway's certificate opens no door that is only for nodes, and one of another cluster under the same authority
-//! opens none at all. A node's certificate also says which node it is, as [`node_name`] writes it: `node-2.prod.paycore`.
-//! So a stolen certificate speaks for the one node whose it was.
+//! A certificate's role is one of its subject alternative names ([`Role::name_in`]):
+//! `node.prod.paycore` for a node of the cluster `prod`, and `gateway.prod.paycore` for a gateway.
+//! So a gateway cannot make calls that are reserved for nodes, and a certificate of another cluster
+//! under the same CA grants nothing. A node's certificate also carries its id ([`node_name`]), as
+//! in `node-2.prod.paycore`, so a stolen one can impersonate only that node.
 //!
-//! Who dials checks the host name that he dialled, as browsers do; between nodes it is the name of the node that is
-//! checked instead ([`Identity::dialler_to`]), since there it matters who answers, and not where.
+//! A client verifies the host name that it dialled. Between nodes, the node name is verified
+//! instead ([`Identity::dialler_to`]), because the peer's identity matters and its address does
+//! not.
 //!
-//! Certificates are replaced while a process runs: [`Identity`]s come through a channel, a new connection is made and judged
-//! by the one that stands in it then, and the connections that are there go on.
+//! Certificates can be replaced at run time. Each new connection uses the latest [`Identity`] from
+//! a watch channel, and existing connections stay open.
 //!
-//! A [`Acceptor`] also stands for one without TLS, which lets everybody in. Whoever is turned away is turned away before he
-//! has sent anything, and a line in the log says why.
+//! An [`Acceptor`] can also be plaintext, and then admits every connection. Each refused connection
+//! is logged with the reason.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -33,7 +35,7 @@ use webpki::EndEntityCert;
 
 use crate::incoming::{Carrier, Port, Shown};
 
-/// How long a handshake may take: two round trips and a signature, with much to spare.
+/// Generous for two round trips and a signature.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
 
 /// What a certificate is for.
@@ -41,17 +43,16 @@ const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
 pub enum Role {
     /// A node of the cluster.
     Node,
-    /// One of its gateways.
+    /// A gateway of the cluster.
     Gateway,
-    /// Somebody who calls a gateway.
+    /// A caller of a gateway.
     Client,
 }
 
 impl Role {
-    /// Every role.
     pub const ALL: [Self; 3] = [Self::Node, Self::Gateway, Self::Client];
 
-    /// The alternative name that says so in a certificate of a cluster.
+    /// The subject alternative name that grants this role in a cluster.
     #[must_use]
     pub fn name_in(self, cluster: &str) -> String {
         let role = match self {
@@ -63,7 +64,7 @@ impl Role {
     }
 }
 
-/// The alternative name that says which node of a cluster a certificate is for.
+/// The subject alternative name that identifies a node of a cluster.
 #[must_use]
 pub fn node_name(node: u64, cluster: &str) -> String {
     format!("node-{node}.{cluster}.paycore")
@@ -74,13 +75,13 @@ pub fn node_name(node: u64, cluster: &str) -> String {
 pub enum ClientAuth {
     /// Nodes and gateways of the cluster.
     Members,
-    /// Who has a certificate of the cluster, whatever it is for.
+    /// Any certificate of the cluster, with any role.
     Certified,
-    /// Everybody; who shows a certificate shows a good one.
+    /// No certificate is required, but one that is presented must be valid.
     Everybody,
 }
 
-/// What a process shows of itself, and whom it trusts.
+/// A process's certificate and key, and the CAs that it trusts.
 #[derive(Clone)]
 pub struct Identity {
     cluster: String,
@@ -107,7 +108,7 @@ pub struct Expiry {
 }
 
 impl Expiry {
-    /// How long before that operators are warned: 30 days.
+    /// Operators are warned 30 days before expiry.
     pub const WARNING_S: i64 = 30 * 24 * 60 * 60;
 }
 
@@ -121,7 +122,8 @@ pub fn expiry_times(text: &[u8]) -> impl Iterator<Item = i64> {
 }
 
 impl Identity {
-    /// When its certificates expire. A chain ends with its first link, and a set of authorities with its last.
+    /// When its certificates expire. A chain expires with its earliest certificate, and a set of
+    /// CAs with its latest.
     #[must_use]
     pub fn expiries(&self) -> Vec<Expiry> {
         let public = self.public.as_ref().and_then(|(chain, _)| expiry_times(chain).min());
@@ -135,8 +137,7 @@ impl Identity {
         all.into_iter().filter_map(known).collect()
     }
 
-    /// A process of a cluster, by PEM texts: its authority's certificates, its own with what leads from there to the
-    /// authority, and its key.
+    /// Takes PEM texts: the CA certificates, the process's own certificate chain, and its key.
     #[must_use]
     pub const fn new(
         cluster: String,
@@ -147,13 +148,14 @@ impl Identity {
         Self { cluster, authority, certificate, key, public: None }
     }
 
-    /// The same, with a PEM certificate chain and key for the public listeners. Any authority may have issued them.
+    /// Adds a PEM certificate chain and key for the public listeners. Any CA may have issued them.
     #[must_use]
     pub fn with_public(self, certificate: Vec<u8>, key: Vec<u8>) -> Self {
         Self { public: Some((certificate, key)), ..self }
     }
 
-    /// How it dials: it trusts the authority alone, checks the host name, and shows its certificate.
+    /// A client configuration that trusts only the cluster's CA, verifies the host name, and
+    /// presents this certificate.
     #[must_use]
     pub fn dialler(&self) -> ClientTlsConfig {
         ClientTlsConfig::new()
@@ -162,16 +164,13 @@ impl Identity {
             .timeout(HANDSHAKE_MAX)
     }
 
-    /// How it dials a node of its cluster: it checks that the certificate is that node's, wherever it is.
+    /// Like [`Self::dialler`], but verifies the node's name instead of the host name.
     #[must_use]
     pub fn dialler_to(&self, node: u64) -> ClientTlsConfig {
         self.dialler().domain_name(node_name(node, &self.cluster))
     }
 
-    /// Whether connections can be made with it.
-    ///
-    /// # Errors
-    /// When one of the texts is not what it should be.
+    /// Checks that the certificates and keys parse and belong together.
     pub fn check(&self) -> Result<(), TlsError> {
         self.rule(ClientAuth::Members)?;
         self.rule(ClientAuth::Everybody).map(drop)
@@ -225,35 +224,26 @@ fn certificates(text: &[u8], what: &'static str) -> Result<Vec<CertificateDer<'s
     if read.is_empty() { Err(TlsError::Nothing(what)) } else { Ok(read) }
 }
 
-/// Why there is no door.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// Give a PEM file as `config certs` writes it.
     #[error("`{what}` cannot be read: {why}")]
     Pem {
-        /// Which of the files.
         what: &'static str,
-        /// What the reader said.
         why: pem::Error,
     },
-    /// Give a PEM file that holds a certificate.
     #[error("`{0}` holds no certificate")]
     Nothing(&'static str),
-    /// Give a key and a certificate that belong together.
     #[error("`{cert}` and `{key}` cannot be used together: {why}")]
     Pair {
         /// The certificate's setting.
         cert: &'static str,
         /// The key's setting.
         key: &'static str,
-        /// What rustls said.
         why: tokio_rustls::rustls::Error,
     },
-    /// Give a well-formed certificate.
     #[error("a certificate cannot be used: {0}")]
     Unfit(#[from] tokio_rustls::rustls::Error),
-    /// Give an authority's certificate.
-    #[error("the authority does not do: {0}")]
+    #[error("the CA certificate cannot be used: {0}")]
     Authority(#[from] VerifierBuilderError),
 }
 
@@ -263,11 +253,11 @@ pub struct Acceptor {
     keeper: Option<Arc<Keeper>>,
 }
 
-/// Makes a new rule when there is a new identity.
+/// Rebuilds the TLS configuration when the identity changes.
 struct Keeper {
     identity: watch::Receiver<Arc<Identity>>,
     client_auth: ClientAuth,
-    /// The rule that stands, and the identity that it was made of.
+    /// The current configuration and the identity that it was built for.
     made: Mutex<(Arc<Identity>, Arc<Rule>)>,
 }
 
@@ -300,17 +290,17 @@ impl std::fmt::Debug for Keeper {
 }
 
 impl Acceptor {
-    /// A door without TLS: for loopback, and for networks that let nobody else in.
+    /// An acceptor without TLS, for loopback and trusted networks.
     #[must_use]
     pub const fn plaintext() -> Self {
         Self { keeper: None }
     }
 
-    /// A door at which a process shows the certificate that it has when somebody comes.
+    /// An acceptor that presents the latest identity to each new connection.
     ///
     /// # Errors
-    /// When no connection can be made with the identity that it has now. Of a later one that is said in the log, and the
-    /// door stays as it was.
+    /// If the current identity is unusable. An unusable later identity is logged, and the previous
+    /// one stays in use.
     pub fn of(
         identity: watch::Receiver<Arc<Identity>>,
         client_auth: ClientAuth,
@@ -321,13 +311,12 @@ impl Acceptor {
         Ok(Self { keeper: Some(Arc::new(keeper)) })
     }
 
-    /// Whether it has TLS.
     #[must_use]
     pub const fn is_tls(&self) -> bool {
         self.keeper.is_some()
     }
 
-    /// A connection, once it has shown that it may pass.
+    /// Performs the handshake. `None` if the connection is refused.
     pub(crate) async fn accept(&self, stream: TcpStream, port: Port) -> Option<(Carrier, Shown)> {
         let Some(keeper) = &self.keeper else {
             return Some((Carrier::Plain(stream), Shown::default()));
@@ -345,7 +334,7 @@ impl Acceptor {
                 return None;
             }
             Err(_) => {
-                tracing::warn!(from, "turned a connection away: no TLS in time");
+                tracing::warn!(from, "turned a connection away: the TLS handshake timed out");
                 return None;
             }
         };
@@ -361,7 +350,7 @@ impl Acceptor {
             tracing::warn!(
                 from,
                 cluster,
-                "turned a connection away: its certificate names nobody of the cluster who may pass"
+                "turned a connection away: its certificate has no role that this port accepts"
             );
             return None;
         }
@@ -371,7 +360,7 @@ impl Acceptor {
     }
 }
 
-/// What a certificate, which has been verified, is for in a cluster.
+/// The role of a verified certificate in a cluster.
 fn role_of(leaf: &CertificateDer<'_>, cluster: &str) -> Option<Role> {
     let leaf = ParsedCertificate::try_from(leaf).ok()?;
     Role::ALL.into_iter().find(|role| {
@@ -380,14 +369,14 @@ fn role_of(leaf: &CertificateDer<'_>, cluster: &str) -> Option<Role> {
     })
 }
 
-/// The node of a cluster that a certificate, which has been verified, names. One that names several names nobody.
+/// The node that a verified certificate names. `None` if it names none or several.
 fn node_of(leaf: &CertificateDer<'_>, cluster: &str) -> Option<u64> {
     let leaf = EndEntityCert::try_from(leaf).ok()?;
     let mut nodes = leaf.valid_dns_names().filter_map(|name| node_in(name, cluster));
     nodes.next().filter(|_| nodes.next().is_none())
 }
 
-/// The node that a name is of, if it is just as [`node_name`] writes it, but for capitals.
+/// The inverse of [`node_name`], ignoring case.
 fn node_in(name: &str, cluster: &str) -> Option<u64> {
     let (first, _) = name.split_once('.')?;
     let (_, number) = first.split_once('-')?;

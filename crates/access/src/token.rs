@@ -1,7 +1,7 @@
 //! The secrets of restricted credentials: customer sessions, merchant keys and checkout links.
 //!
-//! A secret says whose it is, under a MAC. So a gateway refuses a forged one without asking a node, and stores nothing. Whether a
-//! genuine one is still valid is in the ledger.
+//! A secret carries its owner's identity and a MAC. So a gateway refuses a forged one without
+//! calling a node, and stores nothing. The ledger records whether a genuine one is still valid.
 
 use std::num::NonZeroU32;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -18,7 +18,7 @@ use crate::{MacKey, Secrets};
 const CLAIMS_BYTES: usize = 28;
 const MAC_BYTES: usize = 20;
 
-/// Whom a token is for.
+/// The holder of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum TokenKind {
     /// The owner of one wallet.
@@ -50,16 +50,14 @@ impl TokenKind {
     }
 }
 
-/// What a secret says.
+/// The claims in a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Token {
-    /// Its kind.
     pub kind: TokenKind,
-    /// Its tenant.
     pub tenant: TenantId,
     /// The account, or a link's charge.
     pub subject: u128,
-    /// The credential's id, or the time at which a link ends.
+    /// The credential's id, or a link's expiry time.
     pub id: u64,
 }
 
@@ -79,7 +77,7 @@ impl Token {
         let (kind, text) = TokenKind::of_header(header)?;
         let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
         let (claims, shown) = bytes.split_at_checked(CLAIMS_BYTES)?;
-        // Comparing digests takes a time that says nothing about the right MAC.
+        // Compare digests, so that timing reveals nothing about the correct MAC.
         let digest = |mac: &[u8]| secrets.current().derive(b"seen token", mac);
         let shown = digest(shown);
         secrets.all().find(|secret| digest(&mac(secret, kind, claims)) == shown)?;
@@ -99,10 +97,10 @@ fn mac(secret: &MacKey, kind: TokenKind, claims: &[u8]) -> [u8; MAC_BYTES] {
     *mac.first_chunk().expect("a MAC has 32 bytes")
 }
 
-/// A person's screen loads a dozen things at once, and then little.
+/// A wallet screen sends a dozen requests at once, and then few.
 const PERSON: Quota = quota(20, 100);
 
-/// Enough for a large shop, and too little to use up a gateway.
+/// Enough for a large shop, and too little to overload a gateway.
 const MERCHANT: Quota = quota(1_000, 2_000);
 
 /// Requests between two sweeps of the buckets that are full again.
@@ -129,10 +127,7 @@ impl Default for TokenLimits {
 }
 
 impl TokenLimits {
-    /// Counts one request.
-    ///
-    /// # Errors
-    /// How long to wait.
+    /// Counts one request, or returns how long to wait.
     pub fn take_one(&self, token: &Token) -> Result<(), Duration> {
         if self.requests.fetch_add(1, Ordering::Relaxed).is_multiple_of(SWEEP_EVERY) {
             self.people.retain_recent();

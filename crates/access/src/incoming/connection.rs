@@ -26,21 +26,19 @@ pub struct Connection {
     is_write_pending: bool,
 }
 
-/// What a peer's certificate says about it.
+/// The identity in a peer's certificate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Shown {
-    /// What its certificate is for, if it has shown one.
+    /// `None` if the peer presented no certificate of the cluster.
     pub role: Option<Role>,
-    /// The node of the cluster that its certificate names, if it names one and no other.
+    /// The node that the certificate names, if it names exactly one.
     pub node: Option<u64>,
     /// The certificate's fingerprint.
     pub certificate: Option<wire::audit_log::Fingerprint>,
 }
 
-/// What carries a connection's bytes.
 #[derive(Debug)]
 pub(crate) enum Carrier {
-    /// TCP itself.
     Plain(TcpStream),
     /// TLS, boxed because of its keys and buffers.
     Tls(Box<TlsStream<TcpStream>>),
@@ -51,7 +49,6 @@ impl Connection {
         Self { stream, entry, port, preface_left: PREFACE_BYTES, is_write_pending: false }
     }
 
-    /// The other end.
     #[must_use]
     pub fn remote(&self) -> Remote {
         self.entry.remote.clone()
@@ -61,7 +58,7 @@ impl Connection {
         self.entry.slot().note_read();
         if (1..=bytes).contains(&self.preface_left) {
             self.entry.slot().note_preface();
-            // A node's port has no API keys: a caller that gets this far has passed every check there is.
+            // A node's port has no API keys, so a caller that gets this far has passed every check.
             if self.port == Port::Node {
                 self.entry.remote.assign_to_operator();
             }
@@ -78,7 +75,8 @@ impl Connection {
         polled
     }
 
-    /// Flushing TCP always succeeds, so a finished flush does not show that a pending write can go on.
+    /// Flushing TCP always succeeds, so a finished flush does not prove that a pending write can
+    /// proceed.
     fn note_flush<T>(&self, polled: Poll<T>) -> Poll<T> {
         self.entry.slot().set_blocked(self.is_write_pending || polled.is_pending());
         polled

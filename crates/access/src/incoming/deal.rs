@@ -1,7 +1,8 @@
-//! Deals the connections of one listener out to several threads.
+//! Distributes the connections of one listener over several threads.
 //!
-//! Each goes to the worker that has the fewest open; workers with equally few take turns. `SO_REUSEPORT` would need no accepting
-//! thread, but it deals by hash, which is uneven for the few long connections that gRPC clients open.
+//! Each goes to the worker with the fewest open connections, round-robin among ties. `SO_REUSEPORT`
+//! would need no accepting thread, but it distributes by hash, which is uneven for the few long
+//! connections that gRPC clients open.
 
 use std::future::ready;
 use std::sync::Arc;
@@ -42,7 +43,7 @@ pub fn deal(
             .filter_map(|(socket, entry)| {
                 ready(moved(TcpStream::from_std(socket)).map(|socket| (socket, entry)))
             })
-            // A server takes the end of its stream for a shutdown, and would skip draining.
+            // A server treats the end of its stream as a shutdown, and would skip draining.
             .chain(stream::pending());
         let incoming = handshakes(accepted.boxed(), connections_max, acceptor.clone(), port);
         (Worker { queue, open: Arc::default() }, incoming)

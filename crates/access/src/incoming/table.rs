@@ -50,7 +50,6 @@ struct Row {
 /// The other end of a connection. Services find it among a request's extensions.
 #[derive(Clone, Debug)]
 pub struct Remote {
-    /// What its certificate says.
     pub shown: Shown,
     table: Arc<Table>,
     row: Arc<Row>,
@@ -60,7 +59,7 @@ pub struct Remote {
 #[derive(Debug)]
 pub(super) struct Entry {
     pub(super) remote: Remote,
-    /// Counts the connection as open at the worker that it was dealt to.
+    /// Counts the connection as open on its worker.
     pub(super) _worker: Option<Arc<()>>,
 }
 
@@ -134,7 +133,7 @@ impl State {
         self.len = self.len.saturating_add(1);
     }
 
-    /// Returns whether the row was still there.
+    /// Returns whether the row was present.
     fn remove(&mut self, row: &Row) -> bool {
         let owner = row.owner.get().copied();
         let Some(rows) = self.groups.get_mut(&owner) else { return false };
