@@ -1,11 +1,12 @@
-//! The admin port: is the process alive, may it be sent work, and how does it do.
+//! The admin port: liveness, readiness and metrics.
 //!
-//! Everything here runs on a thread of its own with a runtime of its own, so that whoever asks, however often, costs
-//! the thread that serves nothing but one short answer. What belongs to that thread is not read behind its back: the
-//! admin thread asks (`pulse.rs`), and the serving thread answers between two of its turns, in a few microseconds. So
-//! an answer is also a proof: `/livez`, and systemd's watchdog, mean that the thread that moves money still turns.
+//! It runs on its own thread and runtime, so a scrape costs the serving thread only one short
+//! answer. The admin thread never reads the serving thread's state directly. It sends a probe
+//! (`pulse.rs`), which the serving thread answers between two tasks in a few microseconds. So
+//! `/livez` and systemd's watchdog prove that the thread that moves money is still running.
 //!
-//! - **Invariant:** connections, their time and their bytes have bounds; a scrape can be slow, never in the way.
+//! - **Invariant:** the number, duration and size of requests are bounded, so a scrape can be slow
+//!   but never delays payments.
 
 mod http;
 mod metrics;
@@ -30,29 +31,26 @@ pub(crate) use process::{flag, float};
 pub(crate) use pulse::answer;
 pub(crate) use pulse::{LivenessProbe, Reading, Sample};
 
-/// The admin thread. Dropped, it ends.
+/// The admin thread, which stops when this is dropped.
 pub(crate) struct Admin {
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
     traces: trace::Traces,
 }
 
-/// What a process says about itself, and where.
+/// A process's admin port, trace exporter and sockets.
 #[derive(Clone, Debug, Default)]
 pub struct Ports {
-    /// Its admin port, if it has one.
+    /// The admin port's address, if there is one.
     pub admin: Option<String>,
-    /// Where its traces go.
+    /// Where traces are exported.
     pub trace: Trace,
-    /// What is open already, of this port and the others.
+    /// Sockets that are already open, for this port and the others.
     pub sockets: Sockets,
 }
 
 impl Admin {
-    /// Opens the admin port, if there is to be one, and starts to look after the process.
-    ///
-    /// # Errors
-    /// When an address cannot be had.
+    /// Opens the admin port, if one is configured, and starts the admin thread.
     pub(crate) fn open(
         ports: &Ports,
         metrics: Metrics,

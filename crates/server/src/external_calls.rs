@@ -1,4 +1,4 @@
-//! What a shard's leader does outside the cluster: it asks banks, and sends events to endpoints.
+//! A shard leader's external calls: requests to banks, and webhook deliveries.
 
 use std::sync::Arc;
 
@@ -15,18 +15,15 @@ use app::config::Topology;
 use app::exit::Failure;
 use bank::Banks;
 
-/// Who runs a node's external calls.
+/// Runs a node's external calls.
 #[derive(Clone, Debug)]
 struct Runner {
     banks: Banks,
-    /// Nobody sends events, when absent.
+    /// `None` if webhooks are not configured.
     sender: Option<Sender>,
 }
 
-/// Who runs a node's external calls; nobody, where its cluster has neither banks nor callbacks.
-///
-/// # Errors
-/// When a secret cannot be read.
+/// `None` if the topology has neither banks nor webhooks. Fails if a secret cannot be read.
 pub(crate) fn external_calls(
     topology: &Topology,
 ) -> Result<Option<Arc<dyn ExternalCalls>>, Failure> {

@@ -1,4 +1,5 @@
-//! `paycore gateway`: a door to a cluster. It keeps nothing; any number of them will do.
+//! `paycore gateway`: the process that serves the public APIs. It is stateless, so a cluster can
+//! have any number.
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -69,7 +70,7 @@ pub struct Args {
     threads: Option<usize>,
 }
 
-/// Reads an origin, and writes it as a browser does.
+/// Parses an origin, and normalizes it as a browser does.
 fn origin(text: &str) -> Result<String, String> {
     let url = gateway::web_address(text)?;
     if url.path() != "/" || url.query().is_some() || url.fragment().is_some() || text.contains('*')
@@ -79,28 +80,24 @@ fn origin(text: &str) -> Result<String, String> {
     Ok(url.origin().ascii_serialization())
 }
 
-/// What a gateway is to be.
+/// A gateway's resolved configuration.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Its cluster.
     pub topology: Topology,
-    /// Where it listens.
     pub listeners: GatewaySpec,
-    /// Where its traces go.
     pub trace: Trace,
-    /// What of it is open already.
+    /// Sockets that are already open.
     pub sockets: Sockets,
-    /// Whom it lets in.
     pub authentication: Authentication,
     /// The hosts that requests may name beside loopback; `None` allows all.
     pub allowed_hosts: Option<Vec<String>>,
     /// The origins that may call it, and the wallet's sign-in page.
     pub web: Web,
-    /// The origin at which customers reach it, or nothing.
+    /// The origin at which customers reach it. May be empty.
     pub public_url: String,
-    /// What it shows, and whom it trusts; `None` for plaintext.
+    /// Its TLS files, or `None` for plaintext.
     pub files: Option<Files>,
-    /// What serves the fault routes; `None` outside the demo.
+    /// Serves the fault routes. `None` outside the demo.
     pub faults: Option<Arc<dyn FaultInjector>>,
     /// Its worker threads. A single worker runs on the calling thread.
     pub threads: NonZeroUsize,
@@ -109,11 +106,11 @@ pub struct Plan {
 /// How a gateway authenticates its callers.
 #[derive(Clone, Debug)]
 pub enum Authentication {
-    /// Who has a key of this file.
+    /// By the API keys in this file and in the directory.
     Keys(PathBuf),
-    /// Everybody on this machine, as the operator.
+    /// Every caller is the operator, and the listeners must be on loopback.
     ThisMachine,
-    /// Everybody, as the operator.
+    /// Every caller is the operator, from any address.
     Everybody,
 }
 
@@ -180,10 +177,10 @@ fn options(topology: &Topology) -> Result<Options, Failure> {
     })
 }
 
-/// Runs a gateway until `asked` is done.
+/// Runs a gateway until `asked` completes.
 ///
 /// # Errors
-/// When it cannot start, or its server ends by itself.
+/// If it cannot start, or a server stops unexpectedly.
 pub fn serve(plan: Plan, supervisor: Supervisor, asked: StopSignal<'_>) -> Result<(), Failure> {
     app::block_on(serve_until(plan, supervisor, asked))
 }
@@ -197,7 +194,8 @@ async fn serve_until(
         topology, listeners, trace, sockets, authentication, files, faults, threads, ..
     } = plan;
     let hosts = hosts(plan.allowed_hosts.as_deref(), &authentication)?;
-    // The first look begins to listen: who is told that the door is open may ask to close it at once.
+    // The first poll installs the signal handlers, so that a stop request right after the ready
+    // notification is not lost.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
         return asked;
     }
@@ -245,7 +243,7 @@ async fn serve_until(
     supervisor.ready();
     let shutdown = async {
         if let Err(why) = asked.await {
-            tracing::error!(why = why.message(), "cannot hear signals; stopping");
+            tracing::error!(why = why.message(), "cannot listen for signals; stopping");
         }
         supervisor.stopping();
         tracing::info!("asked to stop");
@@ -259,7 +257,8 @@ async fn serve_until(
     })
 }
 
-/// The same gateway, which checks its topology against the cluster and follows the nodes' addresses in it.
+/// Makes the gateway check its topology against the cluster, and follow the nodes' addresses in the
+/// topology file.
 fn with_cluster(
     gateway: Gateway,
     topology: &Topology,
@@ -295,7 +294,7 @@ fn hosts(
     Ok(AllowedHosts::default())
 }
 
-/// Whether only this machine reaches a listener.
+/// Whether a listener is on loopback.
 fn is_private(listener: &TcpListener) -> bool {
     listener.local_addr().is_ok_and(|address| address.ip().is_loopback())
 }

@@ -1,14 +1,16 @@
-//! How long money has been on its way between shards.
+//! The age of money in transit between shards.
 //!
-//! A payment carries no time, and should not pay for one. So each reading of the metrics notes how far every channel has come. A payment
-//! is at least as old as the first note that includes it.
+//! A payment carries no timestamp, and adding one would cost every payment. So each scrape notes
+//! the last message number of every channel. A payment is at least as old as the first note that
+//! includes it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use ledger::Ledger;
 
-/// Notes of one channel. Payments behind the last note show younger than they are, until the channel moves again.
+/// The most notes for one channel. Payments after the last note appear younger than they are, until
+/// the channel moves again.
 const NOTES_MAX: usize = 64;
 
 /// For each channel with unsettled payments: its last message at earlier readings.

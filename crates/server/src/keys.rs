@@ -1,4 +1,4 @@
-//! A keyring that follows its file.
+//! Reloads the keyring when its file changes.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,13 +11,14 @@ use app::exit::Failure;
 use app::key_file::load;
 use app::stamp::Stamp;
 
-/// How often the file is looked at: a key that was taken out is void this much later at the latest.
+/// The polling interval, which bounds how long a removed key stays valid.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Reads a key file, and again whenever it changes, as long as somebody holds the channel. Needs a runtime around it.
+/// Loads a key file, and reloads it on each change while a receiver exists. Must be called in a
+/// tokio runtime.
 ///
 /// # Errors
-/// When the file cannot be used at first. Later that is said in the log, and the keys stay as they were.
+/// If the first load fails. A later failure is logged, and the previous keys stay in use.
 pub(crate) fn follow(path: &Path) -> Result<watch::Receiver<Arc<Keyring>>, Failure> {
     let seen = Stamp::of(path);
     let keyring = load(path).map_err(|wrong| Failure::of_problems(&[wrong]))?;
@@ -62,12 +63,12 @@ mod tests {
     use super::*;
     use app::key_file::{NewKey, add};
 
-    /// As long as anything here may take on a machine that has other work.
+    /// Generous, for a busy machine.
     const PATIENCE: Duration = Duration::from_secs(60);
 
     async fn until(keys: &mut watch::Receiver<Arc<Keyring>>, len: usize) {
         let seen = tokio::time::timeout(PATIENCE, keys.wait_for(|keys| keys.len() == len));
-        seen.await.expect("in time").expect("the file is looked at");
+        seen.await.expect("in time").expect("the file is still polled");
     }
 
     #[tokio::test]
@@ -78,7 +79,7 @@ mod tests {
             let name = name.to_owned();
             NewKey { name, tenant: 7, scope: Scope::Read, expires: None, rate: None }
         };
-        assert_eq!(follow(&path).unwrap_err().exit(), 78, "a file that is not there");
+        assert_eq!(follow(&path).unwrap_err().exit(), 78, "a missing file");
         add(&path, new("one")).unwrap();
         let mut keys = follow(&path).unwrap();
         add(&path, new("two")).unwrap();

@@ -1,4 +1,4 @@
-//! A node as it is seen from outside: how far it has come, and what can be read off it.
+//! A node's readiness and sampled metrics, from startup to shutdown.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -16,16 +16,16 @@ use crate::certificates::Certificates;
 use crate::in_transit::InTransit;
 use app::exit::Failure;
 
-/// Committed entries that a replica may still have to apply and yet count as caught up: what a busy shard commits in
-/// a few round trips.
+/// A replica counts as caught up within this many committed entries: what a busy shard commits in a
+/// few round trips.
 const BEHIND_MAX: u64 = 1_000;
 
-/// How far a node has come.
+/// A node's stage of startup or shutdown.
 #[derive(Default)]
 pub(crate) struct Lifecycle {
-    /// There once its disk has been read.
+    /// Set once its disk has been read.
     vitals: OnceLock<Vitals>,
-    /// There once it takes part: the shards that it keeps, as they come and go.
+    /// The node's current shards. Set once it has joined its peers.
     handles: OnceLock<Shards>,
     draining: AtomicBool,
     /// When damage was last found on its disk, in seconds since 1970; 0 if never.
@@ -39,10 +39,7 @@ impl Lifecycle {
         Self { certificates, ..Self::default() }
     }
 
-    /// Opens the admin port of a node that does nothing else yet.
-    ///
-    /// # Errors
-    /// As [`Admin::open`].
+    /// Opens the admin port, before the rest of the node starts.
     pub(crate) fn open_admin(
         self: &Arc<Self>,
         ports: &Ports,
@@ -56,19 +53,19 @@ impl Lifecycle {
         Admin::open(ports, metrics.clone(), pulse, supervisor.share())
     }
 
-    /// The disk was read.
+    /// Records that the disk has been read.
     pub(crate) fn opened(&self, vitals: Vitals) {
-        // A node is opened once.
+        // This is called only once.
         let _ = self.vitals.set(vitals);
     }
 
-    /// It takes part, behind these doors.
+    /// Records that the node has joined its peers and serves these shards.
     pub(crate) fn takes_part(&self, handles: Shards) {
-        // It begins to once.
+        // This is called only once.
         let _ = self.handles.set(handles);
     }
 
-    /// It takes nothing new any more.
+    /// Marks the node as draining, which makes it unready.
     pub(crate) fn drain(&self) {
         self.draining.store(true, Ordering::Relaxed);
     }
@@ -107,7 +104,7 @@ impl Lifecycle {
         };
         match self.handles.get() {
             Some(handles) => {
-                // Those that it keeps: a node that keeps none, because it has just joined or has been emptied, lacks nothing.
+                // Only its own replicas count, so a node without any is ready.
                 for ShardHandle { replica, depth, .. } in handles.borrow().values() {
                     let status = replica.group().status();
                     let in_touch = replica.group().is_in_touch(own, &status);
@@ -139,7 +136,7 @@ fn awaits_first_leader(group: &Group, status: &ReplicaStatus) -> bool {
         && group.hears_majority(status)
 }
 
-/// What a replica lacks to be of use.
+/// Why a replica is not ready, if it is not.
 fn lacks(status: &ReplicaStatus, in_touch: bool) -> Option<String> {
     let ReplicaStatus { group, leader, cluster_committed, applied, .. } = status;
     let shard = group.first();
@@ -148,7 +145,7 @@ fn lacks(status: &ReplicaStatus, in_touch: bool) -> Option<String> {
     }
     if !in_touch {
         return Some(format!(
-            "shard {shard} does not hear its leader, or a majority of its voters"
+            "shard {shard} has lost contact with its leader or a majority of its voters"
         ));
     }
     match cluster_committed {
@@ -203,7 +200,8 @@ fn read_replica(
         of(series::SHARD_LOG, float(status.log_bytes)),
         of(series::DISPUTED, flag(replica.group().is_disputed())),
     ]);
-    // Every peer, and 0 unless this node leads: what an earlier reign knew must not stand there for ever.
+    // Report every peer, with 0 unless this node leads, so that no value from an earlier term
+    // lingers.
     let last = status.last_log.unwrap_or(0);
     for peer in &status.voters {
         let matched = status.matched.iter().find(|(node, _)| node == peer).map(|(_, at)| *at);
@@ -260,7 +258,7 @@ fn read_ledger(replica: &Replica, readings: &mut Vec<Reading>) {
     readings.push(of(series::TOLD, seconds(told)));
 }
 
-/// Adds a reading to the one that has the same labels: one for each peer would be too many.
+/// Adds a reading to the one with the same labels. A series for each peer would be too many.
 #[expect(clippy::float_arithmetic, reason = "a gauge's float; the ledger counts in whole units")]
 fn add(readings: &mut Vec<Reading>, reading: Reading) {
     let same = |other: &&mut Reading| other.name == reading.name && other.labels == reading.labels;
@@ -270,7 +268,7 @@ fn add(readings: &mut Vec<Reading>, reading: Reading) {
     }
 }
 
-/// Money as a gauge shows it: exact up to 2^53 minor units, and never 0 for what is not.
+/// An amount as a gauge value. It is exact up to 2^53 minor units, and zero only for zero.
 #[expect(clippy::cast_precision_loss, reason = "a gauge is a float")]
 const fn minor(amount: i128) -> f64 {
     amount as f64

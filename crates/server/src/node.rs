@@ -1,8 +1,9 @@
-//! `paycore node`: one node of a cluster, from its start to its end.
+//! `paycore node`: a node's startup, main loop and shutdown.
 //!
-//! Each group runs on one worker thread, with its actors, Raft and apply, and the workers share out the connections. The main
-//! thread accepts, starts and ends groups, and sends heartbeats. A node with one worker does all of that on the main thread, so a frame
-//! crosses no thread between the socket and the log.
+//! Each group runs on one worker thread, with its actors, Raft and apply, and the connections are
+//! spread over the workers. The main thread accepts connections, starts and ends groups, and sends
+//! heartbeats. A node with one worker does everything on the main thread, so a frame crosses no
+//! thread between the socket and the log.
 
 mod actors;
 mod callers;
@@ -38,10 +39,10 @@ use workers::Workers;
 pub use command::{Args, run};
 pub use plan::Plan;
 
-/// Runs a node until `asked` is done, or the node must stop.
+/// Runs a node until `asked` completes.
 ///
 /// # Errors
-/// When the node cannot start, or has to stop.
+/// If the node cannot start, or has to stop.
 pub fn serve(plan: Plan, supervisor: Supervisor, asked: StopSignal<'_>) -> Result<(), Failure> {
     let span = tracing::info_span!("node", node = plan.id);
     let workers = Workers::start(plan.threads)
@@ -55,7 +56,8 @@ async fn serve_until(
     supervisor: Supervisor,
     mut asked: StopSignal<'_>,
 ) -> Result<(), Failure> {
-    // The first look begins to listen: whoever asks while the disk is still read is heard as soon as it is.
+    // The first poll installs the signal handlers, so that a stop request during startup is not
+    // lost.
     if let std::task::Poll::Ready(asked) = futures::poll!(asked.as_mut()) {
         return asked;
     }
@@ -75,7 +77,7 @@ async fn serve_until(
     let metrics = Metrics::new(&plan.about())?;
     let life = Arc::new(Lifecycle::new(certificates.clone()));
     crate::damage::recall(&plan.data, &life);
-    // The admin port is there before the disk is read, which takes what it takes.
+    // Open the admin port first, because reading the disk can take long.
     let _admin = life.open_admin(&plan.ports, &metrics, &supervisor, workers.runtimes())?;
     let config = NodeConfig { workers: workers.runtimes(), ..plan.config(&metrics, tls) };
     let node = Arc::new(Node::open(config).await.map_err(|why| not_opened(&why))?);
@@ -136,14 +138,14 @@ fn may_call_out(settings: &dyn shard::SettingsRecord) -> bool {
     !is_drill
 }
 
-/// Is done when the process is asked to stop from outside, or to end for a restart at its operators' door.
+/// Completes on a stop signal, or on a restart request through the operator API.
 async fn asked_anywhere(
     asked: impl Future<Output = Result<(), Failure>>,
     mut to_end: watch::Receiver<bool>,
 ) -> Result<(), Failure> {
     let by_operator = async {
         if to_end.wait_for(|to_end| *to_end).await.is_err() {
-            // It is not ended at that door.
+            // This node cannot be restarted through the operator API.
             std::future::pending::<()>().await;
         }
     };
@@ -153,12 +155,12 @@ async fn asked_anywhere(
     }
 }
 
-/// No success, so that a supervisor which lets a process rest that ended by itself starts it again.
+/// A failure exit, so that a supervisor that restarts only on failure starts the node again.
 fn to_be_restarted() -> Failure {
-    Failure::new(TEMPORARY, "the node ends to be started again, as an operator asked for")
+    Failure::new(TEMPORARY, "the node is exiting for a restart that an operator requested")
 }
 
-/// The node's life between its start and its end.
+/// Runs an opened node until it stops.
 async fn live(
     plan: &Plan,
     node: &Node,
@@ -181,7 +183,7 @@ async fn live(
         life.takes_part(watcher.handles.subscribe());
         actix::spawn(watcher.follow(replicas));
         node.initialize().await.map_err(|reason| stopped(&reason))?;
-        tracing::info!(node = plan.id, "takes part");
+        tracing::info!(node = plan.id, "participating in the cluster");
         std::future::pending::<Result<(), Failure>>().await
     };
     tokio::select! {

@@ -38,7 +38,7 @@ impl Partition {
         }
     }
 
-    /// Is ready when a connection that is accepted now must break.
+    /// Completes when a connection that is accepted now must break.
     fn broken(&self) -> BoxFuture<'static, ()> {
         let (mut resets, is_cut_off) = (self.resets.subscribe(), *self.is_cut_off.borrow());
         Box::pin(async move {

@@ -1,4 +1,4 @@
-//! The way to the risk engine: one question over HTTP for the payments of a call, and a verdict for each.
+//! The risk engine's HTTP client: one request for all payments of a call, and a verdict for each.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,7 +16,8 @@ use app::config::{Fallback, RiskSpec};
 use app::exit::Failure;
 use app::outbound::{cause, read_body};
 
-/// Questions at once, of which one tenant gets half. Those past it wait, and their time runs.
+/// The most concurrent requests, of which one tenant gets half. Further ones wait, which counts
+/// towards their timeout.
 const QUESTIONS_MAX: usize = 512;
 
 /// The longest response. It has room for more than 50,000 verdicts.
@@ -32,7 +33,7 @@ struct Answer {
     verdicts: Vec<Verdict>,
 }
 
-/// A risk engine that is asked over HTTP.
+/// A risk engine that is called over HTTP.
 #[derive(Clone, Debug)]
 struct Http {
     client: Client,

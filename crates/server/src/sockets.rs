@@ -1,4 +1,4 @@
-//! The sockets a process listens on: opened by the process itself, or before it by who starts it.
+//! A process's listening sockets, which it binds itself or receives already open.
 
 use std::collections::HashMap;
 use std::io;
@@ -7,30 +7,29 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Connections that may wait to be accepted: as many as a gateway takes. The standard library's 128 overflow when all
-/// clients come back at once after a restart, and whoever is turned away tries again a second later.
+/// The accept backlog, as large as a gateway's connection limit. The standard library's 128
+/// overflows when all clients reconnect after a restart, and each dropped one retries a second
+/// later.
 const BACKLOG: i32 = 4_096;
 
 /// Descriptors that a process needs when all its ports are full. With the usual soft limit of 1,024, silent peers could take
 /// the descriptors that a node needs for its log.
 const FILES_MIN: u64 = 10_240;
 
-/// Sockets that are open already, by address; all others are opened when they are asked for.
+/// Sockets that are already open, by address. Any other address is bound on demand.
 ///
-/// Who lets the system choose a port and then closes it, to have it opened again, may find that somebody else got it.
+/// Passing an open socket avoids the race in which another process takes a port between closing and
+/// rebinding it.
 #[derive(Clone, Debug, Default)]
 pub struct Sockets(Arc<Mutex<HashMap<String, TcpListener>>>);
 
 impl Sockets {
-    /// Hands over sockets that are open, each under the address that will be asked for.
+    /// Wraps open sockets, each under the address that will be requested.
     pub fn opened(open: impl IntoIterator<Item = (String, TcpListener)>) -> Self {
         Self(Arc::new(Mutex::new(open.into_iter().collect())))
     }
 
-    /// The socket that listens on an address. It does not block.
-    ///
-    /// # Errors
-    /// When the address cannot be had.
+    /// A non-blocking listener on an address.
     pub async fn listen(&self, address: &str) -> io::Result<tokio::net::TcpListener> {
         raise_file_limit();
         let listener = match self.take(address) {
@@ -44,10 +43,7 @@ impl Sockets {
         Ok(listener)
     }
 
-    /// As [`Self::listen`], for another runtime than the one that runs.
-    ///
-    /// # Errors
-    /// When the address cannot be had.
+    /// Like [`Self::listen`], for use on another runtime.
     pub(crate) fn listen_for_another(&self, address: &str) -> io::Result<TcpListener> {
         let listener = self.take(address).map_or_else(|| TcpListener::bind(address), Ok)?;
         listener.set_nonblocking(true)?;
@@ -55,7 +51,7 @@ impl Sockets {
         Ok(listener)
     }
 
-    /// Takes out the open socket of an address.
+    /// Removes and returns the open socket of an address.
     #[must_use]
     pub fn take(&self, address: &str) -> Option<TcpListener> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(address)

@@ -1,4 +1,4 @@
-//! `/livez`, `/readyz` and `/metrics` over HTTP/1.1, one request a connection.
+//! `/livez`, `/readyz` and `/metrics` over HTTP/1.1, with one request per connection.
 
 use std::convert::Infallible;
 use std::net::TcpListener;
@@ -30,7 +30,6 @@ const HEAD_MAX: Duration = Duration::from_secs(2);
 /// Bytes of a request's head.
 const HEAD_BYTES_MAX: usize = 8 << 10;
 
-/// Every path there is.
 const PATHS: [&str; 3] = ["/livez", "/readyz", "/metrics"];
 
 const TEXT: &str = "text/plain; charset=utf-8";

@@ -1,4 +1,5 @@
-//! The process's metrics: what its parts count along the way, and what is read off it when somebody asks.
+//! The process's metrics: those that are recorded as events happen, and those that are sampled at
+//! each scrape.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -14,19 +15,19 @@ use super::pulse::{ANSWER_MAX, Reading, Sample};
 use super::series;
 use app::exit::Failure;
 
-/// How often what was recorded is sorted into buckets, whether anybody scrapes or not: until then every batch takes a
-/// few bytes.
+/// How often recorded samples are folded into histogram buckets, even without scrapes. Until then
+/// each takes a few bytes.
 const KEEP_EVERY: Duration = Duration::from_secs(2);
 
-/// What is told about every series: where it was registered, of which nobody asks.
+/// Required by the `metrics` API, and otherwise unused.
 const METADATA: Metadata<'static> = Metadata::new("paycore", Level::INFO, None);
 
-/// One process's metrics; a demo has several in one.
+/// The metrics of one node or gateway. The demo runs several in one process.
 #[derive(Clone)]
 pub(crate) struct Metrics {
     recorder: Arc<PrometheusRecorder>,
     page: PrometheusHandle,
-    /// What the serving thread said last.
+    /// The serving thread's last readings.
     said: Arc<Mutex<Vec<Reading>>>,
     started: f64,
     is_scraped: watch::Sender<bool>,
@@ -34,10 +35,7 @@ pub(crate) struct Metrics {
 }
 
 impl Metrics {
-    /// Metrics of a process that says so much about itself.
-    ///
-    /// # Errors
-    /// Never, unless a histogram here has no buckets.
+    /// `about` has the labels of the build info. Fails only if a histogram has no buckets.
     pub(crate) fn new(about: &[(&'static str, String)]) -> Result<Self, Failure> {
         let wrong = |why: &dyn std::fmt::Display| Failure::internal(format!("metrics: {why}"));
         let mut builder = PrometheusBuilder::new();
@@ -62,17 +60,17 @@ impl Metrics {
         })
     }
 
-    /// What the process is: its cluster, its role, its number.
+    /// The process's labels: cluster, role and number.
     pub(super) fn about(&self) -> &[(&'static str, String)] {
         &self.about
     }
 
-    /// Where the process's parts get their handles.
     pub(crate) fn recorder(&self) -> Arc<dyn Recorder + Send + Sync> {
         Arc::clone(&self.recorder) as _
     }
 
-    /// The exposition page, with what the serving thread just said; without that, with what it said before.
+    /// Renders the exposition page. Without a new sample from the serving thread, it repeats the
+    /// last one.
     pub(super) fn page(&self, said: Option<(Sample, Duration)>) -> String {
         self.is_scraped.send_replace(true);
         let took = said.as_ref().map_or(ANSWER_MAX, |(_, took)| *took);
@@ -84,13 +82,14 @@ impl Metrics {
         let mut build =
             Reading::new(series::BUILD, 1.0).with("version", &env!("CARGO_PKG_VERSION"));
         build.labels.extend(self.about.iter().cloned());
-        // A page of its own each time: of a shard that the node keeps no more, nothing is read off it any more.
+        // A fresh recorder for each scrape, so that the series of a removed shard disappear.
         let read = PrometheusBuilder::new().build_recorder();
         explain(&read, series::SERIES);
         set(&read, &build);
         set(&read, &Reading::new(series::PULSE, took.as_secs_f64()));
         last.iter().chain(&process::readings(self.started)).for_each(|reading| set(&read, reading));
-        // The library's counters are integers, too coarse for seconds. So totals are set as gauges, and get their type here.
+        // The library's counters are integers, too coarse for seconds. So totals are set as gauges,
+        // and retyped here.
         self.page.render() + &read.handle().render().replace("_total gauge\n", "_total counter\n")
     }
 
@@ -105,7 +104,7 @@ impl Metrics {
         }
     }
 
-    /// Sorts what was recorded into buckets, again and again.
+    /// Runs the recorder's upkeep periodically.
     pub(super) async fn keep(&self) {
         loop {
             tokio::time::sleep(KEEP_EVERY).await;

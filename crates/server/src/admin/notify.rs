@@ -1,6 +1,7 @@
-//! What systemd is told (`sd_notify(3)`): ready, stopping, and, again and again, that the serving thread still turns.
+//! systemd notifications (`sd_notify(3)`): ready, stopping, and watchdog pings while the serving
+//! thread responds.
 //!
-//! One datagram a message to the socket that systemd names; without one, nothing. That is the whole protocol.
+//! Each message is one datagram to `NOTIFY_SOCKET`. Without that variable, nothing is sent.
 
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
@@ -9,21 +10,21 @@ use std::time::Duration;
 
 use super::pulse::LivenessProbe;
 
-/// Whoever started the process, if it wants to be told how it goes.
+/// The service manager that started the process, if any.
 #[derive(Debug, Default)]
 pub struct Supervisor {
     socket: Option<(UnixDatagram, SocketAddr)>,
-    /// How often it wants a sign of life, at the least.
+    /// The longest interval allowed between watchdog pings.
     watchdog: Option<Duration>,
 }
 
 impl Supervisor {
-    /// Nobody.
+    /// A supervisor that ignores all notifications.
     pub fn none() -> Self {
         Self::default()
     }
 
-    /// As the environment says.
+    /// Reads systemd's environment variables.
     pub(crate) fn of_environment() -> Self {
         let Some(path) = std::env::var_os("NOTIFY_SOCKET") else { return Self::none() };
         let socket = open(path.as_bytes())
@@ -36,24 +37,24 @@ impl Supervisor {
         Self { socket, watchdog }
     }
 
-    /// The doors are open.
+    /// Reports that the ports are open.
     pub fn ready(&self) {
         self.say("READY=1\nSTATUS=serving");
     }
 
-    /// The process was asked to stop.
+    /// Reports that shutdown has begun.
     pub fn stopping(&self) {
         self.say("STOPPING=1\nSTATUS=handing over and flushing");
     }
 
-    /// A handle with which the serving thread speaks, while the admin thread keeps the watchdog quiet.
+    /// A second handle, so that the serving thread and the admin thread can both send.
     pub(crate) fn share(&self) -> Self {
         let socket = self.socket.as_ref();
         let socket = socket.and_then(|(socket, to)| Some((socket.try_clone().ok()?, to.clone())));
         Self { socket, watchdog: self.watchdog }
     }
 
-    /// Gives a sign of life three times per period, as long as the serving thread gives one.
+    /// Pings the watchdog three times per period, as long as the serving thread answers its probe.
     pub(super) async fn watch(&self, pulse: &LivenessProbe) {
         let Some(period) = self.watchdog.filter(|period| !period.is_zero()) else {
             return std::future::pending().await;
@@ -71,7 +72,7 @@ impl Supervisor {
         if let Some((socket, to)) = &self.socket
             && let Err(why) = socket.send_to_addr(what.as_bytes(), to)
         {
-            tracing::warn!(%why, "systemd cannot be told");
+            tracing::warn!(%why, "cannot notify systemd");
         }
     }
 }
@@ -82,7 +83,7 @@ fn open(path: &[u8]) -> io::Result<(UnixDatagram, SocketAddr)> {
         None => SocketAddr::from_pathname(std::path::Path::new(std::ffi::OsStr::from_bytes(path)))?,
     };
     let socket = UnixDatagram::unbound()?;
-    // A supervisor that does not read must not hold up whoever serves.
+    // A supervisor that does not read must not block the serving thread.
     socket.set_nonblocking(true)?;
     Ok((socket, to))
 }
@@ -103,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_said_arrives_at_a_path_and_at_an_abstract_name() {
+    fn notifications_reach_a_path_and_an_abstract_name() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("notify");
         let name = format!("@paycore-notify-{}", std::process::id());

@@ -1,4 +1,4 @@
-//! What the process takes of its machine, as the kernel counts it.
+//! The process's resource usage, from `/proc`.
 
 use std::fs;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -7,15 +7,15 @@ use super::pulse::Reading;
 use super::series::{CPU, FILES, FILES_MAX, MEMORY, STARTED, THREAD_CPU, THREADS};
 use super::thread_load;
 
-/// When this was first asked for, which is at the process's start.
+/// The current time in Unix seconds.
 pub(super) fn unix_now() -> f64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64()
 }
 
-/// Reads the kernel's counts; leaves out what it does not say.
+/// Omits any value that the kernel does not provide.
 pub(super) fn readings(started: f64) -> Vec<Reading> {
     let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    // The name, in parentheses, may hold anything; what is counted stands behind it.
+    // The command name in parentheses may contain anything, so split after it.
     let fields: Vec<&str> =
         stat.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace().collect();
     let field = |number: usize| {
@@ -60,13 +60,12 @@ fn seconds(ticks: u64) -> f64 {
     float(ticks) / float(rustix::param::clock_ticks_per_second().max(1))
 }
 
-/// A number as a gauge holds it: exact below 2^53.
+/// Converts to a gauge value, which is exact below 2^53.
 #[expect(clippy::cast_precision_loss, reason = "a gauge is a float")]
 pub(crate) const fn float(number: u64) -> f64 {
     number as f64
 }
 
-/// A claim as a gauge holds it.
 pub(crate) fn flag(claim: bool) -> f64 {
     f64::from(u8::from(claim))
 }

@@ -1,4 +1,4 @@
-//! A question from the admin thread to the thread that serves, and its answer.
+//! The admin thread's liveness probe of the serving thread.
 
 use std::time::{Duration, Instant};
 
@@ -6,19 +6,17 @@ use futures::future::join_all;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 
-/// How long the serving thread may take to answer: its turns last less than a millisecond, so one that takes this long
-/// does not turn any more.
+/// The serving thread's tasks take less than a millisecond, so after this long it counts as stuck.
 pub(crate) const ANSWER_MAX: Duration = Duration::from_secs(2);
 
-/// Questions that wait at once: one a connection, and the watchdog's.
+/// The most probes that wait at once.
 const QUESTIONS_MAX: usize = 32;
 
-/// How a process does, as its serving thread sees it.
+/// The serving thread's answer to a probe.
 #[derive(Clone, Debug)]
 pub(crate) struct Sample {
-    /// Whether it may be sent work, and if not, why.
+    /// Whether the process is ready for work, or the reason why not.
     pub ready: Result<(), String>,
-    /// What can be read off it.
     pub(crate) readings: Vec<Reading>,
 }
 
@@ -41,21 +39,21 @@ impl Reading {
     }
 }
 
-/// What the serving thread listens to.
+/// The serving thread's end of the probe.
 pub(crate) type Asked = mpsc::Receiver<oneshot::Sender<Sample>>;
 
-/// Asks the serving thread.
+/// The admin thread's end of the probe.
 #[derive(Clone, Debug)]
 pub(crate) struct LivenessProbe(mpsc::Sender<oneshot::Sender<Sample>>);
 
 impl LivenessProbe {
-    /// A pulse, and what the serving thread is to listen to.
+    /// Creates both ends.
     pub(crate) fn new() -> (Self, Asked) {
         let (ask, asked) = mpsc::channel(QUESTIONS_MAX);
         (Self(ask), asked)
     }
 
-    /// What the serving thread says, and how long it took to say it; `None` when it does not in time.
+    /// The serving thread's sample and its response time. `None` on a timeout.
     pub(crate) async fn ask(&self) -> Option<(Sample, Duration)> {
         let begun = Instant::now();
         let (to, answer) = oneshot::channel();
@@ -68,12 +66,13 @@ impl LivenessProbe {
     }
 }
 
-/// Answers, on the serving thread, until nobody can ask any more. Each answer waits until every worker has run a task.
+/// Answers probes on the serving thread until the channel closes. Each answer waits until every
+/// worker has run a task.
 pub(crate) async fn answer(mut asked: Asked, workers: Vec<Handle>, sample: impl Fn() -> Sample) {
     while let Some(to) = asked.recv().await {
         let pings: Vec<_> = workers.iter().map(|worker| worker.spawn(async {})).collect();
         join_all(pings).await;
-        // Whoever asked may have given up.
+        // The probe may have timed out.
         let _ = to.send(sample());
     }
 }
@@ -83,9 +82,9 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_thread_that_does_not_turn_gives_no_sign_of_life() {
+    async fn a_stuck_thread_fails_the_probe() {
         let (pulse, asked) = LivenessProbe::new();
-        assert!(pulse.ask().await.is_none(), "nobody answers");
+        assert!(pulse.ask().await.is_none(), "no task answers yet");
         let sample = || Sample { ready: Ok(()), readings: vec![Reading::new("x", 1.0)] };
         let answering = tokio::spawn(answer(asked, Vec::new(), sample));
         let (said, _) = pulse.ask().await.expect("it answers");

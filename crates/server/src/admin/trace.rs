@@ -1,7 +1,7 @@
-//! Traces, sent to whoever collects them (OTLP over gRPC). Off unless `trace.otlp` names a collector.
+//! Trace export by OTLP over gRPC. It is off unless `trace.otlp` names a collector.
 //!
-//! Spans are written into a queue with a bound; a thread of the SDK's own sends them, over a connection that the admin
-//! thread drives. A collector that is slow or gone costs spans, never requests.
+//! Spans go into a bounded queue. The OpenTelemetry SDK's thread sends them over a connection that
+//! the admin thread drives. A slow or unreachable collector loses spans, but never delays requests.
 
 use std::path::Path;
 use std::time::Duration;
@@ -20,20 +20,18 @@ use tonic::transport::{ClientTlsConfig, Endpoint};
 use app::config::Trace;
 use app::exit::Failure;
 
-/// How long the collector may take to take one delivery.
+/// The timeout of one export.
 const DELIVERY_MAX: Duration = Duration::from_secs(5);
 
-/// How long the last spans may take to be sent when the process ends.
+/// The timeout of the final flush at shutdown.
 const GOODBYE_MAX: Duration = Duration::from_secs(2);
 
-/// What writes and sends spans, as long as it lives.
+/// The tracer provider, if tracing is on.
 pub(super) struct Traces(Option<SdkTracerProvider>);
 
 impl Traces {
-    /// Begins to trace, if the settings say so. Must be called on the runtime that drives the connection.
-    ///
-    /// # Errors
-    /// When the collector's address cannot be used.
+    /// Starts tracing if it is configured. Must be called on the runtime that drives the
+    /// connection.
     pub(super) fn begin(
         settings: &Trace,
         about: &[(&'static str, String)],
@@ -58,7 +56,7 @@ impl Traces {
         Ok(Self(Some(provider)))
     }
 
-    /// Sends what is left. Not on the admin thread, which drives the connection.
+    /// Flushes the remaining spans. Must not run on the admin thread, which drives the connection.
     pub(super) fn end(&mut self) {
         if let Some(provider) = self.0.take()
             && let Err(why) = provider.shutdown_with_timeout(GOODBYE_MAX)

@@ -1,4 +1,4 @@
-//! Starts an actor for each group that comes, on the group's worker. An actor ends with its group.
+//! Starts an actor for each new group, on the group's worker. An actor ends with its group.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,14 +21,14 @@ pub(super) struct ReplicaWatcher {
 }
 
 impl ReplicaWatcher {
-    /// Goes on until the node has gone.
+    /// Runs until the node is dropped.
     pub(super) async fn follow(self, mut replicas: watch::Receiver<Replicas>) {
         while replicas.changed().await.is_ok() {
             self.update(&mut replicas).await;
         }
     }
 
-    /// Publishes the handles of the present replicas, all at once.
+    /// Publishes the handles of the current replicas atomically.
     pub(super) async fn update(&self, replicas: &mut watch::Receiver<Replicas>) {
         let replicas = Arc::clone(&replicas.borrow_and_update());
         let old = self.handles.borrow().clone();

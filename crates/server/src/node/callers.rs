@@ -6,8 +6,8 @@ use consensus::Certified;
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 
-/// Lets nodes alone to the lanes between nodes, and says which node's certificate was shown: who may ask a shard is not
-/// thereby a replica of it, and one replica is not another.
+/// Restricts the peer service to node certificates, and passes on which node is calling. A gateway
+/// must not act as a replica, nor one node as another.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct NodesOnly {
     pub(super) with_tls: bool,
@@ -27,8 +27,8 @@ impl NodesOnly {
             request.extensions_mut().insert(Certified { node });
             return Ok(request);
         }
-        tracing::warn!(?role, "turned a caller away from the lanes between nodes: not a node");
-        Err(Status::unauthenticated("these lanes are for nodes alone"))
+        tracing::warn!(?role, "refused a call to the peer service: the caller is not a node");
+        Err(Status::unauthenticated("the peer service accepts only node certificates"))
     }
 }
 

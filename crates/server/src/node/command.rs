@@ -44,7 +44,7 @@ pub struct Args {
     threads: Option<usize>,
 }
 
-/// Runs the node until it is asked to stop, or must.
+/// Runs the node until it is asked to stop or has to stop.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let settings = &around.settings;
     crate::memory::keep_what_is_freed();

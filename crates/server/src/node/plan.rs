@@ -16,34 +16,31 @@ use crate::admin::Metrics;
 use crate::certificates::Certificates;
 use crate::partition::Partition;
 
-/// What a node is to be.
+/// A node's resolved configuration.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Its cluster.
     pub topology: Topology,
-    /// Which node.
     pub id: u64,
-    /// Where it listens, when that is not where others reach it.
+    /// The listen address, if it differs from the address in the topology.
     pub listen: Option<String>,
-    /// Where it keeps what it knows.
+    /// The data directory.
     pub data: PathBuf,
-    /// Where it says how it does.
     pub ports: Ports,
-    /// Whether its cluster exists, and it joins it.
+    /// Whether it joins an existing cluster.
     pub joins: bool,
-    /// Whether it has a process of its own, which somebody starts again: then it hands over what it leads when it is asked to
-    /// stop, and answers on its operator API. Of no use when all nodes stop together.
+    /// Whether it has its own supervised process. If so, it transfers leadership before it stops,
+    /// and the operator API can restart it. False when all nodes stop together.
     pub hands_over: bool,
-    /// What it shows, and whom it trusts; `None` for plaintext.
+    /// Its TLS files, or `None` for plaintext.
     pub files: Option<Files>,
-    /// How the demo cuts it off from the network; `None` elsewhere.
+    /// The demo's network partition. `None` elsewhere.
     pub partition: Option<Partition>,
     /// Its worker threads. A single worker runs on the calling thread.
     pub threads: NonZeroUsize,
 }
 
 impl Plan {
-    /// What its metrics say about it.
+    /// The labels of its build info metric.
     pub(super) fn about(&self) -> [(&'static str, String); 3] {
         let cluster = self.topology.name.clone();
         [("cluster", cluster), ("role", "node".to_owned()), ("node", self.id.to_string())]
@@ -100,7 +97,7 @@ impl Plan {
         config
     }
 
-    /// Where it lets peers and gateways in, and how it dials its peers.
+    /// The TLS configuration for incoming connections and for dialling peers.
     pub(super) fn tls(&self) -> Result<(Acceptor, Option<PeerTls>, Certificates), Failure> {
         let Some(files) = &self.files else {
             return Ok((Acceptor::plaintext(), None, Certificates::default()));

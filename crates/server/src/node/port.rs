@@ -1,4 +1,5 @@
-//! The node's gRPC port. Its connections are dealt to the workers, each of which has a server of its own.
+//! The node's gRPC port. Its connections are spread over the workers, each of which has its own
+//! server.
 
 use access::tls::Acceptor;
 use futures::TryStreamExt as _;

@@ -5,13 +5,14 @@ use std::time::Duration;
 use consensus::{Group, Node, ReplicaStatus};
 use shard::{Drain, Shards};
 
-/// How long a node that is asked to stop waits for others to take over what it leads.
+/// The total time that a stopping node waits for its leadership transfers.
 const HAND_OVER_MAX: Duration = Duration::from_secs(5);
 
-/// How long it waits for one of them: one that lives needs a round trip and a sync.
+/// The wait for one successor. A healthy one needs a round trip and a sync.
 const HEIR_MAX: Duration = Duration::from_secs(1);
 
-/// Takes nothing new, and lets another node lead, so that nobody has to wait for an election.
+/// Drains the node and transfers its leaderships, so that no client has to wait for an election
+/// timeout.
 pub(super) async fn step_down(node: &Node, handles: &Shards) {
     let handles = handles.borrow().clone();
     for handle in handles.values() {
@@ -23,11 +24,11 @@ pub(super) async fn step_down(node: &Node, handles: &Shards) {
         }
     };
     if tokio::time::timeout(HAND_OVER_MAX, handing_over).await.is_err() {
-        tracing::warn!(node = node.id(), "nobody took over the lead in time");
+        tracing::warn!(node = node.id(), "the leadership transfers timed out");
     }
 }
 
-/// Asks the others to lead a group, the one that has most of it first, until one does.
+/// Offers leadership to each peer in turn, the most up-to-date first, until one takes it.
 async fn transfer_lead(group: &Group) {
     let mut leadership = group.leadership();
     if !leadership.borrow().leads {
@@ -44,5 +45,5 @@ async fn transfer_lead(group: &Group) {
             return;
         }
     }
-    tracing::warn!(group = %group.id(), "nobody took over the lead");
+    tracing::warn!(group = %group.id(), "no peer took over leadership");
 }

@@ -51,7 +51,7 @@ impl Workers {
 
 impl Drop for Workers {
     fn drop(&mut self) {
-        // All are told to end before the first is waited for.
+        // Signal all threads before joining the first.
         let ending: Vec<_> = self.0.drain(..).map(|thread| thread.joined).collect();
         for thread in ending {
             drop(thread.join());

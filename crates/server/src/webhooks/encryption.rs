@@ -1,4 +1,4 @@
-//! What is sealed with a key that only the receiver has: AES-256 in Galois/counter mode, in the words of WeChat Pay's callbacks.
+//! Encrypts a webhook's data with AES-256-GCM, in the format of WeChat Pay's callbacks.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -6,8 +6,8 @@ use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SecureRandom, SystemRandom};
 use serde_json::{Value, json};
 
-/// Seals data, and what kind of event it is of: that can be read by everybody, and changed by nobody. Each time under a nonce of its own.
-/// `None` where the system has no randomness.
+/// Encrypts with a random nonce, and authenticates the event type as associated data. `None` if the
+/// system's RNG fails.
 pub(super) fn encrypt(key: &[u8; 32], kind: &str, mut data: Vec<u8>) -> Option<Value> {
     let mut nonce = [0; NONCE_LEN];
     SystemRandom::new().fill(&mut nonce).ok()?;
@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_sealed_is_read_with_its_key_alone() {
+    fn only_the_right_key_decrypts() {
         let sealed = encrypt(&[7; 32], "paycore.charge.paid.v1", b"{}".to_vec()).unwrap();
         let read = |name: &str| BASE64.decode(sealed[name].as_str().unwrap()).unwrap();
         let open = |key: [u8; 32], kind: &str| {

@@ -34,7 +34,7 @@ pub(super) struct Http {
     worker: Arc<Worker>,
 }
 
-/// A runtime that may be dropped anywhere: what it does then ends by itself.
+/// A runtime that shuts down in the background, so it can be dropped in async code.
 #[derive(Debug)]
 struct Worker(Option<Runtime>);
 
@@ -68,7 +68,7 @@ impl Http {
         Ok(Self { client, transport: Arc::new(transport), worker: Arc::new(Worker(Some(runtime))) })
     }
 
-    /// Does something on the thread that is there for it; nothing comes of it when that ends.
+    /// Runs a future on the client's thread. `None` if that has stopped.
     pub(super) async fn run<T: Send + 'static>(
         &self,
         work: impl Future<Output = T> + Send + 'static,

@@ -45,8 +45,6 @@ struct Target {
 }
 
 impl Sender {
-    /// # Errors
-    /// When the HTTP client cannot be set up.
     pub(crate) fn new(callbacks: Callbacks, transport: WebhookTransport) -> Result<Self, Failure> {
         let http = Http::new(transport)?;
         Ok(Self { callbacks: Arc::new(callbacks), http })
