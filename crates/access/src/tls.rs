@@ -350,7 +350,7 @@ impl Acceptor {
             tracing::warn!(
                 from,
                 cluster,
-                "turned a connection away: its certificate has no role that this port accepts"
+                "turned a connection away: its certificate names no role of this cluster that the port accepts"
             );
             return None;
         }
