@@ -1,4 +1,4 @@
-//! Carries a call out through the SDK, and says how it ended in a history's words.
+//! Executes a call through the SDK, and converts its result for the history.
 
 mod book;
 mod charges;
@@ -34,20 +34,21 @@ pub(crate) use limits::set_limit;
 pub(crate) use payroll::pay_batch;
 pub(crate) use transactions::open_traders;
 
-/// How long a caller waits for a request, the SDK's own retries included: about as long as a change of leaders, so
-/// that some are left without an answer.
+/// The timeout of a write, including the SDK's retries. It is about as long as a failover, so that
+/// some outcomes stay unknown.
 const REQUEST_MAX: Duration = Duration::from_millis(2_500);
 
-/// How long it waits for what it reads: as long as a pause, so that what a paused leader says late is heard.
+/// The timeout of a read. It is as long as a pause fault, so that a paused leader's late response
+/// is recorded.
 const READ_MAX: Duration = Duration::from_secs(5);
 
-/// How long it waits for a whole picture, for which all shards must be led.
+/// The timeout of a `read-all`, which needs a leader on every shard.
 const PICTURE_MAX: Duration = Duration::from_secs(10);
 
-/// Lines of a page.
+/// Statement lines per page.
 const PAGE: u32 = 1_000;
 
-/// Sends an envelope, which is made and paid by one call.
+/// Creates and pays an envelope in one call.
 async fn send_envelope(
     client: &Client,
     book: &RefCell<Book>,
@@ -67,13 +68,13 @@ async fn send_envelope(
     Ok(told)
 }
 
-/// How a call ended, and in words why nobody knows.
+/// A call's result, with the error message if its outcome is unknown.
 pub(crate) type Ended = (End, String);
 
-/// Carries out a call.
+/// Executes a call.
 ///
 /// # Errors
-/// When the call names what is not there: a mistake of ours.
+/// When the call refers to an unknown name, which is a bug in the workload.
 pub(crate) async fn carry_out(
     client: &Client,
     book: &RefCell<Book>,
@@ -86,12 +87,12 @@ pub(crate) async fn carry_out(
     let client = client.clone().with_timeout(READ_MAX);
     Ok(match read(&client, book, call, of).await? {
         Ok(answer) => (End::Ok(answer), String::new()),
-        // A read changes nothing: whoever was told nothing has done nothing.
+        // A read has no effect, so one without a response counts as failed.
         Err(error) => (failed(&error, matches!(call, Call::Lookup { .. })), String::new()),
     })
 }
 
-/// Asks for a change; nothing, when the call is none.
+/// Executes a write. Returns `None` if the call is a read.
 async fn change(
     client: &Client,
     book: &RefCell<Book>,
@@ -164,7 +165,7 @@ async fn read(
         Call::ReadOffer { offer } => offers::read(client, book, offer).await?,
         Call::ReadCustomer { account } => limits::read(client, book, account).await?,
         Call::ReadLine { borrower } => credit::read(client, book, borrower).await?,
-        Call::ReadBank => anyhow::bail!("the cluster does not know what a bank lists"),
+        Call::ReadBank => anyhow::bail!("the bank's list is not read from the cluster"),
         Call::Statement { account } => statement(client, book, account).await?,
         Call::ReadAll => {
             read_all(&client.clone().with_timeout(PICTURE_MAX), book).await.map(Answer::ReadAll)
@@ -177,7 +178,7 @@ async fn read(
                 .await
                 .map(|posted| Answer::Lookup(done(&posted)))
         }
-        _ => anyhow::bail!("a change has a request"),
+        _ => anyhow::bail!("the call is not a read"),
     })
 }
 
@@ -238,7 +239,7 @@ fn changed(call: &Call, told: Result<Posted, Error>) -> Ended {
     (End::Ok(answer), String::new())
 }
 
-/// A failure; of a change, the ledger's no is final.
+/// Converts an error. For a write, a rejection by the ledger is final.
 fn failed(error: &Error, is_change: bool) -> End {
     let code = error.code().map_or_else(|| "no_answer".to_owned(), str::to_lowercase);
     let refusal = match error {
@@ -258,9 +259,9 @@ fn done(posted: &Posted) -> Done {
     Done { transfer: posted.transfer.to_string(), replayed: posted.replayed }
 }
 
-/// What a key's request was about.
+/// The subject and operation under which a request's key is looked up.
 fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operation)> {
-    Ok(match call.context("a key is looked up that nobody used")? {
+    Ok(match call.context("lookup of an unused key")? {
         Call::Transfer { from, .. } => (Subject::Account(book.account(from)?), Operation::Transfer),
         Call::Hold { from, .. } => (Subject::Account(book.account(from)?), Operation::Hold),
         Call::Post { hold, .. } => (Subject::Hold(book.hold(hold)?), Operation::Post),
@@ -283,12 +284,12 @@ fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operati
             (Subject::Offer(book.offer(offer)?), Operation::Act)
         }
         Call::Envelope { .. } | Call::Repay { .. } | Call::Offer { .. } => {
-            anyhow::bail!("two requests make it")
+            anyhow::bail!("a call of two requests cannot be looked up")
         }
-        Call::Buy { .. } => anyhow::bail!("the line's principal says whether it was paid"),
-        Call::Charge { .. } => anyhow::bail!("what makes a charge cannot be looked up"),
+        Call::Buy { .. } => anyhow::bail!("a purchase is checked by its credit line"),
+        Call::Charge { .. } => anyhow::bail!("a charge's creation cannot be looked up"),
         Call::Spend { .. } | Call::Move { .. } | Call::Collect { .. } => {
-            anyhow::bail!("its payer's statement says whether it was paid")
+            anyhow::bail!("this payment is checked by its payer's statement")
         }
         _ => anyhow::bail!("a read has no key"),
     })
@@ -424,10 +425,7 @@ fn line_seen(book: &Book, line: &Posting) -> StatementLine {
     }
 }
 
-/// Opens a wallet, however often that takes.
-///
-/// # Errors
-/// When it cannot be opened.
+/// Opens a wallet, with retries.
 pub(crate) async fn open(
     client: &Client,
     book: &RefCell<Book>,
@@ -439,13 +437,13 @@ pub(crate) async fn open(
     let request = if name == LARGE_MERCHANT { request.with_buckets(8) } else { request };
     let client = client.clone().with_timeout(Duration::from_secs(30));
     let opened = client.send(&request).await.with_context(|| format!("opening {name}"))?;
-    let id = opened.account.context("an opening names its account")?;
+    let id = opened.account.context("the opened account has no id")?;
     book.borrow_mut().name_account(name, id);
     Ok(())
 }
 
 fn money(amount: i64) -> anyhow::Result<Money> {
     let amount = Amount::from_minor(u64::try_from(amount)?);
-    let amount = amount.map_err(|why| anyhow::anyhow!("no amount: {why:?}"))?;
+    let amount = amount.map_err(|why| anyhow::anyhow!("invalid amount: {why:?}"))?;
     Ok(Money { amount, currency: Currency::CNY })
 }

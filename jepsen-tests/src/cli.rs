@@ -17,13 +17,13 @@ use crate::report::{self, Ending, Results};
 use crate::run::{SHARDS, Wanted, run};
 use crate::workload::{WORKLOADS, Workload};
 
-/// How much more is asked in a mix of all workloads than in one of two.
+/// The maximum factor by which the call rate is raised for a mix of many workloads.
 const RATES_MAX: u64 = 2;
 
 /// The matrix repeats an inconclusive run once, and this much longer.
 const SECOND_TRY_LONGER: Duration = Duration::from_secs(50);
 
-/// Nothing can be said: the run was vacuous, or could not be carried out.
+/// The exit code of a run that was inconclusive or could not be carried out.
 const NOTHING: u8 = 2;
 
 /// Test a cluster of real processes under injected faults
@@ -127,12 +127,12 @@ struct Around {
     keep_data: bool,
 }
 
-/// Does what the command line says, and gives the exit code.
+/// Runs the command, and returns its exit code.
 pub(crate) fn main() -> u8 {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(wrong) => {
-            // A terminal that is gone needs no words.
+            // A write error is ignored: the terminal may be gone.
             let _ = wrong.print();
             return if wrong.use_stderr() { 64 } else { 0 };
         }
@@ -149,7 +149,7 @@ pub(crate) fn main() -> u8 {
 fn dispatch(command: &Command) -> anyhow::Result<u8> {
     match command {
         Command::SelfTest => {
-            say(&format!("{} histories, all judged as they should be", self_test()?));
+            say(&format!("{} histories, all judged correctly", self_test()?));
             Ok(0)
         }
         Command::Check { dir } => check(dir),
@@ -170,7 +170,8 @@ fn dispatch(command: &Command) -> anyhow::Result<u8> {
     }
 }
 
-/// Goes on in a hub of network namespaces, when they can be had; otherwise on loopback. It says which.
+/// Runs `go` in the hub network namespace if namespaces are available, and otherwise on loopback.
+/// Prints which.
 fn in_hub(
     around: &Around,
     go: impl FnOnce(&Around, Option<&Net>) -> anyhow::Result<u8>,
@@ -178,7 +179,7 @@ fn in_hub(
     if let Some(net) = net::inherited()? {
         return go(around, net.as_ref());
     }
-    let why = if around.loopback { Some("it was asked".to_owned()) } else { net::obstacle() };
+    let why = if around.loopback { Some("of --loopback".to_owned()) } else { net::obstacle() };
     let made = match why {
         Some(why) => Err(why),
         None => Net::make().map_err(|why| format!("{why:#}")),
@@ -192,9 +193,9 @@ fn in_hub(
         }
         Err(why) => {
             say(&format!(
-                "hosts: processes on loopback, because {why}, with proxies between them; packets are neither lost nor late"
+                "hosts: processes on loopback, because {why}, with proxies between them; no packet loss or delay"
             ));
-            // Who may not mount anything needs no place for it.
+            // Without permission to mount, no mount namespace is needed.
             let may_mount = works(&["unshare", "--mount", "true"]);
             if may_mount { block_on(net::again_in(None)) } else { go(around, None) }
         }
@@ -210,7 +211,8 @@ fn one(run: &Run, around: &Around, net: Option<&Net>) -> anyhow::Result<u8> {
 }
 
 fn short(around: &Around, net: Option<&Net>) -> anyhow::Result<u8> {
-    // A family, the scaling that takes turns with it, and the groups at the start.
+    // Each run's fault family, the scaling fault that alternates with it, and the initial number of
+    // groups.
     let runs = [
         ("n2", Some("scale-interrupt"), SHARDS),
         ("n3", Some("scale-kill"), 1),
@@ -272,7 +274,8 @@ fn matrix(
                     }
                     wanted.seed = around.seed.saturating_add(round);
                     wanted.duration = duration;
-                    // A mix of many kinds of calls needs more of them, so that there are enough of each.
+                    // A mix of many kinds of calls needs a higher rate, so that each kind gets
+                    // enough calls.
                     let kinds = u64::try_from(set.len())?.div_ceil(2);
                     wanted.rate = around.rate.saturating_mul(kinds.min(RATES_MAX));
                     let ending = one_of(&wanted, around);
@@ -294,7 +297,7 @@ fn matrix(
     worst(exits)
 }
 
-/// A finding is worse than nothing said, and that is worse than nothing found.
+/// The worst exit code: a violation outranks an inconclusive run, which outranks a pass.
 fn worst(exits: Vec<anyhow::Result<Ending>>) -> anyhow::Result<u8> {
     let mut worst = Ending::Ok;
     let mut wrong = Ok(());
@@ -312,7 +315,7 @@ fn worst(exits: Vec<anyhow::Result<Ending>>) -> anyhow::Result<u8> {
     Ok(worst.exit())
 }
 
-/// A run with what all runs share; in a folder of its own, so that none is written over.
+/// A run with the shared settings and its own output directory.
 fn wanted(around: &Around, net: Option<&Net>, name: &str) -> anyhow::Result<Wanted> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
     let out = around.out.join(format!("{now}-{name}-{}", around.seed));
@@ -337,24 +340,24 @@ fn wanted(around: &Around, net: Option<&Net>, name: &str) -> anyhow::Result<Want
     })
 }
 
-/// Somebody asked the tester to end.
+/// The tester received SIGINT or SIGTERM.
 #[derive(Debug)]
 struct Interrupted;
 
 impl std::fmt::Display for Interrupted {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("it was interrupted")
+        f.write_str("interrupted")
     }
 }
 
 impl std::error::Error for Interrupted {}
 
-/// Whether no other run is to follow.
+/// Whether the last run was interrupted, so that no further one should start.
 fn is_interrupted(exits: &[anyhow::Result<Ending>]) -> bool {
     exits.last().is_some_and(|exit| exit.as_ref().is_err_and(|why| why.is::<Interrupted>()))
 }
 
-/// One run, judged and written down.
+/// Performs one run, checks it, and writes its report.
 fn one_of(wanted: &Wanted, around: &Around) -> anyhow::Result<Ending> {
     let shown = self_test()?;
     let interrupted = async {
@@ -399,7 +402,7 @@ fn append(dir: &Path, event: &Event) -> anyhow::Result<()> {
     writeln!(file, "{line}").context("writing the books")
 }
 
-/// Judges a history that was kept.
+/// Checks a saved history.
 fn check(dir: &Path) -> anyhow::Result<u8> {
     let shown = self_test()?;
     let events = report::events(dir)?;
@@ -419,13 +422,13 @@ fn block_on<T>(future: impl Future<Output = anyhow::Result<T>>) -> anyhow::Resul
     runtime.block_on(future)
 }
 
-/// Words for whoever watches.
+/// Prints a message to stderr.
 fn say(words: &str) {
-    // Nobody may be watching.
+    // A write error is ignored: stderr may be closed.
     let _ = writeln!(std::io::stderr(), "{words}");
 }
 
-/// Reads `30s`, `2m`, `500ms` or `1h`.
+/// Parses `30s`, `2m`, `500ms` or `1h`.
 fn duration(text: &str) -> Result<Duration, String> {
     let digits = text.trim_end_matches(|letter: char| letter.is_ascii_alphabetic());
     let number: u64 =
@@ -436,7 +439,7 @@ fn duration(text: &str) -> Result<Duration, String> {
         "s" => 1_000,
         "m" => 60_000,
         "h" => 3_600_000,
-        other => return Err(format!("`{other}` is no unit: there are ms, s, m, h")),
+        other => return Err(format!("unknown unit `{other}`; use ms, s, m or h")),
     };
     Ok(Duration::from_millis(number.saturating_mul(ms)))
 }

@@ -1,6 +1,6 @@
-//! The history of a run: what every process called, what it was told, and which faults there were meanwhile.
+//! The history of a run: every call with its result, and the injected faults.
 //!
-//! `history.jsonl` has one object a line:
+//! `history.jsonl` has one object per line:
 //!
 //! ```text
 //! {"type":"meta","accounts":{"a0":100},"overdraft":false}
@@ -13,9 +13,10 @@
 //! {"type":"final","balances":{},"journal":[]}
 //! ```
 //!
-//! Times are nanoseconds since the run began and never go back. A process has one call open at a time, and is not heard
-//! of again after an `info`. A `fail` is either the ledger's no, `rejected` and final, or nothing was done. The same id
-//! sent again is the same idempotency key.
+//! Times are monotonic nanoseconds since the start of the run. A process has one call open at a
+//! time. `info` means that the outcome is unknown, and retires the process. `fail` means that the
+//! call had no effect. With `rejected`, that is the ledger's final outcome. Calls with the same id
+//! use the same idempotency key.
 
 mod call;
 mod event;
@@ -39,49 +40,46 @@ pub(crate) use seen::{
 /// The merchant whose charges are spread over buckets.
 pub(crate) const LARGE_MERCHANT: &str = "m0";
 
-/// The code with which a limit says no.
+/// The code of a rejection by a limit.
 pub(crate) const LIMIT_EXCEEDED: &str = "limit_exceeded";
 
 /// The code of a purchase that does not fit a credit limit.
 pub(crate) const CREDIT_LIMIT_EXCEEDED: &str = "credit_limit_exceeded";
 
-/// The codes of a payment code that is used or too old, and of a password that was guessed too often.
+/// The codes for a used or expired payment code, and for a locked password.
 pub(crate) const CODE_EXPIRED: &str = "code_expired";
 pub(crate) const PASSWORD_LOCKED: &str = "password_locked";
 
-/// What the keys of payrolls' rows begin with. They are their own short names.
+/// The prefix of the keys of payroll rows. These keys are also their short names.
 pub(crate) const PAYROLL: &str = "payroll ";
 
-/// How a call ended.
+/// The result of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum End {
-    /// With an answer.
+    /// The call succeeded.
     Ok(Answer),
-    /// Nothing was done.
+    /// The call had no effect. The string is the error code.
     Fail(Refusal, String),
-    /// Nobody knows.
+    /// The outcome is unknown.
     Info,
 }
 
-/// A call with its end.
+/// A call with its result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Op {
-    /// Who.
     pub(crate) process: u64,
-    /// What.
     pub(crate) call: Call,
-    /// When it began, in nanoseconds.
+    /// The start time, in nanoseconds.
     pub(crate) began: u64,
-    /// When it ended; the end of time when nobody was told.
+    /// The end time. `u64::MAX` if the outcome is unknown.
     pub(crate) ended: u64,
-    /// How.
     pub(crate) end: End,
-    /// The line on which it began.
+    /// The line of its `invoke` in the history.
     pub(crate) index: u64,
 }
 
 impl Op {
-    /// What was done, if it is known to have been.
+    /// The acknowledgement of a successful write.
     pub(crate) const fn done(&self) -> Option<&Done> {
         match &self.end {
             End::Ok(
@@ -135,7 +133,7 @@ impl Op {
         }
     }
 
-    /// The code of the ledger's no, in lower case.
+    /// The code of the ledger's rejection, in lower case.
     pub(crate) fn rejection(&self) -> Option<&str> {
         match &self.end {
             End::Fail(Refusal { rejected: true, .. }, code) => Some(code),
@@ -144,30 +142,27 @@ impl Op {
     }
 }
 
-/// What an order is about.
+/// The product that an order belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Product {
-    /// A red envelope.
     Envelope,
-    /// A payment to a merchant.
     Charge,
-    /// A repayment of a card.
     Repayment,
-    /// Money that its receiver accepts or returns.
     Offer,
-    /// What a customer's record does: a payment within his limits or by his code, or money from and to his cards.
+    /// An operation on a customer's record: a payment under limits or by payment code, or a card
+    /// operation.
     Payment,
 }
 
-/// Who pays whom, by a hold's short name.
+/// Payer and payee, by a hold's short name.
 pub(crate) type Holds<'a> = BTreeMap<&'a str, (&'a str, &'a str)>;
 
-/// Who pays, who is paid, and how much.
+/// Payer, payee and amount.
 pub(crate) type Movement<'a> = (&'a str, &'a str, i64);
 
 impl Call {
-    /// What money moves between wallets when it is carried out; nothing, when it moves none, posts a hold that nobody asked for, or
-    /// has to do with an order.
+    /// The movement between wallets if the call succeeds. `None` if it moves no money, posts an
+    /// unknown hold, or involves an order.
     pub(crate) fn movement<'a>(&'a self, holds: &Holds<'a>) -> Option<Movement<'a>> {
         match self {
             Self::Transfer { from, to, amount, .. }
@@ -181,24 +176,22 @@ impl Call {
     }
 }
 
-/// A whole history, ready to be judged.
+/// A history in the form that the checkers use.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
-    /// The beginning.
     pub(crate) meta: Meta,
-    /// Every call, in the order in which they began.
+    /// All calls, by start time.
     pub(crate) ops: Vec<Op>,
-    /// Every fault.
     pub(crate) faults: Vec<FaultWindow>,
-    /// Phases, and when they began.
+    /// Phases with their start times.
     pub(crate) phases: Vec<(String, u64)>,
 }
 
 impl History {
-    /// Puts calls and their ends together.
+    /// Pairs each call with its result.
     ///
     /// # Errors
-    /// When lines are missing, or out of order.
+    /// When lines are missing or out of order.
     pub(crate) fn of(events: &[Event]) -> anyhow::Result<Self> {
         let mut history = Self::default();
         let mut open: BTreeMap<u64, usize> = BTreeMap::new();
@@ -207,7 +200,7 @@ impl History {
             match event {
                 Event::Meta(meta) => history.meta = meta.clone(),
                 Event::Invoke { process, time, index, call } => {
-                    anyhow::ensure!(*time >= latest, "line {index}: time runs back");
+                    anyhow::ensure!(*time >= latest, "line {index}: time goes backwards");
                     latest = *time;
                     let earlier = open.insert(*process, history.ops.len());
                     anyhow::ensure!(earlier.is_none(), "line {index}: two calls of one process");
@@ -228,7 +221,7 @@ impl History {
                     let place = open.remove(process);
                     history.end(place, *time, End::Fail(*value, error.clone())).context(*index)?;
                 }
-                // Its process is never free again, and its call never ends.
+                // The call stays open, and its process is never reused.
                 Event::Info { .. } | Event::Final { .. } => {}
                 Event::Fault { fault } => history.faults.push(fault.clone()),
                 Event::Phase { name, time } => history.phases.push((name.clone(), *time)),
@@ -245,7 +238,7 @@ impl History {
         Ok(())
     }
 
-    /// The calls of each key, in the order in which they began.
+    /// The calls of each key, by start time.
     pub(crate) fn keys(&self) -> BTreeMap<&str, Vec<&Op>> {
         let mut keys: BTreeMap<&str, Vec<&Op>> = BTreeMap::new();
         for op in &self.ops {
@@ -256,7 +249,7 @@ impl History {
         keys
     }
 
-    /// Every hold that anybody asked for.
+    /// Every hold that was requested.
     pub(crate) fn holds(&self) -> Holds<'_> {
         let mut holds = Holds::new();
         for op in &self.ops {
@@ -267,7 +260,8 @@ impl History {
         holds
     }
 
-    /// Accounts that have to do with orders, and of which kind: what an order pays reaches them a moment after somebody was told.
+    /// The accounts that use orders, with their product. An order's payouts reach them shortly
+    /// after the acknowledgement.
     pub(crate) fn customers(&self) -> BTreeMap<&str, Product> {
         let mut customers = BTreeMap::new();
         for op in &self.ops {
@@ -301,20 +295,20 @@ impl History {
         customers
     }
 
-    /// How long it took from the last fault until everything had finished and was read, in nanoseconds. What banks took to say what they
-    /// did is not counted.
+    /// The time from the last fault until the end of the final reads, in nanoseconds. The wait for
+    /// the bank is excluded.
     pub(crate) fn healed(&self) -> Option<u64> {
         let between = |from, to| Some(self.phase(to)?.saturating_sub(self.phase(from)?));
         let waited = between("banks", "final").unwrap_or(0);
         Some(between("liveness", "end")?.saturating_sub(waited))
     }
 
-    /// When a phase began.
+    /// The start time of a phase.
     pub(crate) fn phase(&self, name: &str) -> Option<u64> {
         self.phases.iter().find(|(known, _)| known == name).map(|(_, time)| *time)
     }
 
-    /// Every account's statement as it was read at the very end, oldest first.
+    /// Every account's final statement, oldest line first.
     pub(crate) fn last_statements(&self) -> BTreeMap<&str, &[StatementLine]> {
         let from = self.phase("final").unwrap_or(u64::MAX);
         let mut last = BTreeMap::new();
@@ -329,7 +323,7 @@ impl History {
     }
 }
 
-/// The lines of a statement by which money has left, and not come back.
+/// The debits in a statement that were not returned.
 pub(crate) fn gone_for_good(lines: &[StatementLine]) -> Vec<&StatementLine> {
     let back = lines.iter().filter(|line| line.kind == LineKind::Return);
     let back: BTreeSet<&str> = back.map(|line| line.transfer.as_str()).collect();
@@ -337,9 +331,6 @@ pub(crate) fn gone_for_good(lines: &[StatementLine]) -> Vec<&StatementLine> {
 }
 
 /// Reads `history.jsonl`.
-///
-/// # Errors
-/// When a line is none of these.
 pub(crate) fn read(from: impl BufRead) -> anyhow::Result<Vec<Event>> {
     let mut events = Vec::new();
     for (number, line) in (1_u64..).zip(from.lines()) {

@@ -1,5 +1,5 @@
-//! How long nobody is served when a leader dies: it is killed again and again, under load, and each time the clock runs
-//! until the next success on its shard.
+//! Measures failover time. Leaders are killed repeatedly under load, and each kill is timed until
+//! the next success on its shard.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -20,17 +20,17 @@ use crate::hosts::process::Process;
 use crate::run::Wanted;
 use crate::workload::{OPENING, wallets};
 
-/// The bar, in milliseconds.
+/// The p99 limit.
 const P99_MAX_MS: u64 = 3_000;
 
-/// Callers that ask as soon as the leader is dead, each a little after the one before.
+/// The callers that probe the shard after a kill, and the delay between their starts.
 const PROBES: u64 = 6;
 const APART: Duration = Duration::from_millis(40);
 
-/// How long one of them tries.
+/// How long a probe keeps trying.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// How long a killed node has to come back before the next dies.
+/// The time for a killed node to recover before the next kill.
 const REST: Duration = Duration::from_secs(3);
 
 /// `leader-kills.json`.
@@ -55,10 +55,8 @@ struct Kill {
     next_success_ms: u64,
 }
 
-/// Kills leaders, and says how long that is felt. The exit code is 1 when it is felt longer than the bar allows.
-///
-/// # Errors
-/// When it could not be measured.
+/// Kills leaders `times` times, and reports the failover times. The exit code is 1 if their p99
+/// exceeds the limit.
 pub(crate) async fn run(wanted: &Wanted, times: u64, say: &impl Fn(&str)) -> anyhow::Result<u8> {
     let cluster = Cluster::lay_out(wanted.plan(), 0)?;
     cluster.start().await?;
@@ -66,10 +64,10 @@ pub(crate) async fn run(wanted: &Wanted, times: u64, say: &impl Fn(&str)) -> any
     let clients: Vec<Client> = (1..=cluster.plan().gateways)
         .map(|number| cluster.client(number))
         .collect::<anyhow::Result<_>>()?;
-    let client = clients.first().context("a cluster has a gateway")?;
+    let client = clients.first().context("the cluster has no gateway")?;
     try_join_all(wallets().keys().map(|name| caller::open(client, &book, name, OPENING))).await?;
     let picture = caller::carry_out(client, &book, &Call::ReadAll, &Default::default()).await?;
-    anyhow::ensure!(matches!(picture.0, End::Ok(_)), "no first picture: {picture:?}");
+    anyhow::ensure!(matches!(picture.0, End::Ok(_)), "the first read-all failed: {picture:?}");
     let mut each = Vec::new();
     let numbers = Rc::new(Cell::new(0_u64));
     LocalSet::new()
@@ -113,7 +111,7 @@ async fn kill(
 ) -> anyhow::Result<Kill> {
     let accounts = book.borrow().accounts_of(shard);
     let (from, to) = (accounts.first(), accounts.get(1));
-    let (from, to) = from.zip(to).with_context(|| format!("shard {shard} has no two accounts"))?;
+    let (from, to) = from.zip(to).with_context(|| format!("shard {shard} needs two accounts"))?;
     let node = cluster.leader(shard).await?;
     let pid = cluster.process(Role::Node(node), Process::kill)??;
     let dead = Instant::now();
@@ -121,7 +119,7 @@ async fn kill(
         let place = usize::try_from(number).unwrap_or(0).checked_rem(clients.len()).unwrap_or(0);
         Box::pin(async move {
             tokio::time::sleep(APART.saturating_mul(u32::try_from(number)?)).await;
-            let client = clients.get(place).context("a cluster has a gateway")?;
+            let client = clients.get(place).context("the cluster has no gateway")?;
             while dead.elapsed() < PATIENCE {
                 let id = format!("t{}", numbers.replace(numbers.get().saturating_add(1)));
                 let call = Call::Transfer { id, from: from.clone(), to: to.clone(), amount: 1 };
@@ -139,7 +137,7 @@ async fn kill(
     Ok(Kill { shard, node, pid, new_pid, next_success_ms })
 }
 
-/// Transfers among all accounts, all the time.
+/// Background transfers among all accounts.
 async fn load(
     client: Client,
     book: Rc<RefCell<Book>>,

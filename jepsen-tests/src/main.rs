@@ -1,9 +1,11 @@
-//! `jepsen`: a cluster of real processes under load, with faults that prove that they bit, and checkers that were shown
-//! mistakes before they judge.
+//! `jepsen`: tests a cluster of real processes under load and injected faults.
 //!
-//! It is a black box's tester: it starts `paycore`'s own processes, speaks to them through the gateways' doors and the
-//! command line, and knows nothing of what is inside. What it saw is a [`history`]; whether that is right is for the
-//! [`checkers`] alone, who read it from the run's folder and can do so again at any time.
+//! It is a black-box test. It starts `paycore` processes, and uses only the gateways' API and the
+//! CLI. A run records a [`history`], which the [`checkers`] verify, then or later from the run
+//! directory.
+//!
+//! Two safeguards keep a pass meaningful. Each fault must leave evidence that it took effect, and
+//! the checkers are first tested on histories with planted errors.
 
 mod caller;
 mod checkers;

@@ -1,4 +1,4 @@
-//! Writes down what happens, in the order in which it does, with one clock for all.
+//! Records a run's events in order, with one clock for all.
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -10,7 +10,7 @@ use anyhow::Context;
 
 use crate::history::{Call, End, Event};
 
-/// The history that is being made.
+/// Writes the history to a file, and keeps it in memory.
 pub(crate) struct Recorder {
     began: Instant,
     kept: RefCell<Kept>,
@@ -24,28 +24,25 @@ struct Kept {
 }
 
 impl Recorder {
-    /// Writes into a new file. Time begins now.
-    ///
-    /// # Errors
-    /// When the file cannot be made.
+    /// Creates the file, and starts the clock.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
         let out = File::create(path).with_context(|| format!("creating {}", path.display()))?;
         let kept = Kept { out: BufWriter::new(out), events: Vec::new(), latest: 0, index: 0 };
         Ok(Self { began: Instant::now(), kept: RefCell::new(kept) })
     }
 
-    /// Nanoseconds since the beginning.
+    /// Nanoseconds since the start.
     pub(crate) fn now(&self) -> u64 {
         u64::try_from(self.began.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// A process calls.
+    /// Records the start of a call.
     pub(crate) fn begin(&self, process: u64, call: &Call) -> anyhow::Result<()> {
         let call = call.clone();
         self.write(|time, index| Event::Invoke { process, time, index, call })
     }
 
-    /// It is told how that ended.
+    /// Records a call's result.
     pub(crate) fn end(
         &self,
         process: u64,
@@ -62,7 +59,7 @@ impl Recorder {
         })
     }
 
-    /// How many calls have been told so, in lower case, since some time.
+    /// The number of calls that have failed with a lower-case code since a time.
     pub(crate) fn told(&self, code: &str, since: u64) -> u64 {
         let kept = self.kept.borrow();
         let ends = kept.events.iter().rev().filter_map(|event| match event {
@@ -79,17 +76,17 @@ impl Recorder {
         u64::try_from(told.count()).unwrap_or(u64::MAX)
     }
 
-    /// Something of the run itself begins.
+    /// Records the start of a phase.
     pub(crate) fn phase(&self, name: &str) -> anyhow::Result<()> {
         self.write(|time, _| Event::Phase { name: name.to_owned(), time })
     }
 
-    /// Anything else.
+    /// Records any other event.
     pub(crate) fn put(&self, event: Event) -> anyhow::Result<()> {
         self.write(|_, _| event)
     }
 
-    /// Everything so far; the file is whole.
+    /// Flushes the file, and returns all events so far.
     pub(crate) fn events(&self) -> anyhow::Result<Vec<Event>> {
         let mut kept = self.kept.borrow_mut();
         kept.out.flush()?;

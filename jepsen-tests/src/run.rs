@@ -1,4 +1,5 @@
-//! One run: a cluster, callers, a nemesis; then quiet, in which everything must finish; then the end is read.
+//! One run. Callers and the nemesis run concurrently against a cluster. Then the faults stop, all
+//! calls must finish, and the final state is read.
 
 mod end;
 mod races;
@@ -30,77 +31,71 @@ use crate::workload::{
     transactions, wallets,
 };
 
-/// How long everything may take to finish when all is quiet.
+/// The time allowed for everything to finish after the last fault.
 const HEALED_MAX: Duration = Duration::from_secs(60);
 
-/// How long it may take to look at everything that a run has made.
+/// The timeout for reading back every object that the run created.
 const LOOK_BACK_MAX: Duration = Duration::from_secs(900);
 
-/// How long a caller rests whose call could not even be sent.
+/// The pause after a call that could not be sent.
 const REST: Duration = Duration::from_millis(50);
 
-/// Payments within limits and by codes wait for the next beat, so many nanoseconds apart: callers at their own pace would seldom meet.
+/// Payments under limits and by code start on multiples of this interval. Unsynchronized callers
+/// would rarely race.
 const BEAT_NS: u64 = 200_000_000;
 
-/// What is run.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Wanted {
-    /// Calls.
     pub(crate) workloads: Vec<Workload>,
-    /// What goes wrong.
     pub(crate) families: Vec<Family>,
-    /// For how long.
     pub(crate) duration: Duration,
-    /// From which seed.
     pub(crate) seed: u64,
-    /// Calls a second, of all callers together.
+    /// Calls per second, of all callers together.
     pub(crate) rate: u64,
-    /// Callers.
     pub(crate) callers: u64,
-    /// Nodes.
     pub(crate) nodes: u64,
-    /// Groups at the beginning. `None` for one for each shard.
+    /// The initial number of groups. `None` for one per shard.
     pub(crate) groups: Option<u16>,
     /// Worker threads of each node and gateway, if the binary has the flag.
     pub(crate) threads: u16,
-    /// The run's folder.
+    /// The run directory.
     pub(crate) out: PathBuf,
-    /// The binary under test.
     pub(crate) binary: PathBuf,
-    /// A planted build of it, for a run all of whose faults need one.
+    /// A planted build, which is used if all of the run's faults need one.
     pub(crate) planted: Option<PathBuf>,
-    /// Namespaces; loopback without.
+    /// The network namespaces. `None` for loopback.
     pub(crate) net: Option<Net>,
 }
 
-/// Gateways: one may be killed, or be on the wrong side of a cut, and there is another.
+/// Two, so that one remains when the other is killed or partitioned.
 const GATEWAYS: u64 = 2;
 
-/// Shards of accounts.
+/// The number of shards.
 pub(crate) const SHARDS: u16 = 4;
 
 impl Wanted {
-    /// The binary that runs.
+    /// The binary that this run uses.
     pub(crate) fn binary(&self) -> &Path {
         self.planted.as_ref().filter(|_| self.is_about_clocks()).unwrap_or(&self.binary)
     }
 
-    /// Whether nothing goes wrong but clocks, which only a planted build has wrong.
+    /// Whether the run has only clock faults, which need a planted build.
     pub(crate) fn is_about_clocks(&self) -> bool {
         let mut all = self.families.iter().flat_map(|family| &family.faults).peekable();
         all.peek().is_some() && all.all(|fault| fault.needs() == Needs::Planted)
     }
 
-    /// Every fault, one after the other; and of those that cannot be had here, what they are called and why.
+    /// The available faults in order, and the unavailable ones with the reasons.
     ///
     /// # Errors
-    /// When a family is wanted of which none can be had.
+    /// When no fault of a requested family is available.
     fn faults(&self) -> anyhow::Result<(Vec<Fault>, Vec<String>)> {
         let all: Vec<Fault> =
             self.families.iter().flat_map(|family| family.faults.iter().copied()).collect();
         let needs_disks = all.iter().any(|fault| fault.needs() == Needs::Disks);
         let no_disks = needs_disks.then(|| disks::obstacle(&self.out)).flatten();
-        // What reads the clock's error names the variable.
+        // Only a planted build contains the name of this variable.
         let binary = self.binary();
         let is_planted = works(&["grep", "-q", "PAYCORE_CLOCK_FILE", &text(binary)]);
         let needs_true_time = self.workloads.iter().find_map(|workload| workload.needs_true_time());
@@ -111,7 +106,7 @@ impl Wanted {
             Needs::Disks => no_disks.clone(),
             Needs::Groups => (!works(&[&text(binary), "cluster", "scale", "--help"]))
                 .then(|| "this release has no `cluster scale`".to_owned()),
-            Needs::Planted => (!is_planted).then(|| "only a planted build has it".to_owned()),
+            Needs::Planted => (!is_planted).then(|| "it needs a planted build".to_owned()),
         };
         let refused: Vec<String> = all
             .iter()
@@ -123,7 +118,7 @@ impl Wanted {
             let has_any = family.faults.iter().any(|fault| can.contains(fault));
             anyhow::ensure!(
                 has_any,
-                "none of {} can be had here: {}",
+                "no fault of {} is available: {}",
                 family.name,
                 refused.join("; ")
             );
@@ -133,7 +128,7 @@ impl Wanted {
         Ok((can, refused))
     }
 
-    /// A cluster as it is wanted, without disks of its nodes' own.
+    /// The cluster's parameters, without disk images.
     pub(crate) fn plan(&self) -> Plan {
         Plan {
             binary: self.binary().to_owned(),
@@ -185,12 +180,12 @@ impl Wanted {
     }
 }
 
-/// Whether nodes need disks of their own.
+/// Whether the nodes need their own disk images.
 fn has_disks(faults: &[Fault]) -> bool {
     faults.iter().any(|fault| fault.needs() == Needs::Disks)
 }
 
-/// Whether a call is to make something that cannot be looked up by its key.
+/// Whether a call's outcome cannot be looked up by its key.
 const fn cannot_be_looked_up(call: &Call) -> bool {
     matches!(
         call,
@@ -218,20 +213,20 @@ struct Shared {
     recorder: Recorder,
     /// The first call of each key.
     sent: RefCell<BTreeMap<String, Call>>,
-    /// Keys of which somebody heard that nothing was done.
+    /// Keys of which some call failed without effect.
     undone: RefCell<Vec<String>>,
-    /// Whether nothing new is asked any more.
+    /// Whether callers should stop making new calls.
     over: Cell<bool>,
-    /// Numbers of processes that have not been given away.
+    /// The next unused process number.
     processes: Cell<u64>,
     callers: u64,
     rate: u64,
 }
 
-/// Runs a cluster, and gives its history. Its files are in the run's folder.
+/// Performs a run, and returns its history. Its files are written to the run directory.
 ///
 /// # Errors
-/// When the run could not be carried out: nothing can be said of the cluster then.
+/// When the run could not be carried out, which proves nothing about the cluster.
 pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
     let (faults, refused) = wanted.faults()?;
     let joins = faults.iter().any(|fault| fault.adds_nodes());
@@ -242,7 +237,7 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
     let clients: Vec<Client> =
         (1..=GATEWAYS).map(|number| cluster.client(number)).collect::<anyhow::Result<_>>()?;
     let book = RefCell::new(Book::default());
-    let first = clients.first().context("a cluster has a gateway")?;
+    let first = clients.first().context("the cluster has no gateway")?;
     let meta = wanted.meta(&faults, refused);
     prepare(first, &book, (&meta, &wanted.workloads)).await?;
     let generator = Generator::new(&wanted.workloads, wanted.seed).with_payers(&meta);
@@ -269,7 +264,7 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
     shared.recorder.events()
 }
 
-/// Opens all accounts, and gives customers what they are to have.
+/// Opens all accounts, and sets up limits, credit lines, cards and passwords.
 async fn prepare(
     first: &Client,
     book: &RefCell<Book>,
@@ -298,7 +293,7 @@ impl Shared {
         faults: &[Fault],
         cluster: &Cluster,
     ) -> anyhow::Result<()> {
-        // The first picture tells which shard has which account.
+        // The first `read-all` reveals each account's shard.
         self.call(0, 0, &Call::ReadAll).await?;
         anyhow::ensure!(self.book.borrow().shards() >= 3, "the accounts are on too few shards");
         if !self.meta.traders.is_empty() {
@@ -330,7 +325,7 @@ impl Shared {
         self.recorder.phase("liveness")?;
         let stop: Vec<_> = callers.iter().map(JoinHandle::abort_handle).collect();
         let quiet = tokio::time::timeout(HEALED_MAX, self.finish(callers)).await;
-        // Without an end the history says so itself, and the checkers see it.
+        // On a timeout, the history lacks its `end` phase, which the checkers report.
         let Ok(finished) = quiet else {
             stop.iter().for_each(tokio::task::AbortHandle::abort);
             return Ok(());
@@ -346,14 +341,15 @@ impl Shared {
         };
         read?;
         let looked_back = tokio::time::timeout(LOOK_BACK_MAX, self.look_back()).await;
-        looked_back.context("the end cannot be read")??;
+        looked_back.context("the final reads timed out")??;
         if has_bank { self.look_at_bank(&wanted.out) } else { Ok(()) }
     }
 
-    /// Asks for one thing after the other; what nobody answered, again, until somebody does.
+    /// Makes one call after another, and retries each until it has an outcome.
     async fn caller(self: Rc<Self>, number: u64) -> anyhow::Result<()> {
         let (mut process, mut gateway) = (number, usize::try_from(number)?);
-        // A call that nobody answered at first: it may have been carried out, whatever is said of a later copy.
+        // A call with an unknown outcome. It may have taken effect, even if a retry fails without
+        // effect.
         let mut unanswered: Option<Call> = None;
         let mut began = Instant::now();
         loop {
@@ -363,7 +359,8 @@ impl Shared {
                 None if self.over.get() => return Ok(()),
                 None => {
                     let pause = self.generator.borrow_mut().pause_ms(self.callers, self.rate);
-                    // What the last call took is part of the pause, so that a slow answer does not make a slow caller.
+                    // The last call's duration counts towards the pause, so that slow responses do
+                    // not lower the rate.
                     let pause = Duration::from_millis(pause).saturating_sub(began.elapsed());
                     tokio::time::sleep(pause).await;
                     began = Instant::now();
@@ -401,7 +398,7 @@ impl Shared {
         }
     }
 
-    /// Takes one whole picture after the other.
+    /// Makes one `read-all` after another.
     async fn photographer(self: Rc<Self>) -> anyhow::Result<()> {
         let mut gateway = 0_usize;
         while !self.over.get() {
@@ -413,10 +410,10 @@ impl Shared {
         Ok(())
     }
 
-    /// Makes a call, and writes down how it ended.
+    /// Makes a call, and records it in the history.
     async fn call(&self, process: u64, gateway: usize, call: &Call) -> anyhow::Result<End> {
         let place = gateway.checked_rem(self.clients.len()).unwrap_or(0);
-        let client = self.clients.get(place).context("a cluster has a gateway")?;
+        let client = self.clients.get(place).context("the cluster has no gateway")?;
         let mut of = BTreeMap::new();
         if let Call::Lookup { id } = call {
             of.extend(self.sent.borrow().get(id).map(|call| (id.clone(), call.clone())));
@@ -470,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_had_is_named() {
+    fn unavailable_faults_are_listed() {
         let why = wanted(&["n2", "loss"]).faults().unwrap_err().to_string();
         assert!(why.contains("none of loss") && why.contains("no network namespaces"), "{why}");
         let (can, refused) = wanted(&["n6"]).faults().unwrap();

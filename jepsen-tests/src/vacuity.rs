@@ -1,4 +1,4 @@
-//! Whether a run says anything: enough was done, and every fault was there.
+//! Decides whether a run is conclusive: enough calls succeeded, and every fault took effect.
 
 use std::collections::BTreeMap;
 
@@ -10,35 +10,36 @@ use crate::history::{
 };
 use crate::workload::{Workload, kinds};
 
-/// Of a hundred writes, so many must have been acknowledged.
+/// The minimum percentage of acknowledged writes.
 const ACKNOWLEDGED_PERCENT: u64 = 30;
 
-/// Of each kind of call, so many must have been acknowledged in half a minute; in less time, fewer.
+/// The minimum successes for each kind of call. A run shorter than half a minute needs
+/// proportionally fewer.
 const EACH_MIN: u64 = 100;
 
-/// Of whole pictures, so many: each is a cut of all shards, needs a leader of every one, and takes a second or two; and
-/// gateways take one after the other.
+/// The minimum for `read-all`. It is lower because each is a cut of all shards, needs a leader on
+/// every one, and takes a second or two. A gateway also runs only one at a time.
 const PICTURES_MIN: u64 = 3;
 
 /// Half a minute, in milliseconds.
 const FULL_MS: u64 = 30_000;
 
-/// Whether a call has met what its workload races for.
+/// Whether a call hit the case that its workload races for.
 type HasMet = fn(&Op) -> bool;
 
-/// What must have happened at least once in a workload, and what is said if it has not.
+/// The cases that each workload must hit at least once, with the message if it does not.
 const RACES: &[(Workload, HasMet, &str)] = &[
-    (Workload::Limits, |op| op.rejection() == Some(LIMIT_EXCEEDED), "nobody reached a limit"),
-    (Workload::Credit, |op| op.rejection() == Some(CREDIT_LIMIT_EXCEEDED), "no line was used up"),
-    (Workload::Codes, |op| op.rejection() == Some(CODE_EXPIRED), "no code was read twice"),
+    (Workload::Limits, |op| op.rejection() == Some(LIMIT_EXCEEDED), "no limit was reached"),
+    (Workload::Credit, |op| op.rejection() == Some(CREDIT_LIMIT_EXCEEDED), "no credit limit was reached"),
+    (Workload::Codes, |op| op.rejection() == Some(CODE_EXPIRED), "no code was collected twice"),
     (Workload::Passwords, |op| op.rejection() == Some(PASSWORD_LOCKED), "no password was locked"),
     (
         Workload::Passwords,
         |op| op.rejection() == Some("password_needed"),
         "no password was used up",
     ),
-    (Workload::Passwords, is_paid_by_password, "no password has paid"),
-    (Workload::Payroll, is_row_again, "no row of a payroll was paid before"),
+    (Workload::Passwords, is_paid_by_password, "no password authorized a payment"),
+    (Workload::Payroll, is_row_again, "no payroll row was replayed"),
     (Workload::Transactions, |op| op.rejection() == Some("leg_rejected"), "no leg was rejected"),
     (Workload::Transactions, |op| op.rejection() == Some("account_in_use"), "no close was refused"),
     (
@@ -57,20 +58,18 @@ fn is_row_again(op: &Op) -> bool {
         && op.done().is_some_and(|done| done.replayed)
 }
 
-/// Calls of one kind, by how they ended.
+/// The number of calls of one kind, by result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Count {
-    /// Done.
     pub(crate) ok: u64,
-    /// The ledger said no.
     pub(crate) rejected: u64,
-    /// Nothing was done.
+    /// Failed without effect.
     pub(crate) fail: u64,
-    /// Nobody knows.
+    /// Unknown outcome.
     pub(crate) info: u64,
 }
 
-/// How many calls of each kind ended how, before everything was quiet.
+/// Counts the calls of each kind that started before the liveness phase.
 pub(crate) fn counts(history: &History) -> BTreeMap<String, Count> {
     let mut counts: BTreeMap<String, Count> = BTreeMap::new();
     let quiet = history.phase("liveness").unwrap_or(u64::MAX);
@@ -87,7 +86,7 @@ pub(crate) fn counts(history: &History) -> BTreeMap<String, Count> {
     counts
 }
 
-/// Why a run says nothing; empty when it does.
+/// Why a run is inconclusive. Empty if it is conclusive.
 pub(crate) fn reasons(history: &History) -> Vec<String> {
     let mut reasons = Vec::new();
     let counts = counts(history);
@@ -129,8 +128,8 @@ pub(crate) fn reasons(history: &History) -> Vec<String> {
     reasons
 }
 
-/// The kinds of fault that struck, none of which ever bit. One that found nothing to bite now and then (a cut between the
-/// leaders, while one node led all shards) does not count, and takes nothing from the others.
+/// The kinds of fault that were injected but never took effect. A single miss, such as a partition
+/// between leaders while one node led all shards, is fine if another attempt succeeded.
 fn never_bit(history: &History) -> impl Iterator<Item = String> {
     let mut kinds: BTreeMap<&str, (bool, String)> = BTreeMap::new();
     for fault in &history.faults {
@@ -140,7 +139,7 @@ fn never_bit(history: &History) -> impl Iterator<Item = String> {
         *has_bitten |= fault.bit;
     }
     let never = kinds.into_iter().filter(|(_, (has_bitten, _))| !has_bitten);
-    never.map(|(name, (_, why))| format!("{name} did not bite {why}"))
+    never.map(|(name, (_, why))| format!("{name} had no effect {why}"))
 }
 
 #[cfg(test)]
@@ -160,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_in_which_little_happened_says_nothing() {
+    fn a_run_with_too_little_activity_is_inconclusive() {
         let meta = Meta { workloads: vec!["w1".into()], duration_ms: 30_000, ..Meta::default() };
         let mut history = History { meta, ..History::default() };
         assert_eq!(reasons(&history).len(), 3, "no writes, no transfers, no pictures");
@@ -178,7 +177,7 @@ mod tests {
             evidence: vec!["0 packets".into()],
         };
         history.faults.push(fault.clone());
-        assert!(reasons(&history).iter().any(|why| why == "loss did not bite at 0 ms: 0 packets"));
+        assert!(reasons(&history).iter().any(|why| why == "loss had no effect at 0 ms: 0 packets"));
         history.faults.push(FaultWindow { bit: true, ..fault });
         assert!(!reasons(&history).iter().any(|why| why.contains("loss")), "the other one did");
     }

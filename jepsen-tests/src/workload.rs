@@ -1,12 +1,26 @@
-//! What callers ask for: a mix of calls, drawn from the seed.
+//! Generates the callers' mix of calls from the seed.
 //!
-//! Wallets have their parts: `a…` move money among themselves, `hot` is what everybody pays, `h…` set money aside, `f…` are frozen
-//! now and then, `e…` send each other envelopes, `p…` pay what `m…` charge, `l…` pay `s…` within their limits,
-//! `b…` buy from `u…` on credit, `r…` repay cards, `c…` have cards of their own, `q…` show codes to `t…`, and `g…` have passwords.
-//! The accounts of [`transactions`] are `d…`, `v…`, `w…`, `x…` and `z…`. So what a checker needs to know of an account is in its name.
+//! An account's name gives its role:
 //!
-//! Money goes round: what everybody pays is paid back, and who sets money aside is paid as well as he pays. Otherwise a long
-//! run ends with refusals alone.
+//! | Prefix | Role |
+//! | --- | --- |
+//! | `a` | Transfers |
+//! | `hot` | The one account that all pay |
+//! | `h` | Holds |
+//! | `f` | Freezes |
+//! | `e` | Envelopes |
+//! | `o` | Offers |
+//! | `p`, `m` | Payers and merchants of charges |
+//! | `l`, `s` | Customers with limits, and their shops |
+//! | `b`, `u` | Borrowers, and their shops |
+//! | `r` | Card repayments |
+//! | `c` | Customers with bound cards |
+//! | `q`, `t` | Customers with payment codes, and their merchants |
+//! | `g` | Customers with passwords |
+//! | `d`, `v`, `w`, `x`, `z` | The traders of [`transactions`] |
+//!
+//! Money circulates: the hot account pays back, and accounts with holds also receive. Otherwise a
+//! long run would end with only rejections.
 
 mod charges;
 mod codes;
@@ -32,46 +46,47 @@ pub(crate) use repayments::card_holders;
 use repayments::{Kind as OfRepayment, REPAYERS, REPAYERS_OPENING, Repayments};
 use transactions::{Kind as OfTransaction, Transactions};
 
-/// Wallets that move money.
+/// Wallets for transfers.
 const BANK: u64 = 12;
-/// Wallets that set money aside.
+/// Wallets that place holds.
 const HOLDING: u64 = 4;
 /// Wallets that are frozen.
 const FREEZING: u64 = 2;
 /// Wallets that send and claim envelopes.
 const SHARING: u64 = 24;
-/// What each begins with.
+/// Each wallet's opening balance.
 pub(crate) const OPENING: i64 = 10_000;
-/// The most that a transfer moves: now and then more than there is.
+/// The largest transfer. It sometimes exceeds the payer's balance.
 const AMOUNT_MAX: i64 = 3_000;
-/// Keys that are sent again and again.
+/// The number of keys that are retried repeatedly.
 const STORM_KEYS: usize = 24;
-/// Of so many copies one is changed.
+/// One retry in this many has a changed body.
 const CHANGED_ONE_IN: u32 = 10;
 /// Holds that may still be posted or voided.
 const HOLDS_OPEN: usize = 64;
-/// Shares of most envelopes, at the most: about half as many as claim one. Now and then there is one for everybody.
+/// The maximum shares of a usual envelope, which gets about twice as many claims. A few envelopes
+/// have a share for every wallet.
 const SHARES_MAX: u32 = 6;
-/// What is in an envelope for each share, at the most.
+/// The maximum mean share.
 const SHARE_MAX: i64 = 200;
 /// Envelopes that are claimed at the same time.
 const RACED_FOR: usize = 3;
-/// Envelopes of which nobody has heard yet that they are empty. With more, they are claimed and no new ones sent.
+/// Maximum envelopes that are not known to be empty. Beyond that, claims replace new envelopes.
 const ENVELOPES_OPEN: usize = 64;
 
-/// For how long an envelope can be claimed that is not given a day, at the least and at the most, in milliseconds.
+/// The minimum and maximum lifetime of a short-lived envelope.
 pub(crate) const BRIEF_MS: (u64, u64) = (50, 2_000);
-/// Customers of a run who have a password, at the most: every whole picture has them all.
+/// Maximum customers with a password, limited because every `read-all` includes them.
 const GUARDED_MAX: u64 = 512;
 
 /// A mix of calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Workload {
-    /// W1: transfers among wallets of all shards, and whole pictures.
+    /// W1: transfers among wallets of all shards, and `read-all`.
     Bank,
-    /// W2: the same keys again and again, over all gateways, some of them changed.
+    /// W2: repeated keys on all gateways, some with a changed body.
     Storm,
-    /// W3: red envelopes, each claimed by twice as many as there are shares, by some of them twice.
+    /// W3: red envelopes with twice as many claims as shares, some of them repeated.
     Envelopes,
     /// W4: holds that are posted, voided, and expire.
     Holds,
@@ -79,23 +94,23 @@ pub(crate) enum Workload {
     Reads,
     /// W6: statements.
     Statements,
-    /// W8: everybody pays one account.
+    /// W8: payments to one hot account.
     Hot,
-    /// W9: freezes, and leaders that are handed over.
+    /// W9: freezes and leader transfers.
     Admin,
-    /// W10: charges for whose payment several race, and refunds of which several are asked at once.
+    /// W10: charges with racing payments and refunds.
     Charges,
-    /// W11: repayments of cards at a bank that errs.
+    /// W11: card repayments at a faulty bank.
     Repayments,
-    /// W12: money that is offered, and accepted and returned at the same time.
+    /// W12: offers that are accepted and returned at the same time.
     Offers,
     /// W13: payments that race for what is left of a few customers' limits.
     Limits,
     /// W14: top-ups, withdrawals and repayments from card to card, at the same bank.
     Cards,
-    /// W15: payment codes, by each of which several merchants collect at once.
+    /// W15: payment codes that several merchants collect at once.
     Codes,
-    /// W16: payments that race for a password that was shown once, and guesses for its tries.
+    /// W16: payments that race for one password check, and concurrent wrong guesses.
     Passwords,
     /// W17: payrolls, each sent through both gateways at once.
     Payroll,
@@ -105,7 +120,7 @@ pub(crate) enum Workload {
     Transactions,
 }
 
-/// All of them, with the names they have on the command line.
+/// All workloads by their name on the command line.
 pub(crate) const WORKLOADS: &[(&str, Workload)] = &[
     ("w1", Workload::Bank),
     ("w2", Workload::Storm),
@@ -170,17 +185,17 @@ enum Kind {
 }
 
 impl Workload {
-    /// Whether it has to do with a bank.
+    /// Whether it needs the simulated bank.
     pub(crate) const fn has_bank(self) -> bool {
         matches!(self, Self::Repayments | Self::Cards)
     }
 
-    /// Why it says nothing where clocks are wrong, if that is so.
+    /// Why it cannot be combined with clock faults, if it cannot.
     pub(crate) const fn needs_true_time(self) -> Option<&'static str> {
         if self.has_bank() {
             Some("while log time is ahead of all clocks, no bank is asked again")
         } else if matches!(self, Self::Codes) {
-            Some("while log time is ahead of all clocks, every payment code is too old")
+            Some("while log time is ahead of all clocks, every payment code is expired")
         } else if matches!(self, Self::Transactions) {
             Some("while log time is ahead of all clocks, no held transaction expires")
         } else {
@@ -232,7 +247,7 @@ impl Workload {
                 (Kind::Transaction(OfTransaction::Void), 10),
                 (Kind::Transaction(OfTransaction::Reverse), 8),
             ],
-            // Their races are staged beside the mix.
+            // Their races are staged separately from the mix.
             Self::Passwords | Self::Payroll => &[(Kind::Transfer, 4)],
         }
     }
@@ -245,13 +260,13 @@ struct Placed {
     left: i64,
 }
 
-/// Draws calls.
+/// Generates calls.
 pub(crate) struct Generator {
     rng: StdRng,
     mix: Vec<(Kind, u32)>,
     storm: VecDeque<Call>,
     placed: VecDeque<Placed>,
-    /// Envelopes that may have something in them, oldest first.
+    /// Envelopes that may have shares left, oldest first.
     envelopes: VecDeque<String>,
     charges: Charges,
     repayments: Repayments,
@@ -264,7 +279,6 @@ pub(crate) struct Generator {
 }
 
 impl Generator {
-    /// What these workloads ask for, from a seed.
     pub(crate) fn new(workloads: &[Workload], seed: u64) -> Self {
         let mix = workloads.iter().flat_map(|workload| workload.mix().iter().copied()).collect();
         let rng = StdRng::seed_from_u64(seed);
@@ -287,14 +301,14 @@ impl Generator {
         }
     }
 
-    /// The same, with the customers and borrowers of a run.
+    /// Adds the run's customers and borrowers.
     pub(crate) fn with_payers(mut self, meta: &Meta) -> Self {
         self.payers = Payers::of(&meta.limits);
         self.borrowers = Payers::of(&meta.credit_limits);
         self
     }
 
-    /// One kind of call, as often as it weighs.
+    /// Draws a kind of call by its weight.
     fn kind(&mut self) -> Kind {
         let all = self.mix.iter().map(|(_, weight)| *weight).fold(0, u32::saturating_add);
         let mut at = self.rng.random_range(0..all.max(1));
@@ -309,7 +323,6 @@ impl Generator {
         kind
     }
 
-    /// The next call.
     pub(crate) fn next(&mut self) -> Call {
         match self.kind() {
             Kind::Transfer => self.transfer(),
@@ -365,13 +378,14 @@ impl Generator {
         }
     }
 
-    /// A pause between two calls of one caller, so that all callers together make so many a second.
+    /// A random pause between one caller's calls, such that all callers together make `rate` calls
+    /// per second.
     pub(crate) fn pause_ms(&mut self, callers: u64, rate: u64) -> u64 {
         let mean = callers.saturating_mul(1_000).checked_div(rate).unwrap_or(0);
         self.rng.random_range(0..=mean.saturating_mul(2))
     }
 
-    /// A call has ended: later ones may build on it.
+    /// Records a call's result, on which later calls may build.
     pub(crate) fn learn(&mut self, call: &Call, end: &End) {
         if let (Call::Hold { id, amount, .. }, End::Ok(_)) = (call, end)
             && !self.placed.iter().any(|placed| &placed.id == id)
@@ -403,7 +417,7 @@ impl Generator {
         while to == from {
             to = self.wallet();
         }
-        // Who sets money aside pays as often as he is paid.
+        // Accounts with holds receive as often as they pay.
         if self.asks(Kind::Hold) && self.rng.random_ratio(1, 4) {
             let side = if self.rng.random() { &mut from } else { &mut to };
             *side = format!("h{}", self.rng.random_range(0..HOLDING));
@@ -412,7 +426,7 @@ impl Generator {
         Call::Transfer { id: self.id("t"), from, to, amount }
     }
 
-    /// A key that has been sent before, now and then with something changed; or a new one.
+    /// Repeats a recent key, sometimes with a changed body, or starts a new one.
     fn copy(&mut self) -> Call {
         let is_full = self.storm.len() >= STORM_KEYS;
         if !is_full || self.rng.random_ratio(1, 8) {
@@ -437,7 +451,8 @@ impl Generator {
         }
     }
 
-    /// Mostly to one account; sometimes from it, and then four times as much, so that it does not swallow everything.
+    /// Usually a payment to the hot account. One in five is from it and four times as large, so
+    /// that it does not collect all the money.
     fn hot(&mut self) -> Call {
         let (wallet, hot) = (self.one_of("a", BANK), "hot".to_owned());
         let is_paid = self.rng.random_ratio(4, 5);
@@ -447,7 +462,7 @@ impl Generator {
         Call::Transfer { id: self.id("t"), from, to, amount }
     }
 
-    /// For a wallet that moves money, or for another that sets some aside.
+    /// A hold in favour of a transfer wallet, or of another wallet with holds.
     fn hold(&mut self) -> Call {
         let from = self.one_of("h", HOLDING);
         let mut to = self.one_of("h", HOLDING);
@@ -459,7 +474,7 @@ impl Generator {
         Call::Hold { id: self.id("h"), from, to, amount, ttl_ms }
     }
 
-    /// Part of a hold, all of it, or now and then more than there is.
+    /// Posts part or all of a hold, and sometimes more than is left.
     fn post(&mut self) -> Call {
         let last = self.placed.len().saturating_sub(1);
         let place = self.rng.random_range(0..=last);
@@ -479,7 +494,7 @@ impl Generator {
 
     fn void(&mut self) -> Call {
         let Some(Placed { id: hold, .. }) = self.any_hold() else { return self.hold() };
-        // Mostly it is the last that is asked of it; whoever comes later is refused.
+        // Usually the hold is then forgotten. Otherwise later calls on it test the rejection.
         if self.rng.random_ratio(2, 3) {
             self.placed.retain(|placed| placed.id != hold);
         }
@@ -497,13 +512,13 @@ impl Generator {
         Call::Envelope { id: self.id("env"), from: self.one_of("e", SHARING), total, count, ttl_ms }
     }
 
-    /// For anybody, whether or not he has a share already.
+    /// A claim by a random user, who may already have a share.
     fn grab(&mut self) -> Call {
         let Some(env) = self.any_envelope() else { return self.envelope() };
         Call::Grab { id: self.id("g"), env, user: self.one_of("e", SHARING) }
     }
 
-    /// One of the oldest that may have something in them.
+    /// One of the oldest envelopes that may have shares left.
     fn any_envelope(&mut self) -> Option<String> {
         let raced_for = self.envelopes.len().clamp(1, RACED_FOR);
         let place = self.rng.random_range(0..raced_for);
@@ -516,7 +531,7 @@ impl Generator {
         self.placed.get(place).cloned()
     }
 
-    /// A wallet that moves money; now and then one that may be frozen.
+    /// A transfer wallet, or occasionally one that may be frozen.
     fn wallet(&mut self) -> String {
         if self.rng.random_ratio(1, 12) && self.asks(Kind::Freeze) {
             return self.one_of("f", FREEZING);
@@ -538,7 +553,7 @@ impl Generator {
     }
 }
 
-/// The wallets that every run has, with what they begin with.
+/// The wallets of every run, with their opening balances.
 pub(crate) fn wallets() -> BTreeMap<String, i64> {
     let parts = [("a", BANK), ("h", HOLDING), ("f", FREEZING), ("e", SHARING)];
     let parts =
@@ -554,18 +569,19 @@ pub(crate) fn wallets() -> BTreeMap<String, i64> {
         .collect()
 }
 
-/// The customers `g…` of a run of so many seconds: a password is locked once, so one for each. Nobody, when none is guessed.
+/// The customers `g…` of a run: one per second, because each password can be locked only once.
+/// Empty without the password workload.
 pub(crate) fn guarded(workloads: &[Workload], seconds: u64) -> BTreeSet<String> {
     let count = if workloads.contains(&Workload::Passwords) { seconds.min(GUARDED_MAX) } else { 0 };
     (0..count).map(|n| format!("g{n:03}")).collect()
 }
 
-/// Whether whole pictures are taken beside the mix.
+/// Whether `read-all` runs alongside the mix.
 pub(crate) fn has_pictures(workloads: &[Workload]) -> bool {
     workloads.contains(&Workload::Bank) || workloads.contains(&Workload::Transactions)
 }
 
-/// The kinds of calls that these workloads make, by the names that histories have for them.
+/// The kinds of calls that these workloads make, by their names in the history.
 pub(crate) fn kinds(workloads: &[Workload]) -> Vec<&'static str> {
     let mut kinds: Vec<&str> = workloads
         .iter()
@@ -624,7 +640,7 @@ mod tests {
     use crate::history::{Answer, Done};
 
     #[test]
-    fn the_same_seed_asks_the_same() {
+    fn the_same_seed_gives_the_same_calls() {
         let all: Vec<Workload> = WORKLOADS.iter().map(|(_, workload)| *workload).collect();
         let drawn = |seed| {
             let mut generator = Generator::new(&all, seed);

@@ -1,4 +1,4 @@
-//! What short names stand for.
+//! Maps the history's short names to the cluster's ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use client::{
 use super::money;
 use crate::history::{Call, PAYROLL};
 
-/// What short names stand for, and the requests made so far.
+/// The ids and idempotency keys behind the short names.
 #[derive(Default)]
 pub(crate) struct Book {
     pub(super) accounts: BTreeMap<String, AccountId>,
@@ -26,24 +26,23 @@ pub(crate) struct Book {
     pub(super) transactions: BTreeMap<String, TransferId>,
     /// Each trader's currency.
     pub(super) currencies: BTreeMap<String, Currency>,
-    /// Each customer's debit card, and his credit card.
+    /// Each customer's debit card and credit card.
     pub(super) cards: BTreeMap<String, (CardId, CardId)>,
-    /// What each payment code says, and all that any has said.
+    /// Each payment code's text by name, and all texts issued so far.
     pub(super) codes: BTreeMap<String, String>,
     pub(super) code_texts: BTreeSet<String>,
     pub(super) keys: BTreeMap<String, String>,
-    /// Which shard has an account.
+    /// Each account's shard.
     pub(super) shards: BTreeMap<String, u16>,
 }
 
 impl Book {
-    /// An account has this name from now on.
     pub(crate) fn name_account(&mut self, name: &str, id: AccountId) {
         self.accounts.insert(name.to_owned(), id);
         self.names.insert(id, name.to_owned());
     }
 
-    /// The accounts of a shard, as far as a picture has told.
+    /// The accounts of a shard, as far as a `read-all` has revealed them.
     pub(crate) fn accounts_of(&self, shard: u16) -> Vec<String> {
         let of = self.shards.iter().filter(|(_, at)| **at == shard);
         of.map(|(name, _)| name.clone()).collect()
@@ -54,7 +53,8 @@ impl Book {
         self.shards.values().collect::<BTreeSet<_>>().len()
     }
 
-    /// The call that reads what another has made; nothing, when that makes nothing, or nobody was told that it has.
+    /// The call that reads the object that `call` created. `None` if it creates nothing, or the id
+    /// is not known yet.
     pub(crate) fn reader_of(&self, call: &Call) -> Option<Call> {
         let id = call.id()?.to_owned();
         if self.holds.contains_key(&id) {
@@ -88,7 +88,7 @@ impl Book {
         self.names.get(&id).cloned().unwrap_or_else(|| id.to_string())
     }
 
-    /// The same key for the same short name, for ever.
+    /// The idempotency key of a short name. It never changes.
     pub(super) fn key(&mut self, id: &str) -> String {
         if id.starts_with(PAYROLL) {
             return id.to_owned();
@@ -128,7 +128,7 @@ impl Book {
             Call::ReturnOffer { offer, .. } => Request::return_offer(self.offer(offer)?),
             _ => return Ok(None),
         };
-        let key = call.id().map(|id| self.key(id)).context("a change has a key")?;
+        let key = call.id().map(|id| self.key(id)).context("the write has no key")?;
         Ok(Some(request.with_key(key)))
     }
 }

@@ -1,4 +1,4 @@
-//! Charges: what is asked of them, and how they were read.
+//! Calls that change and read charges.
 
 use std::cell::RefCell;
 
@@ -13,10 +13,10 @@ impl Book {
         self.charges.get(name).copied().with_context(|| format!("no charge {name}"))
     }
 
-    /// What a call asks of a charge; nothing, when it has to do with something else.
+    /// The request of a charge call. `None` for any other call.
     fn charge_request(&mut self, call: &Call) -> anyhow::Result<Option<ChargeRequest>> {
         let request = match call {
-            // Such a charge is settled when its merchant says so, and not at midnight.
+            // This charge is settled on the merchant's request, not at midnight.
             Call::Charge { merchant, amount, .. } => {
                 ChargeRequest::create(self.account(merchant)?, money(*amount)?, true)
             }
@@ -38,12 +38,12 @@ impl Book {
             Call::Settle { charge, .. } => ChargeRequest::settle(self.charge(charge)?),
             _ => return Ok(None),
         };
-        let key = call.id().map(|id| self.key(id)).context("a change has a key")?;
+        let key = call.id().map(|id| self.key(id)).context("the write has no key")?;
         Ok(Some(request.with_key(key)))
     }
 }
 
-/// Does something with a charge; nothing, when the call has to do with something else.
+/// Executes a charge call. `None` for any other call.
 pub(super) async fn change(
     client: &Client,
     book: &RefCell<Book>,
@@ -58,7 +58,6 @@ pub(super) async fn change(
     Ok(Some(told))
 }
 
-/// Reads a charge.
 pub(super) async fn read(
     client: &Client,
     book: &RefCell<Book>,

@@ -1,4 +1,4 @@
-//! What customers do with their debit cards, their payment codes and their passwords; and how they come to have those.
+//! Sets up and uses customers' cards, payment codes and passwords.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -12,21 +12,18 @@ use super::{Book, REQUEST_MAX, money};
 use crate::history::{Call, Route};
 use crate::hosts::bank;
 
-/// Numbers that are made for tests: every customer's debit card, and his credit card.
+/// Test card numbers: every customer's debit card and credit card.
 const DEBIT_CARD: &str = "4111111111111111";
 const CREDIT_CARD: &str = "5555555555554444";
 
-/// Every customer's password, and what it is not.
+/// Every customer's password, and a wrong one.
 const RIGHT: &str = "834159";
 const WRONG: &str = "123456";
 
-/// How long it may take to prepare a customer.
+/// The timeout of a customer's setup.
 const PREPARED_MAX: Duration = Duration::from_secs(30);
 
 /// Binds a customer's two cards.
-///
-/// # Errors
-/// When one cannot be bound.
 pub(crate) async fn bind_cards(
     client: &Client,
     book: &RefCell<Book>,
@@ -37,17 +34,14 @@ pub(crate) async fn bind_cards(
     let bind = async |number| {
         let bound = client.bind_card(&NewCard::new(account, bank::NAME, number)).await;
         let bound = bound.with_context(|| format!("binding a card of {name}"))?;
-        bound.card.map(|(_, card)| card).context("binding names the card")
+        bound.card.map(|(_, card)| card).context("the bound card has no id")
     };
     let cards = (bind(DEBIT_CARD).await?, bind(CREDIT_CARD).await?);
     book.borrow_mut().cards.insert(name.to_owned(), cards);
     Ok(())
 }
 
-/// Gives a customer his password.
-///
-/// # Errors
-/// When it cannot be set.
+/// Sets a customer's payment password.
 pub(crate) async fn set_password(
     client: &Client,
     book: &RefCell<Book>,
@@ -58,7 +52,7 @@ pub(crate) async fn set_password(
     set.map(drop).with_context(|| format!("giving {name} a password"))
 }
 
-/// Asks for a change; nothing, when the call is none of these.
+/// Executes a card, code or password call. `None` for any other call.
 pub(super) async fn change(
     client: &Client,
     book: &RefCell<Book>,
@@ -118,7 +112,8 @@ async fn move_money(
     Ok(told)
 }
 
-/// What a code says. Whoever first wants it has it made; two that are made in one millisecond are the same, and so no two names have it.
+/// A code's text, issued on first use. Two codes issued in the same millisecond are identical, so a
+/// duplicate is requested again.
 async fn shown(
     client: &Client,
     book: &RefCell<Book>,

@@ -1,4 +1,4 @@
-//! Customers' limits: how one is set, what is paid within them, and how it is read what counts against them.
+//! Sets customers' limits, makes payments under them, and reads their counters.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -9,10 +9,7 @@ use client::{Client, CustomerRequest, Error, Freshness, NewPayment, Posted, Reje
 use super::{Book, REQUEST_MAX, money};
 use crate::history::{Answer, CustomerSeen};
 
-/// Has a customer let himself pay so much in a day, however often that takes.
-///
-/// # Errors
-/// When it cannot be set.
+/// Sets a customer's own daily limit, with retries.
 pub(crate) async fn set_limit(
     client: &Client,
     book: &RefCell<Book>,
@@ -26,7 +23,7 @@ pub(crate) async fn set_limit(
     Ok(())
 }
 
-/// Pays a shop: by its name, or by its printed code.
+/// Pays a shop, by its account id or by its static QR code.
 pub(super) async fn spend(
     client: &Client,
     book: &RefCell<Book>,
@@ -42,7 +39,6 @@ pub(super) async fn spend(
     Ok(client.clone().with_timeout(REQUEST_MAX).pay(&new).await)
 }
 
-/// Reads a customer.
 pub(super) async fn read(
     client: &Client,
     book: &RefCell<Book>,
@@ -56,7 +52,7 @@ pub(super) async fn read(
     }))
 }
 
-/// What a limit that has refused something still allows; or how often a password may still be guessed.
+/// The remaining allowance in a limit rejection, or the remaining attempts after a wrong password.
 pub(super) fn left(error: &Error) -> Option<i64> {
     let Some(Rejection::LimitExceeded { left, .. } | Rejection::PasswordWrong { left }) =
         error.rejection()

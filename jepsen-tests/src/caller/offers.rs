@@ -1,4 +1,4 @@
-//! Offers: how they are sent and read. They are accepted and returned like anything else.
+//! Sends and reads offers. Accepting and returning them are ordinary requests.
 
 use std::cell::RefCell;
 
@@ -14,7 +14,7 @@ impl Book {
     }
 }
 
-/// Offers money, which is made and paid by one call.
+/// Creates and pays an offer in one call.
 pub(super) async fn send(
     client: &Client,
     book: &RefCell<Book>,
@@ -32,7 +32,6 @@ pub(super) async fn send(
     Ok(told)
 }
 
-/// Reads an offer.
 pub(super) async fn read(
     client: &Client,
     book: &RefCell<Book>,

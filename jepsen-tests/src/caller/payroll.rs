@@ -1,4 +1,4 @@
-//! Payrolls: one request, of which each row ends by itself.
+//! Payrolls: one request whose rows have independent outcomes.
 
 use std::cell::RefCell;
 
@@ -7,10 +7,10 @@ use client::{Client, Payroll};
 use super::{Book, Ended, REQUEST_MAX, changed, money};
 use crate::workload::payroll::Batch;
 
-/// Sends a batch, and says how each of its transfers ended.
+/// Sends a batch, and returns the result of each row.
 ///
 /// # Errors
-/// When it names what is not there: a mistake of ours.
+/// When the batch refers to an unknown name, which is a bug in the workload.
 pub(crate) async fn pay_batch(
     client: &Client,
     book: &RefCell<Book>,

@@ -1,4 +1,4 @@
-//! Repayments of cards: what is asked, how they were read, and what their bank says that it has paid.
+//! Sends and reads card repayments, and translates the bank's list of payments.
 
 use std::cell::RefCell;
 
@@ -16,7 +16,7 @@ impl Book {
         self.repayments.get(name).copied().with_context(|| format!("no repayment {name}"))
     }
 
-    /// What a bank has paid, with the names that we have for it.
+    /// The bank's payments, with the history's short names.
     pub(crate) fn bank_lines(&self, paid: &[Paid]) -> Vec<BankLine> {
         let names = self.repayments.iter().map(|(name, id)| (id.to_string(), name.clone()));
         let names: std::collections::BTreeMap<String, String> = names.collect();
@@ -30,7 +30,7 @@ impl Book {
     }
 }
 
-/// Repays a card, which is made and paid by one call.
+/// Creates and pays a repayment in one call.
 pub(super) async fn repay(
     client: &Client,
     book: &RefCell<Book>,
@@ -48,7 +48,6 @@ pub(super) async fn repay(
     Ok(told)
 }
 
-/// Reads a repayment.
 pub(super) async fn read(
     client: &Client,
     book: &RefCell<Book>,

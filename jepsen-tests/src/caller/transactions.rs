@@ -15,7 +15,8 @@ use super::{Book, REQUEST_MAX, money};
 use crate::history::{Call, Leg, Trader, TraderKind};
 use crate::workload::transactions::{DOLLARS, POINTS};
 
-/// How often, and how long apart, an opening is tried while its shard has not heard of the asset.
+/// Attempts to open an account while the asset has not reached its shard, and the pause between
+/// them.
 const OPENINGS_MAX: u32 = 100;
 const OPEN_AGAIN: Duration = Duration::from_millis(100);
 
@@ -67,7 +68,7 @@ async fn open(
             continue;
         }
         let opened = opened.with_context(|| format!("opening {name}"))?;
-        let id = opened.account.context("an opening names its account")?;
+        let id = opened.account.context("the opened account has no id")?;
         if trader.limit > 0 {
             client.set_overdraft_limit(id, trader.limit, &new_key()).await?;
         }
@@ -75,7 +76,7 @@ async fn open(
         book.borrow_mut().currencies.insert(name.to_owned(), currency);
         return Ok(());
     }
-    anyhow::bail!("the shard of {name} does not hear of {currency}")
+    anyhow::bail!("{currency} did not reach the shard of {name}")
 }
 
 /// Carries out a call about a transaction. `None` for any other call.

@@ -1,16 +1,16 @@
-//! When all faults are over, everything finishes within a minute: every request has its outcome, every gateway reads the
-//! same, and no process had ended by itself.
+//! Liveness: after the last fault, everything finishes within a minute. Every request has an
+//! outcome, all gateways read the same state, and no process has exited unexpectedly.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Verdict;
 use crate::history::{Answer, End, History};
 
-/// How long it may take, in nanoseconds.
+/// The time limit, in nanoseconds.
 const HEALED_MAX: u64 = 60_000_000_000;
 
-/// A phase whose name begins so tells of a process that ended by itself or went on when it had to end, or of a scaling that
-/// could not be finished.
+/// The prefix of a phase that records a failure: a process exited unexpectedly, or kept running
+/// when it had to stop, or a scaling could not be finished.
 pub(crate) const DIED: &str = "died: ";
 
 pub(super) fn check(history: &History) -> Verdict {
@@ -21,7 +21,7 @@ pub(super) fn check(history: &History) -> Verdict {
         }
     }
     if history.phase("liveness").is_none() {
-        verdict.undecided.push("the run did not get so far".to_owned());
+        verdict.undecided.push("the run did not reach this phase".to_owned());
         return verdict;
     }
     verdict.expect(history.healed().is_some_and(|took| took <= HEALED_MAX), || {
@@ -32,7 +32,7 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// Every request has an outcome in the end, or nothing was done.
+/// Every request with an unknown outcome must get a final one eventually.
 fn settled(history: &History, verdict: &mut Verdict) {
     let mut told: BTreeSet<&str> = BTreeSet::new();
     let mut asked: BTreeSet<&str> = BTreeSet::new();
@@ -45,14 +45,14 @@ fn settled(history: &History, verdict: &mut Verdict) {
         }
     }
     for id in &asked {
-        verdict.expect(told.contains(id), || format!("{id}: nobody ever heard what became of it"));
+        verdict.expect(told.contains(id), || format!("{id}: never got a final outcome"));
     }
 }
 
-/// At the end everybody who reads an account reads the same.
+/// All final reads of an account must agree.
 fn agree(history: &History, verdict: &mut Verdict) {
     let from = history.phase("final").unwrap_or(u64::MAX);
-    // A hold may expire at any time, and gives its account another version.
+    // A hold may expire at any time, which changes its account's version.
     let holding: BTreeSet<&str> = history.ops.iter().filter_map(|op| op.call.holder()).collect();
     let mut seen: BTreeMap<&str, (i64, u64)> = BTreeMap::new();
     for op in history.ops.iter().filter(|op| op.began >= from) {

@@ -1,5 +1,6 @@
-//! Top-ups, withdrawals, and repayments from one card to another: each ends once and stays so; the bank has taken and paid for it what that
-//! end says, each once; and the account has what the bank has taken in, less what it has paid out and the fees for that.
+//! Checks top-ups, withdrawals and card-to-card repayments. Each reaches one final state and keeps
+//! it. The bank's debits and credits match that state, once each. The account's balance changes by
+//! the bank's debits, less its payouts and their fees.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +10,11 @@ use crate::history::{
     Answer, BankLine, Call, End, History, LineKind, Op, RepaymentSeen, RepaymentStage, Route,
 };
 
-/// What moving money to a card costs, in minor units: a run's amounts all pay the least fee.
+/// The fee for paying to a card, in minor units. A run's amounts are so small that all pay the
+/// minimum fee.
 const FEE: i64 = 10;
 
-/// What is known of one of them.
+/// Everything that the history has about one operation.
 struct Story<'a> {
     account: &'a str,
     route: Route,
@@ -23,14 +25,14 @@ struct Story<'a> {
 }
 
 pub(super) fn check(history: &History) -> Verdict {
-    let mut verdict = Verdict::new("cards", "what cards pay and are paid is what accounts show");
+    let mut verdict = Verdict::new("cards", "card debits and credits match the accounts");
     let (stories, has_list) = stories(history);
     let mut gained: BTreeMap<&str, i64> = BTreeMap::new();
     for (id, story) in &stories {
         for (op, seen) in &story.seen {
             let is = (seen.payer.as_str(), seen.amount, seen.fee);
             verdict.expect(is == (story.account, story.amount, story.fee()), || {
-                format!("line {}: {seen:?} is not what was asked for", op.index)
+                format!("line {}: {seen:?} differs from the request", op.index)
             });
         }
         stages_fit(id, &story.seen, &mut verdict);
@@ -45,13 +47,14 @@ pub(super) fn check(history: &History) -> Verdict {
         let moved = lines.iter().filter(|line| line.kind != LineKind::Opening);
         let moved: i64 = moved.map(|line| line.amount).sum();
         verdict.expect(moved == *gained, || {
-            format!("{account} has gained {moved}, and by the bank's list {gained}")
+            format!("{account} gained {moved}, but the bank's list implies {gained}")
         });
     }
     verdict
 }
 
-/// What the bank calls a card no caller knows. But each account has one debit card, and another one that is repaid.
+/// Callers do not know the bank's card tokens. But each account must always use one debit card, and
+/// one different credit card.
 fn same_cards(stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
     let mut cards: BTreeMap<(&str, bool), &str> = BTreeMap::new();
     for story in stories.values() {
@@ -60,12 +63,12 @@ fn same_cards(stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
             let known = *cards.entry((story.account, is_repaid)).or_insert(&line.card);
             let is_others = cards.get(&(story.account, !is_repaid)) == Some(&line.card.as_str());
             verdict
-                .expect(known == line.card && !is_others, || format!("{line:?} is another card"));
+                .expect(known == line.card && !is_others, || format!("{line:?} has the wrong card"));
         }
     }
 }
 
-/// Also whether the bank's list was read.
+/// Groups the history by operation. Also returns whether the bank's list was read.
 fn stories(history: &History) -> (BTreeMap<&str, Story<'_>>, bool) {
     let (mut stories, mut has_list) = (BTreeMap::<&str, Story<'_>>::new(), false);
     for op in &history.ops {
@@ -97,14 +100,14 @@ impl Story<'_> {
         }
     }
 
-    /// What the bank has taken from cards, or paid into them.
+    /// The bank's debits or credits for this operation.
     fn moved(&self, is_debit: bool) -> Vec<i64> {
         let lines = self.listed.iter().filter(|line| line.is_debit == is_debit);
         lines.map(|line| line.amount).collect()
     }
 }
 
-/// When all is quiet, the ledger and the bank say the same. Gives what the account has gained by it.
+/// Checks that the ledger and the bank agree at the end. Returns the account's net gain.
 fn at_the_end(id: &str, story: &Story<'_>, verdict: &mut Verdict) -> i64 {
     let stage = story.seen.iter().max_by_key(|(op, _)| op.ended).map(|(_, seen)| seen.stage);
     let (taken, paid) = (story.moved(true), story.moved(false));
@@ -113,7 +116,8 @@ fn at_the_end(id: &str, story: &Story<'_>, verdict: &mut Verdict) -> i64 {
         (Some(RepaymentStage::Done), Route::TopUp) => taken == [whole] && paid.is_empty(),
         (Some(RepaymentStage::Done), Route::Withdrawal) => taken.is_empty() && paid == [amount],
         (Some(RepaymentStage::Done), Route::CardToCard) => taken == [whole] && paid == [amount],
-        // The first card may have paid, and the second's bank declined: then the account has it.
+        // The first card may have paid, and the second card's bank declined. The money then stays
+        // in the account.
         (Some(RepaymentStage::Refunded), Route::CardToCard) => {
             paid.is_empty() && (taken.is_empty() || taken == [whole])
         }

@@ -1,8 +1,13 @@
-//! Charges: one payer at the most, who pays exactly what is asked; never more goes back than he has paid; nobody gives back what he does not
-//! have; what is closed was never paid; who is refused is refused for a reason; and statements show all of it.
+//! Checks charges:
 //!
-//! A request may be carried out as soon as the first call with its key has begun. Whoever reads the charge after somebody was told sees
-//! it.
+//! - A charge has at most one payer, who pays the exact amount.
+//! - Refunds never exceed the payment, and a partner never returns more than its share.
+//! - A closed charge was never paid.
+//! - Every rejection is justified.
+//! - The statements show all of this.
+//!
+//! A request may take effect as soon as the first call with its key has started. A read that starts
+//! after the acknowledgement must see it.
 
 mod books;
 
@@ -11,7 +16,6 @@ use std::collections::BTreeMap;
 use super::Verdict;
 use crate::history::{Answer, Call, ChargeSeen, ChargeStage, End, History, Op};
 
-/// What may be done to a charge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Pay,
@@ -22,49 +26,48 @@ enum Kind {
     Settle,
 }
 
-/// What was asked of a charge under one key.
+/// One request on a charge, across all calls with its key.
 #[derive(Clone, Copy, Debug)]
 struct Operation<'a> {
     kind: Kind,
     id: &'a str,
-    /// Who pays, if it is a payment; who is paid, if it is a share.
+    /// The payer of a payment, or the partner of a share.
     payer: &'a str,
     amount: i64,
-    /// Not done before this.
+    /// The earliest time at which it can have taken effect.
     began: u64,
-    /// Nor after this; at the end of time: perhaps never.
+    /// The latest such time. `u64::MAX` if the outcome is unknown.
     ended: u64,
 }
 
-/// What is known of one charge.
+/// Everything that the history has about one charge.
 #[derive(Default)]
 struct Story<'a> {
-    /// Whom it pays, and how much.
+    /// The merchant and the amount.
     made: Option<(&'a str, i64)>,
-    /// What was done, or perhaps was.
+    /// Requests that took effect, or may have.
     operations: Vec<Operation<'a>>,
-    /// What was refused, and with which code.
+    /// Rejected requests, with their codes.
     refused: Vec<(Operation<'a>, &'a str)>,
-    /// Readings.
     seen: Vec<(&'a Op, &'a ChargeSeen)>,
 }
 
 impl<'a> Story<'a> {
-    /// What was done for certain.
+    /// The acknowledged requests of a kind.
     fn done(&self, kind: Kind) -> impl Iterator<Item = &Operation<'a>> {
         self.operations
             .iter()
             .filter(move |operation| operation.kind == kind && operation.ended != u64::MAX)
     }
 
-    /// What may have been done before a moment.
+    /// The requests of a kind that may have taken effect before a time.
     fn possible(&self, kind: Kind, before: u64) -> impl Iterator<Item = &Operation<'a>> {
         self.operations
             .iter()
             .filter(move |operation| operation.kind == kind && operation.began < before)
     }
 
-    /// How much others have of it at the least when something begins, and at the most when it has ended.
+    /// Lower and upper bounds on the shared amount during an interval, for one partner or for all.
     fn shared(&self, whose: Option<&str>, (began, ended): (u64, u64)) -> (i64, i64) {
         let sum = |operations: &mut dyn Iterator<Item = &Operation<'a>>| {
             let its =
@@ -78,7 +81,7 @@ impl<'a> Story<'a> {
         (least.max(0), most)
     }
 
-    /// Whether that was done for certain before a moment.
+    /// Whether a request of this kind was acknowledged before a time.
     fn was_done(&self, kind: Kind, before: u64) -> bool {
         self.done(kind).any(|operation| operation.ended < before)
     }
@@ -86,7 +89,7 @@ impl<'a> Story<'a> {
 
 pub(super) fn check(history: &History) -> Verdict {
     let mut verdict =
-        Verdict::new("charges", "a charge is paid once, and no more goes back than was paid");
+        Verdict::new("charges", "a charge is paid once, and refunds never exceed the payment");
     let mut stories: BTreeMap<&str, Story<'_>> = BTreeMap::new();
     for (id, calls) in history.keys() {
         tell(&mut stories, id, &calls);
@@ -98,7 +101,7 @@ pub(super) fn check(history: &History) -> Verdict {
     }
     for (charge, story) in &stories {
         let Some(made) = story.made else {
-            verdict.found(format!("{charge}: something was asked of it, and nobody made it"));
+            verdict.found(format!("{charge}: used, but never created"));
             continue;
         };
         adds_up(charge, (story, made.1), &mut verdict);
@@ -121,7 +124,7 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// Adds what became of one key to the story of its charge.
+/// Adds one key's calls to the story of their charge.
 fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'a Op]) {
     let Some(first) = calls.first() else { return };
     let (charge, kind, payer, amount) = match &first.call {
@@ -151,29 +154,29 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
     }
 }
 
-/// What was acknowledged is possible together.
+/// Checks that the acknowledged requests are consistent with each other.
 fn adds_up(charge: &str, (story, asked): (&Story<'_>, i64), verdict: &mut Verdict) {
     let pays: Vec<&Operation<'_>> = story.done(Kind::Pay).collect();
     verdict.expect(pays.len() <= 1 && pays.iter().all(|pay| pay.amount == asked), || {
-        format!("{charge}: {asked} was to be paid once, and these have paid: {pays:?}")
+        format!("{charge}: expected one payment of {asked}, found {pays:?}")
     });
     let is_closed = story.done(Kind::Close).next().is_some();
-    verdict.expect(pays.is_empty() || !is_closed, || format!("{charge}: closed, and paid"));
+    verdict.expect(pays.is_empty() || !is_closed, || format!("{charge}: both closed and paid"));
     let back = story.done(Kind::Refund).map(|refund| refund.amount).fold(0, i64::saturating_add);
-    verdict.expect(back <= asked, || format!("{charge}: {back} went back of {asked}"));
+    verdict.expect(back <= asked, || format!("{charge}: {back} refunded of {asked}"));
     for back in story.done(Kind::ReturnShare) {
         let (_, most) = story.shared(Some(back.payer), (0, back.ended));
         verdict
-            .expect(back.amount <= most, || format!("{charge}: {back:?}, of {most} at the most"));
+            .expect(back.amount <= most, || format!("{charge}: {back:?} exceeds the share of {most}"));
     }
     let after = [Kind::Refund, Kind::Share, Kind::Settle];
     for later in after.into_iter().flat_map(|kind| story.done(kind)) {
         let was_paid = story.possible(Kind::Pay, later.ended).next().is_some();
-        verdict.expect(was_paid, || format!("{charge}: {later:?}, and nobody had paid it"));
+        verdict.expect(was_paid, || format!("{charge}: {later:?} precedes any payment"));
     }
 }
 
-/// Whether something may have been done that explains a no.
+/// Whether requests that may have taken effect justify a rejection.
 fn has_reason(
     (story, asked): (&Story<'_>, i64),
     (operation, code): (&Operation<'_>, &str),
@@ -202,9 +205,9 @@ fn has_reason(
             let others = story.possible(Kind::Refund, operation.ended).map(|refund| refund.amount);
             others.fold(operation.amount, i64::saturating_add) > asked
         }
-        // Once he was settled with, a merchant pays refunds himself.
+        // After the settlement, the merchant pays refunds from its own balance.
         (Kind::Share | Kind::Settle, "sharing_finished") => may(Kind::Settle),
-        // And before that, what others have of it.
+        // Before the settlement, the merchant covers the part that was shared.
         (Kind::Refund, "insufficient") => may(Kind::Settle) || may(Kind::Share),
         (Kind::Pay | Kind::ReturnShare, "insufficient")
         | (Kind::Refund, "too_many_refunds")
@@ -216,17 +219,17 @@ fn has_reason(
     }
 }
 
-/// What others may have of a charge: 30 %.
+/// The limit on profit sharing: 30 %.
 const fn cap(asked: i64) -> i64 {
     asked.saturating_mul(3) / 10
 }
 
-/// What its merchant is charged at the most: 0.6 %, rounded up.
+/// The maximum merchant fee: 0.6 %, rounded up.
 const fn fee(asked: i64) -> i64 {
     asked.saturating_mul(6).saturating_add(999) / 1_000
 }
 
-/// A reading shows what was acknowledged before it, and nothing that nobody asked for.
+/// A read must show everything acknowledged before it, and nothing that was not requested.
 fn one(
     (story, (merchant, asked)): (&Story<'_>, (&str, i64)),
     (op, seen): (&Op, &ChargeSeen),
@@ -246,7 +249,7 @@ fn one(
         ChargeStage::Paid => !was(Kind::Settle),
         ChargeStage::Settled => may(Kind::Settle),
     };
-    verdict.expect(fits, || format!("line {index}: {seen:?} is not what was done before"));
+    verdict.expect(fits, || format!("line {index}: {seen:?} contradicts earlier requests"));
 
     let is_paid = matches!(seen.stage, ChargeStage::Paid | ChargeStage::Settled);
     let is_payer = |payer: &String| {
@@ -257,22 +260,22 @@ fn one(
     };
     verdict
         .expect(seen.payer.as_ref().map_or(!is_paid, |payer| is_paid && is_payer(payer)), || {
-            format!("line {index}: {seen:?} was paid by somebody else, or by nobody")
+            format!("line {index}: {seen:?} has the wrong payer")
         });
 
     let sum = |amount: i64, refund: &Operation<'_>| amount.saturating_add(refund.amount);
     let told = story.done(Kind::Refund).filter(|refund| refund.ended < op.began).fold(0, sum);
     let most = story.possible(Kind::Refund, op.ended).fold(0, sum);
     verdict.expect((told..=most).contains(&seen.refunded), || {
-        format!("line {index}: {told} to {most} had gone back, and not as much as {seen:?}")
+        format!("line {index}: expected refunds of {told} to {most}, found {seen:?}")
     });
     let (least, most) = story.shared(None, (op.began, op.ended));
     verdict.expect((least..=most).contains(&seen.shared), || {
-        format!("line {index}: others had {least} to {most}, and not as much as {seen:?}")
+        format!("line {index}: expected shares of {least} to {most}, found {seen:?}")
     });
 }
 
-/// Whoever reads later sees no earlier state.
+/// A later read must not show an earlier state.
 fn grows(charge: &str, story: &Story<'_>, verdict: &mut Verdict) {
     for (op, seen) in &story.seen {
         for (later, other) in story.seen.iter().filter(|(later, _)| op.ended < later.began) {

@@ -1,12 +1,12 @@
-//! Payment codes: one pays once, whoever reads it; nobody is turned away while it is good and unused; and its payer's statement has what
-//! merchants were told to have collected, and nothing else.
+//! Checks payment codes. A code pays once, whichever merchant collects it, and a valid unused code
+//! is never refused. The payer's statement has exactly the acknowledged collections.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Verdict;
 use crate::history::{CODE_EXPIRED, Call, History, Op, gone_for_good};
 
-/// For how long a code is certainly good, in nanoseconds: a minute, less what clocks may differ by.
+/// How long a code is certainly valid, in nanoseconds: a minute, less an allowance for clock skew.
 const GOOD_NS: u64 = 55_000_000_000;
 
 pub(super) fn check(history: &History) -> Verdict {
@@ -50,7 +50,7 @@ fn one(code: &str, calls: &[&Op], verdict: &mut Verdict) {
         };
         let is_old = op.ended.saturating_sub(made) >= GOOD_NS;
         verdict.expect(is_old || calls.iter().any(may_have_used), || {
-            format!("line {}: {code} was refused, and nobody else had used it", op.index)
+            format!("line {}: {code} was refused although it was unused", op.index)
         });
     }
 }

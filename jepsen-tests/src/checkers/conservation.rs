@@ -1,4 +1,5 @@
-//! Money is neither made nor lost: every whole picture adds up to the opening balances, and so do the books at the end.
+//! Money is neither created nor lost: every `read-all`, and the final books, add up to the opening
+//! balances.
 
 use super::Verdict;
 use crate::history::{Answer, End, History};
@@ -9,7 +10,7 @@ pub(super) fn check(history: &History) -> Verdict {
         amounts.map(i128::from).fold(0_i128, i128::saturating_add)
     };
     let opening = sum(&mut history.meta.accounts.values().copied());
-    // Envelopes keep what nobody has claimed.
+    // Unclaimed amounts stay in their envelopes.
     let mut elsewhere_at_last = 0;
     for op in &history.ops {
         let End::Ok(Answer::ReadAll(picture)) = &op.end else { continue };
@@ -34,7 +35,7 @@ pub(super) fn check(history: &History) -> Verdict {
             });
         }
         for wrong in &picture.discrepancies {
-            verdict.found(format!("read-all at line {index}: the cluster says: {wrong}"));
+            verdict.found(format!("read-all at line {index}: the cluster reports: {wrong}"));
         }
     }
     if history.phase("final").is_some() {

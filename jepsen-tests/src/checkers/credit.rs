@@ -12,7 +12,7 @@ use crate::history::{Answer, CREDIT_LIMIT_EXCEEDED, Call, End, History, LineSeen
 struct Purchase<'a> {
     amount: i64,
     began: u64,
-    /// The first attempt that heard a final outcome.
+    /// The first attempt that got a final outcome.
     answer: Option<&'a Op>,
     /// Whether some attempt may have reached the ledger.
     was_sent: bool,
@@ -27,7 +27,8 @@ impl Purchase<'_> {
         self.answer.is_some_and(|op| op.rejection() == Some(CREDIT_LIMIT_EXCEEDED))
     }
 
-    /// A purchase that the merchant's shard refuses uses the limit until its caller is told.
+    /// A purchase that the merchant's shard refuses uses the limit until its caller gets the
+    /// rejection.
     fn may_count_during(&self, from: u64, to: u64) -> bool {
         let is_refused = self.answer.is_some_and(|op| op.done().is_none() && op.ended < from);
         self.was_sent && self.began < to && !is_refused && !self.is_over_limit()

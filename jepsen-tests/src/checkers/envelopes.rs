@@ -1,34 +1,37 @@
-//! Red envelopes: nobody has two shares of one, and whoever claims his again hears the same; shares and what is left make what was
-//! sent; nobody hears that an envelope is empty while there is something in it; one expires only if its sender gave it little time, and
-//! then gives nothing more; and statements show all of it, the rest that went back included.
+//! Checks red envelopes:
+//!
+//! - No user has two shares of one envelope, and a repeated claim returns the same share.
+//! - The shares and the remainder add up to the total.
+//! - No claim is rejected as empty while money is left.
+//! - Only an envelope with a short lifetime expires, and it pays no shares afterwards.
+//! - The statements show all of this, including the refunded remainder.
 
 use std::collections::BTreeMap;
 
 use super::Verdict;
 use crate::history::{Answer, Call, End, EnvelopeSeen, History, LineKind, Op, Product};
 
-/// What is known of one envelope.
+/// Everything that the history has about one envelope.
 #[derive(Default)]
 struct Story<'a> {
-    /// Who sent it, how much, and in how many shares.
+    /// The sender, the total and the number of shares.
     sent: Option<(&'a str, i64, u32)>,
-    /// What each was told to have got, and when he had heard.
+    /// Each user's acknowledged share, and the time of the acknowledgement.
     told: BTreeMap<&'a str, (i64, u64)>,
-    /// When somebody first had heard that it is empty.
+    /// When a claim was first rejected as empty.
     empty: Option<u64>,
-    /// Whether its sender gave it so little time that it is over when the run is.
+    /// Whether its lifetime is so short that it expires within the run.
     is_brief: bool,
-    /// When somebody first had heard that it has expired.
+    /// When a claim was first rejected as expired.
     late: Option<u64>,
-    /// When each first claimed a share.
+    /// When each user's first claim started.
     claimed: BTreeMap<&'a str, u64>,
-    /// Readings.
     seen: Vec<(&'a Op, &'a EnvelopeSeen)>,
 }
 
 pub(super) fn check(history: &History) -> Verdict {
     let mut verdict =
-        Verdict::new("envelopes", "one share for each, and no envelope gives more than it has");
+        Verdict::new("envelopes", "one share per user, and no envelope pays more than its total");
     let mut stories: BTreeMap<&str, Story<'_>> = BTreeMap::new();
     for op in &history.ops {
         match (&op.call, &op.end) {
@@ -44,7 +47,7 @@ pub(super) fn check(history: &History) -> Verdict {
                     let told = story.told.entry(user).or_insert((share.amount, op.ended));
                     told.1 = told.1.min(op.ended);
                     verdict.expect(told.0 == share.amount, || {
-                        format!("{env}: {user} was told {} and {}", told.0, share.amount)
+                        format!("{env}: {user} got both {} and {}", told.0, share.amount)
                     });
                 } else if op.rejection() == Some("envelope_empty") {
                     story.empty = Some(story.empty.map_or(op.ended, |first| first.min(op.ended)));
@@ -58,7 +61,7 @@ pub(super) fn check(history: &History) -> Verdict {
             (_, End::Ok(_) | End::Fail(..) | End::Info) => {}
         }
     }
-    // While log time is ahead of all clocks it stands still, and nothing expires.
+    // While log time is ahead of all clocks, it stands still and nothing expires.
     let has_true_time = !history.meta.faults.iter().any(|fault| fault.starts_with("clock"));
     let over = history.phase("final").filter(|_| has_true_time);
     for (envelope, story) in &stories {
@@ -73,13 +76,13 @@ pub(super) fn check(history: &History) -> Verdict {
 
 fn one(envelope: &str, story: &Story<'_>, verdict: &mut Verdict) {
     let Some((from, total, count)) = story.sent else {
-        verdict.found(format!("{envelope}: claimed or read, and nobody sent it"));
+        verdict.found(format!("{envelope}: claimed or read, but never sent"));
         return;
     };
     let given = story.told.values().map(|(amount, _)| *amount).fold(0, i64::saturating_add);
     let many = u32::try_from(story.told.len()).unwrap_or(u32::MAX);
     verdict.expect(given <= total && many <= count, || {
-        format!("{envelope}: {many} were told of {given}, of {total} in {count} shares")
+        format!("{envelope}: {many} claims got {given}, but it has {total} in {count} shares")
     });
     for (op, seen) in &story.seen {
         let index = op.index;
@@ -91,18 +94,18 @@ fn one(envelope: &str, story: &Story<'_>, verdict: &mut Verdict) {
             format!("line {index}: {seen:?} does not add up to {total} in {count} shares")
         });
         for user in shares.keys().filter(|user| !story.claimed.contains_key(*user)) {
-            verdict.found(format!("line {index}: {user} has a share that he never claimed"));
+            verdict.found(format!("line {index}: {user} has a share without a claim"));
         }
         for (user, (amount, ended)) in &story.told {
             let has = shares.get(user);
             let is_there = has.map_or(*ended >= op.began, |has| has == amount);
             verdict.expect(is_there, || {
-                format!("line {index}: {user} was told {amount} of {envelope}, and has {has:?}")
+                format!("line {index}: {user} got {amount} of {envelope}, but has {has:?}")
             });
         }
         let is_empty = shares.len() == usize::try_from(count).unwrap_or(usize::MAX);
         verdict.expect(is_empty || story.empty.is_none_or(|heard| heard >= op.began), || {
-            format!("line {index}: somebody had heard that {envelope} is empty: {seen:?}")
+            format!("line {index}: {envelope} was reported empty, but is {seen:?}")
         });
     }
     let mut grown: Vec<&EnvelopeSeen> = story.seen.iter().map(|(_, seen)| *seen).collect();
@@ -110,30 +113,30 @@ fn one(envelope: &str, story: &Story<'_>, verdict: &mut Verdict) {
     for pair in grown.windows(2) {
         let [fewer, more] = pair else { continue };
         verdict.expect(more.shares.starts_with(&fewer.shares), || {
-            format!("{envelope}: {fewer:?} and {more:?} are two different pasts")
+            format!("{envelope}: {fewer:?} and {more:?} are inconsistent")
         });
     }
 }
 
-/// From `over` on the time of every brief envelope is over.
+/// Checks the expiry. By `over`, every short-lived envelope must have expired or be empty.
 fn expiry(envelope: &str, story: &Story<'_>, over: u64, verdict: &mut Verdict) {
     let expired = story.seen.iter().filter(|(_, seen)| seen.is_expired);
     if let Some(known) = expired.map(|(op, _)| op.ended).chain(story.late).min() {
-        verdict.expect(story.is_brief, || format!("{envelope} had a day, and has expired"));
+        verdict.expect(story.is_brief, || format!("{envelope} expired before its 24 hours"));
         for user in story.told.keys() {
             verdict.expect(story.claimed.get(user).is_some_and(|began| *began < known), || {
-                format!("{envelope} had expired, and gave {user} a share")
+                format!("{envelope} paid {user} a share after it expired")
             });
         }
     }
     for (op, seen) in story.seen.iter().filter(|(op, _)| story.is_brief && op.began > over) {
         verdict.expect(seen.is_expired || seen.remaining == 0, || {
-            format!("line {}: its time is over, and it is {seen:?}", op.index)
+            format!("line {}: {seen:?} should have expired", op.index)
         });
     }
 }
 
-/// At the end, everybody's statement has what envelopes took from him and gave him, each once.
+/// The final statements must have each envelope's debit, shares and refund, once each.
 fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
     let mut due: BTreeMap<(&str, i64), i64> = BTreeMap::new();
     let mut count = |account, amount, by: i64| {
@@ -148,7 +151,7 @@ fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &
             count(user.as_str(), *amount, 1);
         }
     }
-    // What other orders move is judged by other checkers.
+    // Other checkers cover the orders of other products.
     let customers = history.customers();
     let mut others = history.last_statements();
     others.retain(|name, _| customers.get(name).is_none_or(|of| *of == Product::Envelope));
@@ -159,7 +162,7 @@ fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &
     }
     for ((account, amount), missing) in due {
         verdict.expect(missing == 0, || {
-            format!("{account}: {missing} lines of {amount} too few for its envelopes")
+            format!("{account}: {missing} lines of {amount} missing for its envelopes")
         });
     }
 }

@@ -1,28 +1,29 @@
-//! Holds: what an account has set aside is what its active holds say, nothing is posted beyond its hold, and nothing
-//! comes after the end of one.
+//! Checks holds. An account's held amount equals the sum of its active holds, posts never exceed a
+//! hold, and nothing is posted after a hold has ended.
 //!
-//! A request may be carried out as soon as the first call with its key has begun, whoever is told of it in the end: a copy
-//! may be told as if it were the first when nobody else is left to be told.
+//! A request may take effect as soon as the first call with its key has started, whichever call
+//! gets the response. A retry may get a response that is not marked as replayed, if the original
+//! caller is gone.
 
 use std::collections::BTreeMap;
 
 use super::Verdict;
 use crate::history::{Answer, Call, End, History, HoldSeen, HoldStage, Op, Picture};
 
-/// What is known of one hold.
+/// Everything that the history has about one hold.
 #[derive(Default)]
 struct Story<'a> {
-    /// What it began with.
+    /// The original amount.
     amount: Option<i64>,
     /// Posts that were acknowledged, by key: amount, whether the rest was released, and when.
     posts: BTreeMap<&'a str, (i64, bool, When)>,
     /// The first void that was acknowledged.
     void: Option<When>,
-    /// Readings.
     seen: Vec<(&'a Op, &'a HoldSeen)>,
 }
 
-/// When something was done: after the first call for it began, and before the first acknowledgement.
+/// The interval in which a request took effect: from the start of its first call to its first
+/// acknowledgement.
 #[derive(Clone, Copy)]
 struct When {
     began: u64,
@@ -30,7 +31,7 @@ struct When {
 }
 
 impl When {
-    /// Of all calls of a key; nothing, when none was acknowledged.
+    /// The interval of a key's calls. `None` if none was acknowledged.
     fn of(calls: &[&Op]) -> Option<Self> {
         let began = calls.iter().map(|op| op.began).min()?;
         let done = calls.iter().filter(|op| op.done().is_some());
@@ -39,7 +40,7 @@ impl When {
 }
 
 pub(super) fn check(history: &History) -> Verdict {
-    let mut verdict = Verdict::new("holds", "held is what holds say, and ended holds stay ended");
+    let mut verdict = Verdict::new("holds", "held amounts match the holds, and ended holds stay ended");
     let mut stories: BTreeMap<&str, Story<'_>> = BTreeMap::new();
     for calls in history.keys().values() {
         let (Some(op), Some(when)) = (calls.first(), When::of(calls)) else { continue };
@@ -72,7 +73,7 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// In one picture, every account has set aside what its active holds hold.
+/// In a `read-all`, each account's held amount must equal the sum of its active holds.
 fn add_up(op: &Op, picture: &Picture, verdict: &mut Verdict) {
     let mut held: BTreeMap<&str, i64> = BTreeMap::new();
     for hold in &picture.holds {
@@ -83,15 +84,15 @@ fn add_up(op: &Op, picture: &Picture, verdict: &mut Verdict) {
         let holds = held.remove(account.account.as_str()).unwrap_or(0);
         verdict.expect(account.held == holds, || {
             let (name, held, index) = (&account.account, account.held, op.index);
-            format!("line {index}: {name} has {held} set aside, and its holds {holds}")
+            format!("line {index}: {name} has {held} held, but its holds total {holds}")
         });
     }
     for (account, amount) in held {
-        verdict.found(format!("line {}: {amount} held of {account}, which is nowhere", op.index));
+        verdict.found(format!("line {}: {amount} held on the missing account {account}", op.index));
     }
 }
 
-/// Posts and voids of one hold.
+/// Checks the posts and voids of one hold.
 fn one(hold: &str, story: &Story<'_>, verdict: &mut Verdict) {
     let posted = story.posts.values().map(|(amount, ..)| *amount).fold(0, i64::saturating_add);
     if let Some(amount) = story.amount {
@@ -104,12 +105,12 @@ fn one(hold: &str, story: &Story<'_>, verdict: &mut Verdict) {
             let is_later = |other: When| post.ended < other.began;
             let later = story.posts.values().any(|(_, _, other)| is_later(*other));
             let later = later || story.void.is_some_and(is_later);
-            verdict.expect(!later, || format!("{hold}: more came after {id} released the rest"));
+            verdict.expect(!later, || format!("{hold}: changed after {id} released the remainder"));
         }
     }
 }
 
-/// Readings of one hold fit each other and what was acknowledged.
+/// The reads of a hold must be consistent with each other and with the acknowledged requests.
 fn lives(hold: &str, story: &Story<'_>, quiet: u64, verdict: &mut Verdict) {
     let all = story.posts.values().map(|(amount, ..)| *amount).fold(0, i64::saturating_add);
     for (op, seen) in &story.seen {
@@ -129,7 +130,7 @@ fn lives(hold: &str, story: &Story<'_>, quiet: u64, verdict: &mut Verdict) {
         });
         let voided = story.void.is_some_and(|void| void.ended < op.began);
         verdict.expect(!voided || seen.stage == HoldStage::Voided, || {
-            format!("line {index}: {hold} was voided, and is {:?}", seen.stage)
+            format!("line {index}: {hold} was voided, but is {:?}", seen.stage)
         });
         let ended = seen.stage != HoldStage::Active;
         if ended {
@@ -137,7 +138,7 @@ fn lives(hold: &str, story: &Story<'_>, quiet: u64, verdict: &mut Verdict) {
             for (later, other) in later {
                 verdict.expect((other.stage, other.posted) == (seen.stage, seen.posted), || {
                     let later = later.index;
-                    format!("{hold} had ended at line {index}, and is another at line {later}")
+                    format!("{hold} had ended at line {index}, but differs at line {later}")
                 });
             }
             for (id, (.., post)) in &story.posts {
@@ -149,7 +150,7 @@ fn lives(hold: &str, story: &Story<'_>, quiet: u64, verdict: &mut Verdict) {
         if op.began >= quiet {
             verdict.expect(seen.posted == all, || {
                 let posted = seen.posted;
-                format!("{hold}: {posted} posted at the end, and {all} acknowledged")
+                format!("{hold}: {posted} posted at the end, but {all} acknowledged")
             });
         }
     }

@@ -1,9 +1,12 @@
-//! Limits: nobody pays beyond his, his counters are what he has paid, and who is refused hears truly what is left.
+//! Checks limits. No customer exceeds a limit, the counters equal the payments, and a rejection
+//! reports the true remaining allowance.
 //!
-//! A payment counts from some moment between the first call with its key and the first answer. So at any time some payments count for
-//! certain and others perhaps, and whatever is said of a counter lies between the two sums. When all is quiet they are the same.
+//! A payment starts to count between the first call with its key and the first response. So at any
+//! time some payments certainly count and others may, and a counter must lie between the two sums.
+//! At the end they are equal.
 //!
-//! Days are China's, in log time. A payment's is in its payer's statement. A refusal has none: it must be true of some day of the run.
+//! Days are business days in UTC+8, by log time. A payment's day comes from its payer's statement.
+//! A rejection has no day, so it must be justified on some day of the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -14,39 +17,39 @@ use crate::history::{
     gone_for_good,
 };
 
-/// How far the business day is ahead of UTC, and how long it is.
+/// The business day's offset from UTC, and its length.
 const OFFSET_MS: u64 = 8 * 60 * 60 * 1_000;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// What became of a key.
+/// The outcome of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate<'a> {
-    /// It was paid, under this name.
+    /// Posted, with this transfer id.
     Posted(&'a str),
-    /// It counted while its money was away.
+    /// Returned. It counted while the money was in transit.
     Returned,
-    /// A limit refused it, and said what it leaves.
+    /// Rejected by a limit, with the reported remaining allowance.
     Exceeded(Option<i64>),
-    /// Nobody ever heard.
+    /// No call got an outcome.
     Unknown,
 }
 
-/// What was asked under one key.
+/// One payment, across all calls with its key.
 #[derive(Clone, Copy, Debug)]
 struct Payment<'a> {
     id: &'a str,
     amount: i64,
     is_scanned: bool,
-    /// Not decided before this.
+    /// The earliest time at which it can have been decided.
     began: u64,
-    /// Nor after this.
+    /// The latest such time.
     ended: u64,
     fate: Fate<'a>,
     /// The day of its line in the statement, if it was paid and has one.
     day: Option<u64>,
 }
 
-/// What is known of one customer.
+/// Everything that the history has about one customer.
 #[derive(Default)]
 struct Story<'a> {
     payments: Vec<Payment<'a>>,
@@ -55,7 +58,7 @@ struct Story<'a> {
 
 pub(super) fn check(history: &History) -> Verdict {
     let mut verdict =
-        Verdict::new("limits", "nobody pays beyond his limits, or is refused within them");
+        Verdict::new("limits", "no payment exceeds a limit, and none within the limits is refused");
     let mut stories: BTreeMap<&str, Story<'_>> = BTreeMap::new();
     for calls in history.keys().values() {
         if let Some((payer, payment)) = payment(calls) {
@@ -87,7 +90,7 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// Who pays under a key, and what became of it; nothing, when that is no payment, or one that never met a limit.
+/// A key's payer and payment. `None` if the key is not a payment, or never reached the limit check.
 fn payment<'a>(calls: &[&'a Op]) -> Option<(&'a str, Payment<'a>)> {
     let first: &'a Op = calls.first().copied()?;
     let Call::Spend { id, from, amount, is_scanned, .. } = &first.call else { return None };
@@ -113,12 +116,12 @@ fn fate(op: &Op) -> Option<Fate<'_>> {
 }
 
 impl Payment<'_> {
-    /// Whether it counted for certain from a moment on.
+    /// Whether it certainly counted from a time on.
     fn counts(&self, from: u64) -> bool {
         matches!(self.fate, Fate::Posted(_)) && self.ended < from
     }
 
-    /// Whether it may have counted at some time between two moments.
+    /// Whether it may have counted at some time in an interval.
     fn may_count(&self, (from, until): (u64, u64)) -> bool {
         match self.fate {
             Fate::Posted(_) | Fate::Unknown => self.began < until,
@@ -128,16 +131,17 @@ impl Payment<'_> {
     }
 }
 
-/// A reading counts what was acknowledged before it, and nothing that was not asked for or was refused.
+/// A read must count everything acknowledged before it, and nothing that was rejected or not
+/// requested.
 fn read(payments: &[Payment<'_>], (op, seen): (&Op, &CustomerSeen), verdict: &mut Verdict) {
     let least = sum(payments, |payment| payment.counts(op.began));
     let most = sum(payments, |payment| payment.may_count((op.began, op.ended)));
     verdict.expect((least..=most).contains(&seen.paid), || {
-        format!("line {}: {seen:?}, and he has paid {least} to {most}", op.index)
+        format!("line {}: {seen:?}, expected {least} to {most}", op.index)
     });
 }
 
-/// Finds each payment's day in the statement, out of which nothing else has gone for good.
+/// Finds each payment's day in the statement, which must have no other unreturned debits.
 fn date(payer: &str, payments: &mut [Payment<'_>], lines: &[StatementLine], verdict: &mut Verdict) {
     let mut gone = gone_for_good(lines);
     for payment in payments {
@@ -150,11 +154,11 @@ fn date(payer: &str, payments: &mut [Payment<'_>], lines: &[StatementLine], verd
         payment.day = place.map(|place| day(gone.swap_remove(place).at_ms));
     }
     for line in gone {
-        verdict.found(format!("{payer} has paid what nobody was told of, or twice: {line:?}"));
+        verdict.found(format!("{payer} has an unacknowledged or duplicate payment: {line:?}"));
     }
 }
 
-/// What was paid is within every limit, on every day.
+/// The payments must be within every limit on every day.
 fn within(payer: &str, limits: Limits, payments: &[Payment<'_>], verdict: &mut Verdict) {
     let days: BTreeSet<u64> = payments.iter().filter_map(|payment| payment.day).collect();
     for day in days {
@@ -165,7 +169,7 @@ fn within(payer: &str, limits: Limits, payments: &[Payment<'_>], verdict: &mut V
     }
 }
 
-/// Whoever was refused had asked for more than he heard that is left, and so much was left.
+/// A rejected payment must exceed the reported allowance, and that allowance must be possible.
 fn refusals(
     payer: &str,
     (limits, days): (Limits, &RangeInclusive<u64>),
@@ -183,12 +187,13 @@ fn refusals(
         let possible: Vec<RangeInclusive<i64>> = days.clone().map(possible).collect();
         let is_true = |told: i64| possible.iter().any(|left| left.contains(&told));
         verdict.expect(told.is_some_and(|told| told < amount && is_true(told)), || {
-            format!("{id}: {payer} was refused {amount} with {told:?} left, of {possible:?}")
+            format!("{id}: {payer} was refused {amount} with {told:?} left, expected {possible:?}")
         });
     }
 }
 
-/// What the tightest limit leaves on a day, for printed codes or else, when some payments count. One without a day may be any day's.
+/// The tightest limit's allowance on a day, given the payments that count. `is_scanned` adds the
+/// limit for static QR codes. A payment without a day counts on every day.
 fn left(
     (limits, is_scanned): (Limits, bool),
     day: u64,

@@ -1,9 +1,10 @@
-//! Linearizability of each account: there is one order of everything that was done to it, in which everybody was told
-//! what they should have been, and which nobody who could compare clocks would contradict.
+//! Checks that each account is linearizable: some sequential order of its operations explains every
+//! response, and respects real time.
 //!
-//! A balance is a counter: credits add to it, debits take from it when it suffices, reads tell it, and a refusal for want
-//! of money tells that it was too small. Calls with the same key are one: its effect comes after the first of them began
-//! and before the first acknowledgement. What nobody ever answered may have happened, or not.
+//! The model is a counter. Credits add to it, debits subtract if it suffices, reads return it, and
+//! a rejection for insufficient funds shows that it was too low. Calls with the same key are one
+//! operation, which takes effect between the first call's start and the first acknowledgement. An
+//! operation without an outcome may or may not take effect.
 
 mod guess;
 mod search;
@@ -15,7 +16,7 @@ use crate::history::{Answer, Call, End, History, Holds, Op};
 use search::{Act, Step, Told};
 
 pub(super) fn check(history: &History) -> Verdict {
-    let mut verdict = Verdict::new("linear", "each account has one order that everybody saw");
+    let mut verdict = Verdict::new("linear", "each account is linearizable");
     let statements = history.last_statements();
     let mut accounts: BTreeMap<&str, Vec<Named<'_>>> =
         history.meta.accounts.keys().map(|account| (account.as_str(), Vec::new())).collect();
@@ -42,7 +43,7 @@ pub(super) fn check(history: &History) -> Verdict {
         match search::search(opening, bounded, &steps) {
             Told::Yes => {}
             Told::No { index } => verdict.found(format!(
-                "{account}: no order explains what was told up to line {index}: {}",
+                "{account}: no order explains the responses up to line {index}: {}",
                 line(history, index)
             )),
             Told::Undecided { index } => {
@@ -53,7 +54,8 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// Accounts of which money may be set aside, or that may be frozen: their balance alone does not say what they may pay.
+/// Accounts that may have holds or be frozen. Their balance alone does not decide whether a debit
+/// succeeds.
 fn loose(history: &History) -> BTreeSet<&str> {
     let mut loose = BTreeSet::new();
     for op in &history.ops {
@@ -74,10 +76,10 @@ fn line(history: &History, index: u64) -> String {
     })
 }
 
-/// A step, and of what its caller was told that it was done, its name in the statement.
+/// A step, with its transfer id if it was acknowledged.
 type Named<'a> = (Step, Option<&'a str>);
 
-/// Everything that was done to an account or told of it.
+/// All writes and reads as steps, each with its account.
 fn steps(history: &History) -> Vec<(&str, Named<'_>)> {
     let mut steps = Vec::new();
     for op in &history.ops {
@@ -96,7 +98,7 @@ fn steps(history: &History) -> Vec<(&str, Named<'_>)> {
     steps
 }
 
-/// A key's calls, by what they ask.
+/// Groups a key's calls by request body.
 fn bodies<'a>(ops: &[&'a Op]) -> Vec<Vec<&'a Op>> {
     let mut bodies: Vec<Vec<&Op>> = Vec::new();
     for op in ops {
@@ -108,7 +110,7 @@ fn bodies<'a>(ops: &[&'a Op]) -> Vec<Vec<&'a Op>> {
     bodies
 }
 
-/// What one body of a key did to accounts, as far as its callers know.
+/// The steps of one request body, as far as its callers know them.
 fn moved<'a>(body: &[&'a Op], holds: &Holds<'a>) -> Vec<(&'a str, Named<'a>)> {
     let Some(first) = body.first() else { return Vec::new() };
     let Some((from, to, amount)) = first.call.movement(holds) else { return Vec::new() };
@@ -134,7 +136,7 @@ fn moved<'a>(body: &[&'a Op], holds: &Holds<'a>) -> Vec<(&'a str, Named<'a>)> {
     if settled || !open {
         return Vec::new();
     }
-    // Nobody ever heard: it may happen at any time, or never.
+    // The outcome is unknown, so it may take effect at any later time, or never.
     let step = |act| (Step { began, ended: u64::MAX, act, index }, None);
     vec![(from, step(debit)), (to, step(credit))]
 }

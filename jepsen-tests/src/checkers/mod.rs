@@ -1,7 +1,8 @@
-//! The judges. Each reads a history and says what is wrong with it; none knows how the cluster works.
+//! The checkers. Each reads a history and reports its violations, without knowing how the cluster
+//! works.
 //!
-//! Before any of them judges a run, all are shown histories with planted mistakes ([`planted`]), and a mistake that is
-//! not found is the end of it.
+//! Before a run, all checkers are tested on histories with [`planted`] errors. If one is missed,
+//! the run does not start.
 
 mod alive;
 mod cards;
@@ -29,23 +30,23 @@ use crate::history::History;
 pub(crate) use alive::DIED;
 pub(crate) use planted::self_test;
 
-/// Findings that are written down of one checker; a broken cluster breaks the same thing often.
+/// Maximum findings kept per checker. A broken cluster tends to repeat the same violation.
 const FINDINGS_MAX: usize = 50;
 
-/// What a checker says.
+/// One checker's result.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Verdict {
-    /// Which checker.
+    /// The checker's name.
     pub(crate) checker: String,
-    /// What it promises.
+    /// The property that it checks.
     pub(crate) promise: String,
-    /// How many things it looked at.
+    /// The number of facts checked.
     pub(crate) checked: u64,
-    /// What is wrong: what must never happen.
+    /// Descriptions of the first violations.
     pub(crate) findings: Vec<String>,
-    /// How many findings there were.
+    /// The total number of violations.
     pub(crate) found: u64,
-    /// What it could not decide.
+    /// The checks that were inconclusive.
     pub(crate) undecided: Vec<String>,
 }
 
@@ -55,12 +56,12 @@ impl Verdict {
         Self { checker, promise, ..Self::default() }
     }
 
-    /// Something was looked at.
+    /// Counts a checked fact.
     fn checked(&mut self) {
         self.checked = self.checked.saturating_add(1);
     }
 
-    /// Something is wrong.
+    /// Records a violation.
     fn found(&mut self, what: String) {
         self.found = self.found.saturating_add(1);
         if self.findings.len() < FINDINGS_MAX {
@@ -68,7 +69,7 @@ impl Verdict {
         }
     }
 
-    /// Something is wrong unless this holds.
+    /// Counts a checked fact, and records a violation unless it `holds`.
     fn expect(&mut self, holds: bool, what: impl FnOnce() -> String) {
         self.checked();
         if !holds {
@@ -77,10 +78,8 @@ impl Verdict {
     }
 }
 
-/// A judge.
 type Checker = fn(&History) -> Verdict;
 
-/// All of them.
 const ALL: &[Checker] = &[
     once::check,
     conservation::check,
@@ -101,7 +100,7 @@ const ALL: &[Checker] = &[
     alive::check,
 ];
 
-/// What all of them say.
+/// Runs all checkers.
 pub(crate) fn judge(history: &History) -> Vec<Verdict> {
     ALL.iter().map(|check| check(history)).collect()
 }

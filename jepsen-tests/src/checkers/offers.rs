@@ -1,37 +1,37 @@
-//! Offers: each ends once, with its receiver or with its sender; who is refused is refused for a reason; and both statements show it.
+//! Checks offers. Each is either accepted or returned, never both. Every rejection is justified,
+//! and both statements show the result.
 //!
-//! As with charges, a request may be carried out as soon as the first call with its key has begun.
+//! As with charges, a request may take effect as soon as the first call with its key has started.
 
 use std::collections::BTreeMap;
 
 use super::Verdict;
 use crate::history::{Answer, Call, End, History, LineKind, OfferSeen, OfferStage, Op, Product};
 
-/// What ends an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Accept,
     Return,
 }
 
-/// What was asked of an offer under one key.
+/// One request on an offer, across all calls with its key.
 #[derive(Clone, Copy, Debug)]
 struct Operation<'a> {
     kind: Kind,
-    /// For whom, if it was accepted.
+    /// The accepting user. Empty for a return.
     user: &'a str,
-    /// Not done before this.
+    /// The earliest time at which it can have taken effect.
     began: u64,
-    /// Nor after this; at the end of time: perhaps never.
+    /// The latest such time. `u64::MAX` if the outcome is unknown.
     ended: u64,
 }
 
-/// What is known of one offer.
+/// Everything that the history has about one offer.
 #[derive(Default)]
 struct Story<'a> {
-    /// Who pays, who may have it, and how much.
+    /// The sender, the receiver and the amount.
     made: Option<(&'a str, &'a str, i64)>,
-    /// Whether somebody was told that it can be accepted.
+    /// Whether its creation was acknowledged.
     is_open: bool,
     operations: Vec<Operation<'a>>,
     refused: Vec<(Operation<'a>, &'a str)>,
@@ -39,12 +39,12 @@ struct Story<'a> {
 }
 
 impl Story<'_> {
-    /// Whether that may have been done before a moment.
+    /// Whether a request of this kind may have taken effect before a time.
     fn may(&self, kind: Kind, before: u64) -> bool {
         self.operations.iter().any(|operation| operation.kind == kind && operation.began < before)
     }
 
-    /// Whether that was done for certain before a moment.
+    /// Whether a request of this kind was acknowledged before a time.
     fn was(&self, kind: Kind, before: u64) -> bool {
         self.operations.iter().any(|operation| operation.kind == kind && operation.ended < before)
     }
@@ -52,7 +52,7 @@ impl Story<'_> {
 
 pub(super) fn check(history: &History) -> Verdict {
     let mut verdict =
-        Verdict::new("offers", "an offer's money has one end, and everybody hears the same of it");
+        Verdict::new("offers", "an offer ends once, and all callers see the same result");
     let mut stories: BTreeMap<&str, Story<'_>> = BTreeMap::new();
     for (id, calls) in history.keys() {
         tell(&mut stories, id, &calls);
@@ -74,7 +74,7 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// Adds what became of one key to the story of its offer.
+/// Adds one key's calls to the story of their offer.
 fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'a Op]) {
     let Some(first) = calls.first() else { return };
     let done = calls.iter().filter(|op| op.done().is_some()).map(|op| op.ended).min();
@@ -101,20 +101,20 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
     }
 }
 
-/// What was acknowledged is possible together, and what was refused has a reason.
+/// Checks that the acknowledged requests are consistent, and that the rejections are justified.
 fn one(offer: &str, story: &Story<'_>, verdict: &mut Verdict) {
     let Some((_, receiver, _)) = story.made else {
-        verdict.found(format!("{offer}: something was asked of it, and nobody made it"));
+        verdict.found(format!("{offer}: used, but never created"));
         return;
     };
     let has = |kind| story.was(kind, u64::MAX);
     verdict.expect(!(has(Kind::Accept) && has(Kind::Return)), || {
-        format!("{offer}: its receiver was told that he has it, and its sender, too")
+        format!("{offer}: both accepted and returned")
     });
     let accepted = story.operations.iter().filter(|operation| operation.kind == Kind::Accept);
     for operation in accepted.filter(|operation| operation.ended != u64::MAX) {
         verdict.expect(operation.user == receiver, || {
-            format!("{offer}: {operation:?}, and not {receiver}")
+            format!("{offer}: {operation:?}, but the receiver is {receiver}")
         });
     }
     for (operation, code) in &story.refused {
@@ -128,7 +128,7 @@ fn one(offer: &str, story: &Story<'_>, verdict: &mut Verdict) {
     }
 }
 
-/// A reading shows what was acknowledged before it, and nothing that nobody asked for.
+/// A read must show everything acknowledged before it, and nothing that was not requested.
 fn read(story: &Story<'_>, (op, seen): (&Op, &OfferSeen), verdict: &mut Verdict) {
     let is = (seen.from.as_str(), seen.to.as_str(), seen.amount);
     let (began, ended) = (op.began, op.ended);
@@ -143,12 +143,12 @@ fn read(story: &Story<'_>, (op, seen): (&Op, &OfferSeen), verdict: &mut Verdict)
         }
     };
     verdict.expect(fits && story.made == Some(is), || {
-        format!("line {}: {seen:?} is not what was done before", op.index)
+        format!("line {}: {seen:?} contradicts earlier requests", op.index)
     });
 }
 
-/// Each sender's statement has what he has offered, and once more what came back; each receiver's what he has accepted. How an offer has ended
-/// says who read it last.
+/// The sender's statement must have the offer's debit, and a credit if it was returned. The
+/// receiver's must have a credit if it was accepted. The last read gives the offer's final state.
 fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
     let customers = history.customers();
     let mut due: BTreeMap<(&str, i64), i64> = BTreeMap::new();
@@ -171,7 +171,7 @@ fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &
     }
     for ((account, amount), missing) in due {
         verdict.expect(missing == 0, || {
-            format!("{account}: {missing} lines of {amount} too few for offers")
+            format!("{account}: {missing} lines of {amount} missing for offers")
         });
     }
 }

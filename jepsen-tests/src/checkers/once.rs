@@ -1,15 +1,14 @@
-//! Exactly once: a key has one outcome, and the books show its effect once, or not at all.
+//! Exactly once: a key has one outcome, and the books show its effect once or not at all.
 //!
-//! Callers of one key may be many, at several gateways, some of them with another amount or payee. Whatever they were
-//! told must fit one story: one of the bodies won, everybody who sent that one heard the same, everybody else heard that
-//! the key was used. Then the story is compared with every account's statement at the end.
+//! A key may be sent many times and to several gateways, sometimes with another amount or payee.
+//! One request body must win. All its calls must get the same outcome, and all other calls
+//! `KEY_REUSED`. The outcomes are then compared with every account's final statement.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Verdict;
 use crate::history::{Call, End, History, LineKind, Movement, Op, Refusal};
 
-/// What became of a key.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome<'a> {
     Posted(&'a str),
@@ -32,7 +31,7 @@ pub(super) fn check(history: &History) -> Verdict {
         if let Outcome::Posted(transfer) = found.outcome {
             let other = transfers.insert(transfer, id);
             verdict.expect(other.is_none(), || {
-                format!("{id} and {} were both told that they are {transfer}", other.unwrap_or("?"))
+                format!("{id} and {} both got the id {transfer}", other.unwrap_or("?"))
             });
         }
         settled.insert(*id, found);
@@ -44,7 +43,7 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// The one story that all callers of a key were told.
+/// Checks that a key's calls agree, and returns their outcome.
 fn settle<'a>(id: &str, ops: &[&'a Op], verdict: &mut Verdict) -> Option<Settled<'a>> {
     let mut settled: Option<Settled<'a>> = None;
     let mut fresh = 0_u64;
@@ -56,7 +55,7 @@ fn settle<'a>(id: &str, ops: &[&'a Op], verdict: &mut Verdict) -> Option<Settled
             }
             (None, Some("key_reused")) => {
                 let other = ops.iter().any(|other| other.call != op.call && other.began < op.ended);
-                verdict.expect(other, || format!("{id}: used, says the ledger, but by nobody"));
+                verdict.expect(other, || format!("{id}: KEY_REUSED, but no other request used it"));
                 continue;
             }
             (None, Some(code)) => Outcome::Rejected(code),
@@ -72,11 +71,11 @@ fn settle<'a>(id: &str, ops: &[&'a Op], verdict: &mut Verdict) -> Option<Settled
             None => settled = Some(Settled { call: &op.call, outcome }),
         }
     }
-    verdict.expect(fresh <= 1, || format!("{id} was done anew {fresh} times"));
+    verdict.expect(fresh <= 1, || format!("{id} got {fresh} responses not marked as replayed"));
     settled
 }
 
-/// Under a key of which all callers heard that nothing was done, nothing was.
+/// If all calls of a key failed without effect, a lookup must find no outcome.
 fn look_up(history: &History, keys: &BTreeMap<&str, Vec<&Op>>, verdict: &mut Verdict) {
     for op in &history.ops {
         let Call::Lookup { id } = &op.call else { continue };
@@ -86,17 +85,17 @@ fn look_up(history: &History, keys: &BTreeMap<&str, Vec<&Op>>, verdict: &mut Ver
         let (done, rejected) = (op.done().is_some(), op.rejection().is_some());
         verdict.expect(!(nothing && (done || rejected)), || {
             format!(
-                "{id}: its callers heard that nothing was done, and something was: {:?}",
+                "{id}: all calls failed without effect, but it has an outcome: {:?}",
                 op.end
             )
         });
     }
 }
 
-/// A line of a statement: transfer, whose statement, how much, and who is on the other side.
+/// A statement line: transfer id, account, amount and counterparty.
 type Line<'a> = (&'a str, &'a str, i64, &'a str);
 
-/// Compares what callers were told with the statements.
+/// Compares the outcomes with the statements.
 fn effects<'a>(history: &'a History, settled: &BTreeMap<&str, Settled<'a>>, verdict: &mut Verdict) {
     let holds = history.holds();
     let mut wanted: BTreeMap<Line<'_>, &str> = BTreeMap::new();
@@ -140,19 +139,20 @@ fn compare<'a>(
                     let of = (*account, line.counter.as_str(), line.amount.saturating_neg());
                     let left = returned.get_mut(&of).filter(|left| **left > 0);
                     verdict.expect(left.is_some(), || {
-                        format!("{transfer} left {account} and came back, and nobody heard so")
+                        format!("{transfer} was returned to {account}, but no call reported that")
                     });
                     if let Some(left) = left {
                         *left = left.saturating_sub(1);
                     }
                 }
-                // A return is judged with the line that left, and what orders and transactions move by other checkers.
+                // A return is checked together with its debit. Other checkers cover orders and
+                // transactions.
                 LineKind::Opening | LineKind::Return | LineKind::Order | LineKind::Transaction => {}
                 LineKind::Transfer | LineKind::Post | LineKind::Reversal => {
                     let of = (transfer, *account, line.amount, line.counter.as_str());
                     verdict.expect(wanted.remove(&of).is_some(), || {
                         format!(
-                            "{account} has a movement that nobody was told of, or twice: {line:?}"
+                            "{account} has an unacknowledged or duplicate line: {line:?}"
                         )
                     });
                 }

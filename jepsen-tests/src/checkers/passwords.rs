@@ -1,22 +1,23 @@
-//! Payment passwords: one that was shown once pays once; every wrong guess counts, also among many at once; the fifth locks it, and no
-//! earlier one; and then it stays locked, for the right one too.
+//! Checks payment passwords. One successful check authorizes one payment. Every wrong guess counts,
+//! even among concurrent ones. Exactly the fifth locks the password, and it then stays locked, even
+//! for the right one.
 //!
-//! A look that nobody answered may count at any later time.
+//! A check with an unknown outcome may take effect at any later time.
 
 use std::collections::BTreeMap;
 
 use super::Verdict;
 use crate::history::{Call, End, History, Op, PASSWORD_LOCKED};
 
-/// The wrong guess that locks a password.
+/// The number of wrong guesses that locks a password.
 const LOCKS: usize = 5;
 
-/// What was asked in one customer's name.
+/// One customer's password checks and payments.
 #[derive(Default)]
 struct Story<'a> {
     right: Vec<&'a Op>,
     wrong: Vec<&'a Op>,
-    /// Of each payment, when it was first asked for, and the call that first heard its outcome.
+    /// For each payment, the start of its first call, and the first call that got its outcome.
     payments: Vec<(u64, &'a Op)>,
 }
 
@@ -52,7 +53,7 @@ fn is_decided(op: &Op) -> bool {
     op.done().is_some() || op.rejection().is_some()
 }
 
-/// Each payment has a showing of its own before it.
+/// Each payment must be preceded by its own successful password check.
 fn payments(account: &str, story: &Story<'_>, verdict: &mut Verdict) {
     let paid = story.payments.iter().filter(|(_, op)| op.done().is_some());
     let mut ends: Vec<u64> = paid.map(|(_, op)| op.ended).collect();
@@ -61,16 +62,17 @@ fn payments(account: &str, story: &Story<'_>, verdict: &mut Verdict) {
         let shown = story.right.iter().filter(|op| op.rejection().is_none() && op.began < ended);
         let shown = shown.count();
         verdict.expect(shown > before, || {
-            format!("{account} has shown his password {shown} times, and paid once more")
+            format!("{account} made more payments than its {shown} password checks")
         });
     }
 }
 
-/// Right is right and wrong is wrong; and a try is used up once, unless the right password gave all of them back in between.
+/// Only wrong passwords may be rejected as wrong, and only right ones accepted. Each remaining
+/// count is reported once, unless a right password reset it in between.
 fn guesses(account: &str, story: &Story<'_>, verdict: &mut Verdict) {
     let mistaken = story.right.iter().filter(|op| op.rejection() == Some("password_wrong"));
     for op in mistaken.chain(story.wrong.iter().filter(|op| op.done().is_some())) {
-        verdict.found(format!("line {}: {:?} was told {:?}", op.index, op.call, op.end));
+        verdict.found(format!("line {}: {:?} got {:?}", op.index, op.call, op.end));
     }
     let first = story.wrong.first().map_or(u64::MAX, |op| op.began);
     let anew = story.right.iter().filter(|op| op.rejection().is_none() && op.ended > first).count();
@@ -84,12 +86,12 @@ fn guesses(account: &str, story: &Story<'_>, verdict: &mut Verdict) {
         let is_a_try = left.and_then(|left| usize::try_from(left).ok());
         let is_a_try = is_a_try.is_some_and(|left| (1..LOCKS).contains(&left));
         verdict.expect(is_a_try && count <= anew.saturating_add(1), || {
-            format!("{account}: {count} wrong guesses were told that {left:?} tries are left")
+            format!("{account}: {count} wrong guesses reported {left:?} tries left")
         });
     }
 }
 
-/// A run is done with a customer long before his lock's three hours are over.
+/// Checks the lock. It lasts three hours, so it never expires within a run.
 fn lock(account: &str, story: &Story<'_>, verdict: &mut Verdict) {
     let looks = story.right.iter().chain(&story.wrong).map(|op| (op.began, *op));
     let all: Vec<(u64, &Op)> = looks.chain(story.payments.iter().copied()).collect();
@@ -103,7 +105,7 @@ fn lock(account: &str, story: &Story<'_>, verdict: &mut Verdict) {
     });
     for (_, op) in all.iter().filter(|(began, op)| *began > locked && is_decided(op)) {
         verdict.expect(is_locked(op), || {
-            format!("line {}: {account} was locked, and {:?} is {:?}", op.index, op.call, op.end)
+            format!("line {}: {account} was locked, but {:?} got {:?}", op.index, op.call, op.end)
         });
     }
 }

@@ -1,7 +1,7 @@
-//! Planted mistakes: short histories, each with one thing wrong, and sound ones beside them.
+//! The checkers' self-test: short histories with one planted error each, and correct ones.
 //!
-//! A checker is worth something when it finds what it is there for, and nothing where there is nothing. Every run begins
-//! with this.
+//! Each checker must find its planted errors, and report nothing on a correct history. Every run
+//! starts with this test.
 
 mod credit;
 mod customers;
@@ -13,10 +13,10 @@ use super::judge;
 use crate::history::{OfferStage, RepaymentStage};
 use story::Story;
 
-/// Tells a history.
+/// Builds a history.
 type Tell = fn(&mut Story);
 
-/// Sound histories: nobody may find anything.
+/// Correct histories, on which no checker may report anything.
 const SOUND: &[(&str, Tell)] = &[
     ("an ordinary day", |story| {
         story.transfer("t1", "a", "b", 30);
@@ -28,7 +28,7 @@ const SOUND: &[(&str, Tell)] = &[
         story.read_stale("b");
         story.picture();
     }),
-    ("a copy, a changed copy, and one that nobody answered at first", |story| {
+    ("a retry, a changed retry, and a first attempt without a response", |story| {
         story.unanswered("t1", "a", "b", 30);
         let transfer = story.move_money("a", "b", 30);
         story.told(("t1", "a", "b", 30), &transfer, true);
@@ -37,7 +37,7 @@ const SOUND: &[(&str, Tell)] = &[
         story.unanswered("t2", "a", "b", 5);
         story.refused(("t2", "a", "b", 5), "account_frozen");
     }),
-    ("a copy of a refused one, of which nothing was done", |story| {
+    ("a retry of a rejected transfer that fails without effect", |story| {
         story.refused(("t1", "a", "b", 300), "insufficient");
         story.not_done("t1", "a", "b", 300);
         story.lookup_refused("t1", "insufficient");
@@ -51,7 +51,7 @@ const SOUND: &[(&str, Tell)] = &[
         story.end_transfer(transfer, &made);
         story.read("a");
     }),
-    ("money that came back", |story| {
+    ("a returned transfer", |story| {
         story.came_back("t1", "a", "b", 30);
         story.read("a");
         story.picture();
@@ -66,7 +66,7 @@ const SOUND: &[(&str, Tell)] = &[
         story.picture();
     }),
     (
-        "a post whose first copy nobody answered, and whose second was told of it after the void",
+        "a post without a response, whose retry is acknowledged after the hold is voided",
         |story| {
             story.hold("h1", "a", "b", 50);
             let transfer = story.unanswered_post("p1", "h1", 20);
@@ -75,7 +75,7 @@ const SOUND: &[(&str, Tell)] = &[
             story.told_of_post(("p1", "h1", 20), &transfer);
         },
     ),
-    ("an envelope that two empty, one of whom asks again", |story| {
+    ("an envelope that two users empty, with a repeated claim", |story| {
         story.envelope("e1", "a", 10, 2);
         story.grab("g1", "e1", "b", 4);
         story.told_of_share(("g2", "e1", "b"), 4);
@@ -88,7 +88,7 @@ const SOUND: &[(&str, Tell)] = &[
         story.envelope("e1", "a", 10, 2);
         story.grab("g1", "e1", "b", 4);
     }),
-    ("a charge for which two race, refunded in parts before and after it is settled", |story| {
+    ("a charge with racing payments, refunded in parts before and after it is settled", |story| {
         story.charge("c1", "b", 50);
         story.picture();
         story.pay("c2", "c1", "a", 50);
@@ -112,14 +112,14 @@ const SOUND: &[(&str, Tell)] = &[
         story.return_share("c7", "c1", ("a", 10));
         story.picture();
     }),
-    ("a charge that was closed, and one that was offered too much", |story| {
+    ("a charge that was closed, and a payment of the wrong amount", |story| {
         story.charge("c1", "b", 50);
         story.not_paid(("c2", "c1", "a"), 51, "order_not_payable");
         story.read_charge("c1");
         story.close("c3", "c1");
         story.not_paid(("c4", "c1", "a"), 50, "order_not_payable");
     }),
-    ("an offer that two race for, and one that is returned", |story| {
+    ("an offer with racing accepts, and one that is returned", |story| {
         story.offer("o1", "a", "b", 30);
         story.picture();
         story.not_accepted("o2", "o1", "a", "offer_for_another");
@@ -145,7 +145,7 @@ const SOUND: &[(&str, Tell)] = &[
     }),
 ];
 
-/// Histories with a mistake, and which checker must find it.
+/// Histories with an error, each with the checker that must find it.
 const MISTAKES: &[(&str, &str, Tell)] = &[
     ("once", "one key, two transfers", |story| {
         story.transfer("t1", "a", "b", 5);
@@ -166,39 +166,39 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.transfer("t1", "a", "b", 5);
         story.refused(("t1", "a", "b", 5), "insufficient");
     }),
-    ("once", "a changed copy that was carried out", |story| {
+    ("once", "a changed retry that was accepted", |story| {
         let transfer = story.transfer("t1", "a", "b", 5);
         story.told(("t1", "a", "b", 6), &transfer, true);
     }),
-    ("once", "a key that was used by nobody", |story| {
+    ("once", "KEY_REUSED for an unused key", |story| {
         story.refused(("t1", "a", "b", 5), "key_reused");
     }),
     ("once", "one answer for two keys", |story| {
         let transfer = story.transfer("t1", "a", "b", 5);
         story.told(("t2", "a", "b", 5), &transfer, false);
     }),
-    ("once", "done anew by a copy", |story| {
+    ("once", "a retry that is not marked as replayed", |story| {
         let transfer = story.transfer("t1", "a", "b", 5);
         story.told(("t1", "a", "b", 5), &transfer, false);
     }),
-    ("once", "nothing was done, they heard, and it was", |story| {
+    ("once", "failed without effect, but posted", |story| {
         story.not_done("t1", "a", "b", 5);
         let transfer = story.move_money("a", "b", 5);
         story.lookup("t1", &transfer);
     }),
-    ("once", "nothing was done, they heard, and it was refused", |story| {
+    ("once", "failed without effect, but has a rejection", |story| {
         story.not_done("t1", "a", "b", 300);
         story.lookup_refused("t1", "insufficient");
     }),
-    ("once", "money that came back, and nobody heard so", |story| {
+    ("once", "a return that no call reported", |story| {
         story.came_back("t1", "a", "b", 5);
         story.forget_last_call();
     }),
-    ("conservation", "a payment that is nowhere", |story| {
+    ("conservation", "money that vanished", |story| {
         story.lose("a", 5);
         story.picture();
     }),
-    ("conservation", "money that nobody brought, at the end", |story| {
+    ("conservation", "extra money at the end", |story| {
         story.lose("a", -5);
     }),
     ("linear", "a read that does not show what was acknowledged", |story| {
@@ -206,7 +206,7 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.transfer("t1", "a", "b", 5);
         story.read_as(before);
     }),
-    ("linear", "a read that shows what nobody did", |story| {
+    ("linear", "a read of a balance that never existed", |story| {
         let mut seen = story.seen("a");
         seen.posted = seen.posted.saturating_add(1);
         story.read_as(seen);
@@ -214,10 +214,10 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
     ("linear", "a refusal although the money was there", |story| {
         story.refused(("t1", "a", "b", 50), "insufficient");
     }),
-    ("linear", "more paid than there was", |story| {
+    ("linear", "a debit beyond the balance", |story| {
         story.transfer("t1", "a", "b", 101);
     }),
-    ("holds", "set aside, and no hold says so", |story| {
+    ("holds", "a held amount without a hold", |story| {
         story.hold("h1", "a", "b", 50);
         story.forget_hold("h1");
         story.picture();
@@ -238,23 +238,23 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.read_hold("h1");
         story.post("p1", "h1", 30, true);
     }),
-    ("holds", "alive again", |story| {
+    ("holds", "an ended hold that is active again", |story| {
         story.hold("h1", "a", "b", 50);
         let alive = story.hold_seen("h1");
         story.void("v1", "h1");
         story.read_hold_as(alive);
     }),
-    ("envelopes", "two shares for one", |story| {
+    ("envelopes", "two shares for one user", |story| {
         story.envelope("e1", "a", 10, 2);
         story.grab("g1", "e1", "b", 4);
         story.grab("g2", "e1", "b", 6);
     }),
-    ("envelopes", "told of another share than before", |story| {
+    ("envelopes", "a repeated claim with a different share", |story| {
         story.envelope("e1", "a", 10, 2);
         story.grab("g1", "e1", "b", 4);
         story.told_of_share(("g2", "e1", "b"), 5);
     }),
-    ("envelopes", "a share that is not there", |story| {
+    ("envelopes", "an acknowledged share that is missing", |story| {
         story.envelope("e1", "a", 10, 2);
         story.told_of_share(("g1", "e1", "b"), 4);
     }),
@@ -263,17 +263,17 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.grab("g1", "e1", "b", 4);
         story.grab("g2", "e1", "a", 6);
     }),
-    ("envelopes", "empty, and it was not", |story| {
+    ("envelopes", "reported empty with money left", |story| {
         story.envelope("e1", "a", 10, 2);
         story.grab("g1", "e1", "b", 4);
         story.empty("g2", "e1", "a");
     }),
-    ("envelopes", "a share that reached nobody", |story| {
+    ("envelopes", "a share that was never credited", |story| {
         story.envelope("e1", "a", 10, 1);
         story.grab("g1", "e1", "b", 10);
         story.forget_last_line("b");
     }),
-    ("charges", "two who have paid", |story| {
+    ("charges", "two payments of one charge", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         story.pay("c3", "c1", "a", 50);
@@ -282,7 +282,7 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 49);
     }),
-    ("charges", "more went back than was paid", |story| {
+    ("charges", "refunds beyond the payment", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         story.refund("c3", "c1", 30);
@@ -294,26 +294,26 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.refund("c3", "c1", 20);
         story.change("c1", |seen| seen.refunded = 40);
     }),
-    ("charges", "more given back than he had", |story| {
+    ("charges", "returns beyond the share", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         story.share("c3", "c1", ("a", 10));
         story.return_share("c4", "c1", ("a", 8));
         story.return_share("c5", "c1", ("a", 3));
     }),
-    ("charges", "nothing taken back, although he had it", |story| {
+    ("charges", "a valid return of a share that is refused", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         story.share("c3", "c1", ("a", 10));
         story.not_returned("c4", "c1", ("a", 10));
     }),
-    ("charges", "a share of which the charge does not know", |story| {
+    ("charges", "a share that the charge omits", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         story.share("c3", "c1", ("a", 10));
         story.change("c1", |seen| seen.shared = 0);
     }),
-    ("charges", "money that went back to somebody else", |story| {
+    ("charges", "a refund to the wrong account", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         story.refund_to("c3", "c1", ("b", 20));
@@ -323,20 +323,20 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.pay("c2", "c1", "a", 50);
         story.close("c3", "c1");
     }),
-    ("charges", "a payment that the charge does not know", |story| {
+    ("charges", "a payment that the charge omits", |story| {
         story.charge("c1", "b", 50);
         story.told_to_have_paid(("c2", "c1", "a"), 50);
     }),
-    ("charges", "refused, although nobody had paid it", |story| {
+    ("charges", "a refused payment of an unpaid charge", |story| {
         story.charge("c1", "b", 50);
         story.not_paid(("c2", "c1", "a"), 50, "order_not_payable");
     }),
-    ("charges", "no refund, although there was enough", |story| {
+    ("charges", "a valid refund that is refused", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         story.not_refunded("c3", "c1", 50);
     }),
-    ("charges", "a reading without a refund that was acknowledged", |story| {
+    ("charges", "a read that omits an acknowledged refund", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         let before = story.charge_seen("c1");
@@ -349,7 +349,7 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.pay("c2", "c1", "a", 50);
         story.read_charge_as(before);
     }),
-    ("charges", "a merchant who has not all that is his", |story| {
+    ("charges", "an underpaid merchant", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
         story.settle("c3", "c1");
@@ -364,21 +364,21 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.offer("o1", "a", "b", 30);
         story.not_accepted("o2", "o1", "b", "offer_ended");
     }),
-    ("offers", "accepted, and nobody has the money", |story| {
+    ("offers", "accepted, but never credited", |story| {
         story.offer("o1", "a", "b", 30);
         story.accept("o2", "o1");
         story.forget_last_line("b");
     }),
-    ("offers", "an offer that does not know its end", |story| {
+    ("offers", "an offer with the wrong final state", |story| {
         story.offer("o1", "a", "b", 30);
         story.return_offer("o2", "o1");
         story.offer_is("o1", OfferStage::Open);
     }),
-    ("repayments", "repaid, and the bank has not paid", |story| {
+    ("repayments", "repaid, but the bank has not paid", |story| {
         story.repay("r1", "a", 30);
         story.stage("r1", RepaymentStage::Done);
     }),
-    ("repayments", "the payer has his money back, and the bank has paid", |story| {
+    ("repayments", "refunded, but the bank has paid", |story| {
         story.repay("r1", "a", 30);
         story.bank_lists("r1");
         story.bank_declines("r1");
@@ -388,20 +388,20 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.bank_lists("r1");
         story.bank_pays("r1");
     }),
-    ("repayments", "no end", |story| {
+    ("repayments", "no final state", |story| {
         story.repay("r1", "a", 30);
     }),
-    ("repayments", "another end", |story| {
+    ("repayments", "a changed final state", |story| {
         story.repay("r1", "a", 30);
         story.stage("r1", RepaymentStage::Refunded);
         story.read_repayment("r1");
         story.bank_pays("r1");
     }),
-    ("repayments", "refunded, and nothing came back", |story| {
+    ("repayments", "refunded, but never credited", |story| {
         story.repay("r1", "a", 30);
         story.stage("r1", RepaymentStage::Refunded);
     }),
-    ("repayments", "back twice", |story| {
+    ("repayments", "refunded twice", |story| {
         story.repay("r1", "a", 30);
         story.bank_declines("r1");
         story.bank_declines("r1");
@@ -413,7 +413,7 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.statement("a");
         story.statement_as("a", before);
     }),
-    ("statements", "two pasts", |story| {
+    ("statements", "two reads that diverge", |story| {
         story.transfer("t1", "a", "b", 5);
         let mut other = story.lines("a");
         if let Some(line) = other.last_mut() {
@@ -422,7 +422,7 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.statement("a");
         story.statement_as("a", other);
     }),
-    ("statements", "a balance that does not run", |story| {
+    ("statements", "a wrong running balance", |story| {
         story.transfer("t1", "a", "b", 5);
         let mut other = story.lines("a");
         if let Some(line) = other.last_mut() {
@@ -435,7 +435,7 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         story.transfer("t1", "a", "b", 5);
         story.statement_as("a", before);
     }),
-    ("snapshots", "an older picture after a newer one", |story| {
+    ("snapshots", "an older read-all after a newer one", |story| {
         let before = story.everything();
         story.transfer("t1", "a", "b", 5);
         story.picture();
@@ -455,7 +455,7 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
         other.version = other.version.saturating_add(1);
         story.read_at_the_end(other);
     }),
-    ("alive", "a process that ended by itself", |story| {
+    ("alive", "a process that exited unexpectedly", |story| {
         story.phase("died: n1");
     }),
     ("alive", "an end that took too long", |story| {
@@ -463,10 +463,10 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
     }),
 ];
 
-/// Shows every checker what is wrong, and what is not. Gives how many histories there were.
+/// Runs the checkers on all these histories, and returns their number.
 ///
 /// # Errors
-/// When a mistake was not found, or one was found where there is none: nothing here may judge then.
+/// When a checker misses an error or reports a false one. The checkers cannot be trusted then.
 pub(crate) fn self_test() -> anyhow::Result<usize> {
     for (name, tell) in sound() {
         let mut story = Story::new();
@@ -475,7 +475,7 @@ pub(crate) fn self_test() -> anyhow::Result<usize> {
             let silent = verdict.findings.is_empty() && verdict.undecided.is_empty();
             anyhow::ensure!(
                 silent,
-                "`{name}` is sound, and `{}` says {verdict:?}",
+                "`{name}` is correct, but `{}` reports {verdict:?}",
                 verdict.checker
             );
         }

@@ -1,5 +1,5 @@
-//! Repayments of cards: each ends once, as done or as refunded, and stays so; what the bank has paid by its own list is what ended as
-//! done, each once; and its payer's money is gone once, or back whole.
+//! Checks card repayments. Each ends as done or refunded, and stays so. The bank's list has exactly
+//! the done ones, once each. The payer is debited once, and credited in full after a refund.
 
 use std::collections::BTreeMap;
 
@@ -8,21 +8,20 @@ use crate::history::{
     Answer, BankLine, Call, End, History, LineKind, Op, Product, RepaymentSeen, RepaymentStage,
 };
 
-/// What is known of one repayment.
+/// Everything that the history has about one repayment.
 #[derive(Default)]
 struct Story<'a> {
-    /// Who pays, which card, and how much.
+    /// The payer, the card and the amount.
     asked: Option<(&'a str, &'a str, i64)>,
-    /// When somebody first had heard that it is paid for.
+    /// The time of the first acknowledgement.
     told: Option<u64>,
-    /// Readings.
     seen: Vec<(&'a Op, &'a RepaymentSeen)>,
-    /// What the bank lists.
+    /// Its entries in the bank's list.
     listed: Vec<&'a BankLine>,
 }
 
 impl Story<'_> {
-    /// Where it was when somebody looked last.
+    /// The state in the last read.
     fn stage(&self) -> Option<RepaymentStage> {
         self.seen.iter().max_by_key(|(op, _)| op.ended).map(|(_, seen)| seen.stage)
     }
@@ -30,7 +29,7 @@ impl Story<'_> {
 
 pub(super) fn check(history: &History) -> Verdict {
     let mut verdict =
-        Verdict::new("repayments", "a repayment ends once, and as its bank says that it has");
+        Verdict::new("repayments", "a repayment ends once, and agrees with the bank's list");
     let mut stories: BTreeMap<&str, Story<'_>> = BTreeMap::new();
     let mut has_list = false;
     for op in &history.ops {
@@ -51,7 +50,7 @@ pub(super) fn check(history: &History) -> Verdict {
             }
         }
     }
-    // What customers move by their debit cards has a checker of its own.
+    // The `cards` checker covers debit card operations.
     for op in &history.ops {
         if let Call::Move { id, .. } = &op.call {
             stories.remove(id.as_str());
@@ -69,23 +68,23 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// Readings show what was asked for, and fit each other.
+/// Reads must match the request, and be consistent with each other.
 fn one(repayment: &str, story: &Story<'_>, verdict: &mut Verdict) {
     for (op, seen) in &story.seen {
         let index = op.index;
         let is = (seen.payer.as_str(), seen.card.as_str(), seen.amount);
         verdict.expect(story.asked == Some(is) && seen.fee == 0, || {
-            format!("line {index}: {seen:?} is not what was asked for: {:?}", story.asked)
+            format!("line {index}: {seen:?} differs from the request: {:?}", story.asked)
         });
         let was_told = story.told.is_some_and(|told| told < op.began);
         verdict.expect(!was_told || seen.stage != RepaymentStage::Unpaid, || {
-            format!("line {index}: {repayment} was paid for, and is not")
+            format!("line {index}: {repayment} was acknowledged, but is unpaid")
         });
     }
     stages_fit(repayment, &story.seen, verdict);
 }
 
-/// No reading shows an earlier stage than one before it, or another end.
+/// A later read must not show an earlier state, or a different final one.
 pub(super) fn stages_fit(
     repayment: &str,
     readings: &[(&Op, &RepaymentSeen)],
@@ -107,16 +106,16 @@ pub(super) fn stages_fit(
     }
 }
 
-/// When all is quiet, the ledger and the bank say the same.
+/// At the end, the ledger and the bank must agree.
 fn at_the_end(repayment: &str, story: &Story<'_>, verdict: &mut Verdict) {
     let Some((_, card, amount)) = story.asked else {
-        verdict.found(format!("{repayment}: the bank has paid what nobody had asked for"));
+        verdict.found(format!("{repayment}: the bank paid it, but it was never requested"));
         return;
     };
     let stage = story.stage();
     let has_ended = matches!(stage, Some(RepaymentStage::Done | RepaymentStage::Refunded));
     verdict.expect(has_ended || story.told.is_none(), || {
-        format!("{repayment} was paid for, and is {stage:?} at the end")
+        format!("{repayment} was acknowledged, but is {stage:?} at the end")
     });
     let is_due = stage == Some(RepaymentStage::Done);
     let as_asked = story
@@ -125,13 +124,13 @@ fn at_the_end(repayment: &str, story: &Story<'_>, verdict: &mut Verdict) {
         .all(|line| (line.card.as_str(), line.amount, line.is_debit) == (card, amount, false));
     verdict.expect(story.listed.len() == usize::from(is_due) && as_asked, || {
         format!(
-            "{repayment}: {amount} to {card} is {stage:?}, and the bank lists {:?}",
+            "{repayment}: {amount} to {card} is {stage:?}, but the bank lists {:?}",
             story.listed
         )
     });
 }
 
-/// Every payer's statement has what he has paid once, and once more what came back.
+/// Each payer's statement must have one debit per repayment, and one credit per refund.
 fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
     let customers = history.customers();
     let mut due: BTreeMap<(&str, i64), i64> = BTreeMap::new();
@@ -152,7 +151,7 @@ fn statements(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &
     }
     for ((payer, amount), missing) in due {
         verdict.expect(missing == 0, || {
-            format!("{payer}: {missing} lines of {amount} too few for what he has repaid")
+            format!("{payer}: {missing} lines of {amount} missing for repayments")
         });
     }
 }

@@ -1,8 +1,8 @@
-//! What is read later is not older: of whole pictures, account by account, and of single reads.
+//! Checks that reads are monotonic, for each account in a `read-all` and for single reads.
 //!
-//! Every change of an account gives it another version. So a version has one balance, whoever reads it, at whichever
-//! node; a picture that began after another had ended shows no account in an older version; nor does a read, unless it
-//! was content with the past.
+//! Every change gives an account a new version, so each version must have one balance on all nodes.
+//! A `read-all` that starts after another has ended must not show an older version of any account.
+//! The same holds for single reads, except stale ones.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::Verdict;
 use crate::history::{AccountSeen, Answer, End, History, Op};
 
 pub(super) fn check(history: &History) -> Verdict {
-    let mut verdict = Verdict::new("snapshots", "what is read later is not older");
+    let mut verdict = Verdict::new("snapshots", "later reads never show older state");
     let mut versions: BTreeMap<(&str, u64), (i64, u64)> = BTreeMap::new();
     let mut fresh: BTreeMap<&str, Vec<(&Op, u64)>> = BTreeMap::new();
     let mut pictured: BTreeMap<&str, Vec<(&Op, u64)>> = BTreeMap::new();
@@ -50,7 +50,7 @@ fn one_value<'a>(
     });
 }
 
-/// Of two readings, one after the other, the second shows no older version.
+/// A read must not show an older version than one that ended before it started.
 fn not_older(account: &str, mut seen: Vec<(&Op, u64)>, verdict: &mut Verdict) {
     let mut ended: Vec<(u64, u64)> =
         seen.iter().map(|(op, version)| (op.ended, *version)).collect();

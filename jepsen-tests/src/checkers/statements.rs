@@ -1,14 +1,14 @@
-//! Statements are lists that only grow: whoever reads one later sees what was there, and more.
+//! Checks that statements are append-only.
 //!
-//! Of two readings of one account, one is the beginning of the other; a reading that began after another had ended is
-//! not the shorter one; and a transfer that was acknowledged before a reading began is in it.
+//! Of two reads of one account, one is a prefix of the other. A read that starts after another has
+//! ended is not shorter. A read includes every transfer that was acknowledged before it started.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Verdict;
 use crate::history::{Answer, Call, End, History, Op, StatementLine};
 
-/// A reading of a statement.
+/// One read of a statement.
 struct Reading<'a> {
     op: &'a Op,
     lines: &'a [StatementLine],
@@ -36,7 +36,8 @@ pub(super) fn check(history: &History) -> Verdict {
     verdict
 }
 
-/// A single reading: balances run within the limit, nothing is there twice, log time does not run back.
+/// Checks one read: running balances are correct and within the limit, no line is repeated, and log
+/// time never decreases.
 fn one(account: &str, limit: i64, Reading { op, lines }: &Reading<'_>, verdict: &mut Verdict) {
     let index = op.index;
     let mut seen = BTreeSet::new();
@@ -51,14 +52,14 @@ fn one(account: &str, limit: i64, Reading { op, lines }: &Reading<'_>, verdict: 
             || format!("line {index}: {account} has {} twice", line.transfer),
         );
         verdict.expect(line.at_ms >= at_ms, || {
-            format!("line {index}: log time of {account} runs back at {}", line.transfer)
+            format!("line {index}: log time of {account} decreases at {}", line.transfer)
         });
         (balance, at_ms) = (line.balance, line.at_ms);
     }
 }
 
-/// Readings from the shortest to the longest: each is the beginning of the next, and none ended before a shorter one
-/// began.
+/// Sorted by length, each read must be a prefix of the next, and none may end before a shorter one
+/// starts.
 fn grows(account: &str, readings: &[Reading<'_>], verdict: &mut Verdict) {
     let mut by_length: Vec<&Reading<'_>> = readings.iter().collect();
     by_length.sort_by_key(|reading| (reading.lines.len(), reading.op.began));
@@ -66,10 +67,10 @@ fn grows(account: &str, readings: &[Reading<'_>], verdict: &mut Verdict) {
         let [shorter, longer] = pair else { continue };
         verdict.expect(longer.lines.starts_with(shorter.lines), || {
             let (one, other) = (shorter.op.index, longer.op.index);
-            format!("{account}: lines {one} and {other} read two different pasts")
+            format!("{account}: the reads at lines {one} and {other} diverge")
         });
     }
-    // How much was there for sure, at each time: the longest reading that had ended.
+    // A read must be at least as long as the longest one that ended before it started.
     let mut by_end: Vec<&Reading<'_>> = readings.iter().collect();
     by_end.sort_by_key(|reading| reading.op.ended);
     for reading in readings {
@@ -82,7 +83,7 @@ fn grows(account: &str, readings: &[Reading<'_>], verdict: &mut Verdict) {
     }
 }
 
-/// What was acknowledged before a reading began is in it.
+/// A read must include every transfer that was acknowledged before it started.
 fn acknowledged(history: &History, account: &str, readings: &[Reading<'_>], verdict: &mut Verdict) {
     let mut acknowledged: Vec<(u64, &str)> = Vec::new();
     for op in &history.ops {

@@ -1,7 +1,8 @@
 //! A transaction is posted whole or not at all, and none stays prepared.
 //!
-//! The traders' last statements must have every leg of each transaction that was acknowledged as posted, and nothing else.
-//! Traders open with nothing, so each of their currencies sums to zero in every picture.
+//! The traders' last statements must have every leg of each transaction that was acknowledged as
+//! posted, and nothing else. Traders open with a zero balance, so each of their currencies sums to
+//! zero in every `read-all`.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +40,7 @@ pub(super) fn check(history: &History) -> Verdict {
         let Call::CloseAccount { account, .. } = it.call else { continue };
         // Only empty accounts that never pay are closed.
         let is_paid = posted.iter().flat_map(|(_, legs)| *legs).any(|leg| leg.to == *account);
-        verdict.expect(!is_paid, || format!("{id} closed {account}, and a transaction paid it"));
+        verdict.expect(!is_paid, || format!("{id} closed {account}, but a transaction paid it"));
     }
     verdict
 }
@@ -85,7 +86,7 @@ fn posted<'a>(keys: &Keys<'a>, verdict: &mut Verdict) -> Vec<(&'a str, &'a [Leg]
 }
 
 fn compare(history: &History, posted: &[(&str, &[Leg])], verdict: &mut Verdict) {
-    // How often each line is expected, and how often it is there.
+    // The expected and the actual count of each line.
     let mut lines: BTreeMap<Line<'_>, (u64, u64)> = BTreeMap::new();
     for &(name, legs) in posted {
         for Leg { from, to, amount } in legs {
@@ -138,7 +139,8 @@ fn pictures(history: &History, verdict: &mut Verdict) {
     }
 }
 
-/// No transaction that was sent and answered during a freeze debits the account. One caller freezes and thaws each trader in turn.
+/// No transaction that was sent and answered during a freeze debits the account. One caller freezes
+/// and unfreezes each trader in turn.
 fn freezes(history: &History, keys: &Keys<'_>, verdict: &mut Verdict) {
     for freeze in keys.values() {
         let Call::Freeze { account, .. } = freeze.call else { continue };

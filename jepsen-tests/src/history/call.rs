@@ -1,253 +1,182 @@
-//! What processes ask for.
+//! The calls that a history can contain.
 
 use serde::{Deserialize, Serialize};
 
-/// What a process asks for.
+/// A call and its arguments.
+///
+/// Amounts are in minor units. `id` is the short name of the idempotency key, and also names the
+/// object that the call creates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "f", content = "value", rename_all = "kebab-case")]
 pub(crate) enum Call {
     /// Move money.
     Transfer {
-        /// The key's short name.
         id: String,
-        /// Who pays.
         from: String,
-        /// Who is paid.
         to: String,
-        /// Minor units.
         amount: i64,
     },
-    /// Set money aside.
+    /// Place a hold.
     Hold {
-        /// The key's short name; also the hold's.
         id: String,
-        /// Who will pay.
         from: String,
-        /// Who will be paid.
         to: String,
-        /// Minor units.
         amount: i64,
-        /// How long it lasts.
         ttl_ms: u64,
     },
-    /// Move held money.
+    /// Post all or part of a hold.
     Post {
-        /// The key's short name.
         id: String,
-        /// Which hold.
         hold: String,
-        /// Minor units.
         amount: i64,
-        /// Whether the rest is released.
+        /// Whether the remainder is released.
         release: bool,
     },
-    /// Release held money.
+    /// Void a hold.
     Void {
-        /// The key's short name.
         id: String,
-        /// Which hold.
         hold: String,
     },
     /// Freeze an account.
     Freeze {
-        /// The key's short name.
         id: String,
-        /// Which account.
         account: String,
     },
-    /// Lift the freeze.
+    /// Unfreeze an account.
     Unfreeze {
-        /// The key's short name.
         id: String,
-        /// Which account.
         account: String,
     },
-    /// Send a red envelope, divided by chance.
+    /// Send a red envelope with random shares.
     Envelope {
-        /// The key's short name; also the envelope's.
         id: String,
-        /// Who pays.
         from: String,
-        /// Minor units.
         total: i64,
-        /// Into how many shares it is divided.
+        /// The number of shares.
         count: u32,
-        /// For how long it can be claimed; a day, when absent.
+        /// Its lifetime. One day if absent.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         ttl_ms: Option<u64>,
     },
     /// Claim a share of an envelope.
     Grab {
-        /// The key's short name.
         id: String,
-        /// Which envelope.
         env: String,
-        /// For whom.
         user: String,
     },
-    /// Charge somebody, whoever pays.
+    /// Create a charge.
     Charge {
-        /// The key's short name; also the charge's.
         id: String,
-        /// Who is paid.
         merchant: String,
-        /// Minor units.
         amount: i64,
     },
     /// Pay a charge.
     Pay {
-        /// The key's short name.
         id: String,
-        /// Which charge.
         charge: String,
-        /// Who pays.
         payer: String,
-        /// Minor units: what it asks for, or it is refused.
+        /// Must equal the charge's amount, or the payment is rejected.
         amount: i64,
     },
-    /// Let nobody pay a charge any more.
+    /// Close an unpaid charge.
     Close {
-        /// The key's short name.
         id: String,
-        /// Which charge.
         charge: String,
     },
-    /// Give a part of a charge back to whoever has paid it.
+    /// Refund part of a charge.
     Refund {
-        /// The key's short name.
         id: String,
-        /// Which charge.
         charge: String,
-        /// Minor units.
         amount: i64,
     },
-    /// Give a part of a charge to somebody else.
+    /// Share part of a charge with a partner.
     Share {
-        /// The key's short name.
         id: String,
-        /// Which charge.
         charge: String,
-        /// Who is to have it.
         partner: String,
-        /// Minor units.
         amount: i64,
     },
-    /// Give back what somebody has of a charge, or some of it.
+    /// Return all or part of a partner's share.
     ReturnShare {
-        /// The key's short name.
         id: String,
-        /// Which charge.
         charge: String,
-        /// Who has it.
         partner: String,
-        /// Minor units.
         amount: i64,
     },
-    /// Give its merchant what is left of a charge.
+    /// Settle a charge to its merchant.
     Settle {
-        /// The key's short name.
         id: String,
-        /// Which charge.
         charge: String,
     },
     /// Repay a card.
     Repay {
-        /// The key's short name; also the repayment's.
         id: String,
-        /// Who pays.
         payer: String,
-        /// What its bank calls the card.
+        /// The card's token.
         card: String,
-        /// Minor units.
         amount: i64,
     },
     /// Offer money that its receiver accepts or returns.
     Offer {
-        /// The key's short name; also the offer's.
         id: String,
-        /// Who pays.
         from: String,
-        /// Who may have it.
         to: String,
-        /// Minor units.
         amount: i64,
     },
-    /// Take what was offered.
+    /// Accept an offer.
     Accept {
-        /// The key's short name.
         id: String,
-        /// Which offer.
         offer: String,
-        /// For whom.
         user: String,
     },
-    /// Give it back to its sender.
+    /// Return an offer to its sender.
     ReturnOffer {
-        /// The key's short name.
         id: String,
-        /// Which offer.
         offer: String,
     },
     /// Pay a shop, within the payer's limits.
     Spend {
-        /// The key's short name.
         id: String,
-        /// Who pays.
         from: String,
-        /// Who is paid.
         to: String,
-        /// Minor units.
         amount: i64,
-        /// Whether by the shop's printed code, which makes a charge; else by its name.
+        /// Whether it pays the shop's static QR code, which creates a charge, rather than its
+        /// account id.
         is_scanned: bool,
     },
-    /// Pay a shop's printed code with credit.
+    /// Pay a shop's static QR code with credit.
     Buy {
-        /// The key's short name.
         id: String,
         /// The account with the credit line.
         borrower: String,
-        /// The merchant.
         shop: String,
-        /// Minor units.
         amount: i64,
     },
     /// Move money from or to a customer's debit card.
     Move {
-        /// The key's short name; also the repayment's.
         id: String,
-        /// Whose card.
         account: String,
-        /// Which way.
         route: Route,
-        /// Minor units, without the fee.
+        /// Excludes the fee.
         amount: i64,
     },
-    /// Charge whoever shows a payment code.
+    /// Collect a payment with a customer's payment code.
     Collect {
-        /// The key's short name.
         id: String,
-        /// The code's.
+        /// The code's short name.
         code: String,
-        /// Whose code it is.
         payer: String,
-        /// Who has read it.
         merchant: String,
-        /// Minor units.
         amount: i64,
     },
-    /// Show a payment password. Nobody repeats this: it has a key of its own each time.
+    /// Check a payment password. It is never retried, and has a new key each time.
     Guess {
-        /// Whose.
         account: String,
-        /// Whether it is his.
         is_right: bool,
     },
     /// Post all legs or none, or hold them.
     Transaction {
-        /// The key's short name; also the transaction's.
         id: String,
-        /// The legs, in order.
         legs: Vec<Leg>,
         /// How long it is held. Without it, it is posted at once.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -255,89 +184,73 @@ pub(crate) enum Call {
     },
     /// Post a held transaction.
     PostTransaction {
-        /// The key's short name.
         id: String,
         /// The transaction's short name.
         of: String,
     },
     /// Release a held transaction.
     VoidTransaction {
-        /// The key's short name.
         id: String,
         /// The transaction's short name.
         of: String,
     },
-    /// Pay back a part of a transaction.
+    /// Reverse part of a transaction.
     ReverseTransaction {
-        /// The key's short name.
         id: String,
         /// The transaction's short name.
         of: String,
-        /// What goes back of each of its legs, in their order.
+        /// The amount to reverse of each leg, in order.
         legs: Vec<Leg>,
     },
     /// Close an account.
     CloseAccount {
-        /// The key's short name.
         id: String,
-        /// Which account.
         account: String,
     },
-    /// Ask what became of a key that nothing was done under, as far as its callers were told.
+    /// Look up the outcome of a key whose calls all failed without effect.
     Lookup {
-        /// The key's short name.
         id: String,
     },
-    /// Read an account as of now.
+    /// A linearizable read of an account.
     Read {
-        /// Which.
         account: String,
     },
-    /// Read an account as of some time.
+    /// A read of an account that may be stale.
     ReadStale {
-        /// Which.
         account: String,
     },
-    /// Read a hold as of now.
+    /// A linearizable read of a hold.
     ReadHold {
-        /// Which.
         hold: String,
     },
-    /// Read an envelope as of now.
+    /// A linearizable read of an envelope.
     ReadEnvelope {
-        /// Which.
         env: String,
     },
-    /// Read a charge as of now.
+    /// A linearizable read of a charge.
     ReadCharge {
-        /// Which.
         charge: String,
     },
-    /// Read a repayment as of now.
+    /// A linearizable read of a repayment.
     ReadRepayment {
-        /// Which.
         repayment: String,
     },
-    /// Read an offer as of now.
+    /// A linearizable read of an offer.
     ReadOffer {
-        /// Which.
         offer: String,
     },
-    /// Read a customer as of now.
+    /// A linearizable read of a customer.
     ReadCustomer {
-        /// His account.
         account: String,
     },
-    /// Read a credit line as of now.
+    /// A linearizable read of a credit line.
     ReadLine {
-        /// Its account.
         borrower: String,
     },
-    /// Look at what the bank has paid, by its own list.
+    /// Read the bank's own list of payments.
     ReadBank,
     /// Read a whole statement.
     Statement {
-        /// Whose.
         account: String,
     },
     /// Read everything as one consistent cut.
@@ -347,28 +260,25 @@ pub(crate) enum Call {
 /// One leg of a transaction, in the currency of its accounts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Leg {
-    /// Who pays.
     pub(crate) from: String,
-    /// Who is paid.
     pub(crate) to: String,
-    /// Minor units.
     pub(crate) amount: i64,
 }
 
-/// Which way a debit card's money goes.
+/// The direction of a debit card operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Route {
-    /// From it into the account.
+    /// From the debit card to the account.
     TopUp,
-    /// From the account to it.
+    /// From the account to the debit card.
     Withdrawal,
-    /// From it to his credit card.
+    /// From the debit card to the customer's credit card.
     CardToCard,
 }
 
 impl Call {
-    /// The name of what is asked.
+    /// The call's `f` value in the history.
     pub(crate) const fn f(&self) -> &'static str {
         match self {
             Self::Transfer { .. } => "transfer",
@@ -416,7 +326,7 @@ impl Call {
         }
     }
 
-    /// Whose money a call sets aside.
+    /// The payer, if the call places a hold.
     pub(crate) fn holder(&self) -> Option<&str> {
         match self {
             Self::Hold { from, .. } => Some(from),
@@ -424,7 +334,7 @@ impl Call {
         }
     }
 
-    /// The key of a call that may change something.
+    /// The key's short name, if the call is a write.
     pub(crate) fn id(&self) -> Option<&str> {
         match self {
             Self::Transfer { id, .. }

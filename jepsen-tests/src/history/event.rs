@@ -1,4 +1,4 @@
-//! What stands on the lines of a history.
+//! The lines of a history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,125 +10,86 @@ use super::seen::{
     OfferSeen, Picture, RepaymentSeen, Share, StatementLine,
 };
 
-/// What a process was told.
+/// The result of a successful call. Each variant matches the [`Call`] of the same name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "f", content = "value", rename_all = "kebab-case")]
 pub(crate) enum Answer {
-    /// Money moved.
     Transfer(Done),
-    /// Money is set aside.
     Hold(Done),
-    /// Held money moved.
     Post(Done),
-    /// Held money is free.
     Void(Done),
-    /// The account is frozen.
     Freeze(Done),
-    /// It is not any more.
     Unfreeze(Done),
-    /// The envelope can be claimed.
     Envelope(Done),
-    /// A share of an envelope.
     Grab(Share),
-    /// The charge can be paid.
     Charge(Done),
-    /// It is paid.
     Pay(Done),
-    /// Nobody can pay it.
     Close(Done),
-    /// A part went back.
     Refund(Done),
-    /// Somebody else has a part.
     Share(Done),
-    /// He has given it back.
     ReturnShare(Done),
-    /// Its merchant has the money.
     Settle(Done),
-    /// It is paid for, and its bank is asked.
+    /// The payer is debited. The bank may not have responded yet.
     Repay(Done),
-    /// It may be accepted.
     Offer(Done),
-    /// Its receiver has it.
     Accept(Done),
-    /// Its sender has it back.
     ReturnOffer(Done),
-    /// It is paid, and counts against its payer's limits.
     Spend(Done),
-    /// It is paid with credit.
     Buy(Done),
-    /// A bank is asked.
+    /// The operation has started. The bank may not have responded yet.
     Move(Done),
-    /// The code has paid.
     Collect(Done),
-    /// It is his password.
     Guess(Done),
     /// The transaction is posted or held.
     Transaction(Done),
-    /// It is posted.
     PostTransaction(Done),
-    /// It is released.
     VoidTransaction(Done),
-    /// A part of it went back.
     ReverseTransaction(Done),
-    /// The account is closed.
     CloseAccount(Done),
-    /// Something was done under the key after all.
+    /// The key turned out to be posted.
     Lookup(Done),
-    /// An account.
     Read(AccountSeen),
-    /// An account, perhaps of long ago.
     ReadStale(AccountSeen),
-    /// A hold.
     ReadHold(HoldSeen),
-    /// An envelope.
     ReadEnvelope(EnvelopeSeen),
-    /// A charge.
     ReadCharge(ChargeSeen),
-    /// A repayment.
     ReadRepayment(RepaymentSeen),
-    /// An offer.
     ReadOffer(OfferSeen),
-    /// A customer.
     ReadCustomer(CustomerSeen),
-    /// A credit line.
     ReadLine(LineSeen),
-    /// Everything that the bank has paid.
     ReadBank(Vec<BankLine>),
     /// A statement, oldest first.
     Statement(Vec<StatementLine>),
-    /// Everything.
     ReadAll(Picture),
 }
 
-/// The beginning of a history.
+/// The first line of a history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Meta {
     /// Opening balances.
     pub(crate) accounts: BTreeMap<String, i64>,
     /// Whether balances may be below zero.
     pub(crate) overdraft: bool,
-    /// The seed.
     #[serde(default)]
     pub(crate) seed: u64,
-    /// What was run.
     #[serde(default)]
     pub(crate) workloads: Vec<String>,
-    /// What went wrong on purpose.
+    /// The requested faults.
     #[serde(default)]
     pub(crate) faults: Vec<String>,
-    /// What was to go wrong and could not, and why.
+    /// The requested faults that could not be injected, with the reasons.
     #[serde(default)]
     pub(crate) refused: Vec<String>,
     /// How the processes were hosted.
     #[serde(default)]
     pub(crate) hosts: String,
-    /// How long calls were made, in milliseconds.
+    /// The duration of the workload.
     #[serde(default)]
     pub(crate) duration_ms: u64,
-    /// The limits of those who pay within some.
+    /// The limits of the customers that have some.
     #[serde(default)]
     pub(crate) limits: BTreeMap<String, Limits>,
-    /// Those who have a payment password.
+    /// The accounts that have a payment password.
     #[serde(default)]
     pub(crate) guarded: BTreeSet<String>,
     /// Each borrower's credit limit.
@@ -139,12 +100,11 @@ pub(crate) struct Meta {
     pub(crate) traders: BTreeMap<String, Trader>,
 }
 
-/// An account that transactions use. It opens with nothing.
+/// An account that transactions use. It opens with a zero balance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Trader {
     /// The code of its currency or asset.
     pub(crate) currency: String,
-    /// Its kind.
     pub(crate) kind: TraderKind,
     /// How far it may go below zero, in minor units.
     pub(crate) limit: i64,
@@ -154,140 +114,118 @@ pub(crate) struct Trader {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum TraderKind {
-    /// It never goes below zero.
+    /// Never goes below zero.
     Wallet,
-    /// It may, up to its limit.
+    /// May go below zero, up to its limit.
     Overdraft,
-    /// It mirrors money outside.
+    /// Mirrors money outside the ledger.
     External,
 }
 
-/// What a customer may pay, in minor units.
+/// A customer's spending limits, in minor units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Limits {
-    /// In a day, by his own wish.
+    /// The customer's own daily limit.
     pub(crate) own_day: i64,
-    /// In a day, by printed codes.
+    /// The daily limit for static QR codes.
     pub(crate) static_code_day: i64,
-    /// Ever.
+    /// The lifetime limit.
     pub(crate) ever: i64,
 }
 
-/// A fault that was there for a while.
+/// An injected fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FaultWindow {
-    /// What.
     pub(crate) name: String,
-    /// When it began, in nanoseconds.
+    /// The start time, in nanoseconds.
     pub(crate) began: u64,
-    /// When all was well again.
+    /// When it was healed.
     pub(crate) ended: u64,
-    /// Whom it struck.
+    /// The affected processes.
     pub(crate) targets: Vec<String>,
-    /// Whether the operating system says that it bit.
+    /// Whether there is evidence that it took effect.
     pub(crate) bit: bool,
-    /// How it says so.
+    /// That evidence.
     pub(crate) evidence: Vec<String>,
 }
 
 /// A line of a journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct JournalLine {
-    /// The key's short name, or the transfer's when no key is known.
+    /// The key's short name, or the transfer id if the key is unknown.
     pub(crate) id: String,
-    /// Who paid.
     pub(crate) from: String,
-    /// Who was paid.
     pub(crate) to: String,
     /// Minor units.
     pub(crate) amount: i64,
 }
 
-/// Nothing was done.
+/// Details of a call that had no effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Refusal {
-    /// Whether the ledger said no, for ever.
+    /// Whether the ledger rejected it, which is final.
     pub(crate) rejected: bool,
-    /// Whether it had said so before.
+    /// Whether the rejection was replayed.
     pub(crate) replayed: bool,
-    /// What is still allowed, where a limit said no; how many tries are left, where a password was wrong.
+    /// The remaining allowance after a limit rejection, or the remaining tries after a wrong
+    /// password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) left: Option<i64>,
 }
 
-/// One line.
+/// One line. `time` is in nanoseconds since the start of the run, and `index` is the line's own
+/// number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "lowercase")]
 pub(crate) enum Event {
-    /// The beginning.
     Meta(Meta),
-    /// A call begins.
+    /// A call starts.
     Invoke {
-        /// Who calls.
         process: u64,
-        /// When.
         time: u64,
-        /// Which line.
         index: u64,
-        /// What.
         #[serde(flatten)]
         call: Call,
     },
-    /// It was done.
+    /// The call succeeded.
     Ok {
-        /// Who called.
         process: u64,
-        /// When.
         time: u64,
-        /// Which line.
         index: u64,
-        /// What came of it.
         #[serde(flatten)]
         answer: Answer,
     },
-    /// It was not done.
+    /// The call had no effect.
     Fail {
-        /// Who called.
         process: u64,
-        /// When.
         time: u64,
-        /// Which line.
         index: u64,
-        /// What was asked.
         f: String,
-        /// In what way.
         value: Refusal,
-        /// The code, in lower case.
+        /// The error code, in lower case.
         error: String,
     },
-    /// Nobody knows.
+    /// The call's outcome is unknown.
     Info {
-        /// Who called.
         process: u64,
-        /// When.
         time: u64,
-        /// Which line.
         index: u64,
-        /// What was asked.
         f: String,
-        /// In words.
+        /// The error message.
         error: String,
     },
-    /// A fault that is over.
+    /// A fault, recorded after it was healed.
     Fault {
-        /// Which.
         fault: FaultWindow,
     },
-    /// Something of the run itself.
+    /// The start of a phase of the run.
     Phase {
-        /// What begins: `liveness`, `final`, `end`.
+        /// For example `liveness`, `final` or `end`.
         name: String,
-        /// When.
         time: u64,
     },
-    /// The books when all was quiet.
+    /// The books after all calls have ended.
     Final {
-        /// Balances.
         balances: BTreeMap<String, i64>,
         /// Every transfer.
         journal: Vec<JournalLine>,

@@ -1,4 +1,5 @@
-//! The bank whose cards are repaid: `paycore bank-sim`, a process of its own, which forgets, dawdles and declines.
+//! The simulated bank: a `paycore bank-sim` process that drops requests, responds slowly and
+//! declines payments.
 
 use std::path::Path;
 
@@ -7,43 +8,43 @@ use serde::Deserialize;
 
 use super::shell::text;
 
-/// What callers call it.
+/// The bank's name in requests.
 pub(crate) const NAME: &str = "sim";
 
-/// Under which number the ledger knows it.
+/// The bank's number in the ledger.
 const NUMBER: u16 = 1;
 
-/// What it signs with, and where it keeps what it has promised: both in the run's folder.
+/// The bank's secret file and data file, in the run directory.
 const SECRET: &str = "bank.secret";
 const DATA: &str = "bank.jsonl";
 
-/// What stands before a repayment's id where a card is asked for its money.
+/// The prefix of references that debit a card.
 const FUNDING: &str = "from_";
 
-/// How long after it was asked it may still pay, in seconds: so short that a run sees the end.
+/// The payment window. It is short enough to expire within a run.
 const WINDOW_S: u32 = 20;
 
-/// Of a hundred requests or payments, how many go wrong in which way. It never declines what it then pays all the same: of that
-/// the payer has his money back, and whoever reconciles the books sees to the rest.
+/// The bank's fault percentages. It never pays after declining, because that case needs a
+/// reconciliation.
 const MANNERS: &[(&str, u8)] = &[("--slow", 5), ("--later", 20), ("--decline", 10)];
 
-/// The argument that makes the bank drop 8 of a hundred requests, until it is healed.
+/// The argument that makes the bank drop 8 % of requests, until it is healed.
 pub(super) const DROPS: &str = "--drop=8";
 
-/// A payment that the bank has made, by its own list.
+/// A payment in the bank's data file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Paid {
-    /// The id of the repayment that it was asked for.
+    /// The repayment's id.
     pub(crate) reference: String,
-    /// What the bank calls the card.
+    /// The card's token.
     pub(crate) card: String,
     /// Minor units.
     pub(crate) amount: i64,
-    /// Whether the card has paid.
+    /// Whether the card was debited.
     pub(crate) is_debit: bool,
 }
 
-/// A line of its list, as far as it matters here.
+/// The relevant fields of a line in the data file.
 #[derive(Debug, Deserialize)]
 struct Line {
     reference: String,
@@ -51,14 +52,11 @@ struct Line {
     amount_minor: i64,
     #[serde(default)]
     is_debit: bool,
-    /// When it pays; never, when absent.
+    /// `None` if it is never paid.
     pays_at_ms: Option<u64>,
 }
 
-/// What a topology says of it. Its secret is written beside.
-///
-/// # Errors
-/// When that cannot be written.
+/// Writes the bank's secret file, and returns its section of the topology.
 pub(super) fn introduced(dir: &Path, address: &str) -> anyhow::Result<String> {
     std::fs::write(dir.join(SECRET), "known to the two of them\n").context("writing a secret")?;
     Ok(format!(
@@ -67,7 +65,7 @@ pub(super) fn introduced(dir: &Path, address: &str) -> anyhow::Result<String> {
     ))
 }
 
-/// The arguments of its process.
+/// The command line of the bank's process.
 pub(super) fn arguments(dir: &Path, address: &str, seed: u64) -> Vec<String> {
     let (secret, data) = (text(&dir.join(SECRET)), text(&dir.join(DATA)));
     let mut words =
@@ -80,10 +78,7 @@ pub(super) fn arguments(dir: &Path, address: &str, seed: u64) -> Vec<String> {
     words
 }
 
-/// What the bank has paid until now, in milliseconds since 1970, by its own list.
-///
-/// # Errors
-/// When that cannot be read.
+/// The payments that the bank has made up to the Unix time `now_ms`.
 pub(crate) fn paid(dir: &Path, now_ms: u64) -> anyhow::Result<Vec<Paid>> {
     let list = std::fs::read_to_string(dir.join(DATA)).context("reading the bank's list")?;
     listed(&list, now_ms)

@@ -1,4 +1,4 @@
-//! The cluster under test: its topology, its processes, and what its own command line says of it.
+//! The cluster under test: its topology, its processes, and its status as the CLI reports it.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,103 +20,92 @@ use super::shell::{run, text};
 use super::wires::Wires;
 use super::{Role, bank};
 
-/// How long a cluster may take until every shard is led.
+/// The timeout for every shard to have a leader at startup.
 const READY_MAX: Duration = Duration::from_secs(120);
 
-/// How long a shard may be without a leader until it is not looked for any more.
+/// The timeout for finding a shard's leader.
 const ELECTED_MAX: Duration = Duration::from_secs(15);
 
-/// How often it is asked.
+/// The polling interval.
 const READY_LOOK: Duration = Duration::from_millis(200);
 
-/// How long a command of the operator may take.
+/// The timeout of an operator command.
 const COMMAND_MAX: &str = "60s";
 
 /// Small enough that a run of half a minute writes checkpoints.
 const CHECKPOINT_BYTES: u64 = 64 << 10;
 
-/// On a small disk, segments of the log are small too.
+/// Small log segments, to fit the small test disks.
 const SEGMENT_BYTES: u64 = 4 << 20;
 
 /// The most nodes that a topology of every release can name.
 const TOPOLOGY_NODES_MAX: u64 = 9;
 
-/// What a cluster is made of.
+/// The parameters of a cluster.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     /// The binary under test.
     pub(crate) binary: PathBuf,
-    /// The run's folder.
+    /// The run directory.
     pub(crate) dir: PathBuf,
-    /// Shards of accounts.
     pub(crate) shards: u16,
-    /// Groups at the beginning. `None` for one for each shard.
+    /// The initial number of groups. `None` for one per shard.
     pub(crate) groups: Option<u16>,
     /// Worker threads of each node and gateway, if the binary has the flag.
     pub(crate) threads: u16,
-    /// Nodes at the beginning.
+    /// The initial number of nodes.
     pub(crate) nodes: u64,
-    /// Gateways.
     pub(crate) gateways: u64,
-    /// Namespaces; loopback without.
+    /// The network namespaces. `None` for loopback.
     pub(crate) net: Option<Net>,
     /// Whether each node has a disk of its own.
     pub(crate) has_disks: bool,
-    /// The seed of what its bank does wrong, if there is one.
+    /// The seed of the bank's faults. `None` for no bank.
     pub(crate) bank: Option<u64>,
 }
 
-/// What `paycore cluster status` says.
+/// The output of `paycore cluster status`.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Status {
-    /// Every node.
     pub(crate) nodes: Vec<NodeStatus>,
-    /// Every shard, the meta group among them.
+    /// Every shard, including the meta group.
     pub(crate) shards: Vec<ShardStatus>,
 }
 
-/// A node.
 #[derive(Debug, Deserialize)]
 pub(crate) struct NodeStatus {
-    /// Its id.
     pub(crate) node: u64,
-    /// Whether it answers.
+    /// Whether it responds.
     pub(crate) up: bool,
-    /// What is wrong with its clock.
+    /// Its clock alarm, if any.
     pub(crate) clock_alarm: Option<String>,
-    /// What is free on its disk, as it says.
+    /// The free disk space that it reports.
     pub(crate) free_bytes: Option<u64>,
 }
 
-/// A shard.
 #[derive(Debug, Deserialize)]
 pub(crate) struct ShardStatus {
-    /// Which.
     pub(crate) shard: u16,
-    /// The first shard of its group. Earlier releases name none.
+    /// The first shard of its group. Earlier releases do not report it.
     group: Option<u16>,
-    /// Who leads.
     pub(crate) leader: Option<u64>,
-    /// Who keeps it.
     pub(crate) replicas: Vec<ReplicaStatus>,
 }
 
-/// A replica.
 #[derive(Debug, Deserialize)]
 pub(crate) struct ReplicaStatus {
-    /// On which node.
     pub(crate) node: u64,
 }
 
-/// The processes. Dropped, they are killed.
+/// The cluster's processes. They are killed when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     plan: Plan,
     wires: Wires,
     addresses: BTreeMap<Role, String>,
-    /// Where nodes listen whom others reach through a proxy.
+    /// The real listen addresses of the nodes that are behind a proxy.
     behind: BTreeMap<Role, SocketAddr>,
-    /// The nodes that belong to it now.
+    /// The current member nodes.
     members: RefCell<BTreeSet<u64>>,
     processes: RefCell<BTreeMap<Role, Process>>,
     /// Dropped after the processes that use them.
@@ -129,7 +118,7 @@ impl Status {
         self.shards.iter().filter(|shard| shard.leader == Some(node)).count()
     }
 
-    /// How many replicas a node keeps.
+    /// How many replicas a node hosts.
     pub(crate) fn kept_by(&self, node: u64) -> usize {
         let keeps = |shard: &&ShardStatus| shard.replicas.iter().any(|at| at.node == node);
         self.shards.iter().filter(keeps).count()
@@ -137,10 +126,8 @@ impl Status {
 }
 
 impl Cluster {
-    /// Writes down a cluster, and makes what its processes live in; nothing runs yet. `spare` nodes can join later.
-    ///
-    /// # Errors
-    /// When files or namespaces cannot be made.
+    /// Writes the topology, and creates the namespaces and disks. Nothing is started yet. `spare`
+    /// more nodes can join later.
     pub(crate) fn lay_out(plan: Plan, spare: u64) -> anyhow::Result<Self> {
         std::fs::create_dir_all(plan.dir.join("logs"))?;
         std::fs::create_dir_all(plan.dir.join("data"))?;
@@ -176,8 +163,9 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Makes certificates for everybody who is, or may be: the first so many nodes. A topology names few nodes, so that
-    /// there are several authorities, each of which everybody trusts.
+    /// Creates certificates for the first `nodes` nodes, including spare ones. A topology can name
+    /// only a few nodes, so they are issued in batches, each by its own CA. All processes trust all
+    /// CAs.
     fn make_certificates(&self, nodes: u64) -> anyhow::Result<()> {
         let all = self.plan.dir.join("certs");
         std::fs::create_dir(&all)?;
@@ -192,7 +180,7 @@ impl Cluster {
             authorities.push_str(&std::fs::read_to_string(made.join("ca.pem"))?);
             for file in std::fs::read_dir(&made)? {
                 let file = file?;
-                // Gateways and the operator have theirs from the first authority.
+                // The gateways and the operator use the certificates of the first CA.
                 if next == 1 || file.file_name().to_string_lossy().starts_with("node-") {
                     std::fs::rename(file.path(), all.join(file.file_name()))?;
                 }
@@ -200,13 +188,10 @@ impl Cluster {
             std::fs::remove_dir_all(made)?;
             next = last.saturating_add(1);
         }
-        std::fs::write(all.join("ca.pem"), authorities).context("writing who is trusted")
+        std::fs::write(all.join("ca.pem"), authorities).context("writing the CA bundle")
     }
 
-    /// Starts a node that is to join, with an empty disk. Gives its process's id.
-    ///
-    /// # Errors
-    /// When it cannot be started.
+    /// Starts a new node with an empty disk. Returns its process id.
     pub(crate) fn join(&self, node: u64) -> anyhow::Result<u32> {
         if let Some(net) = &self.plan.net {
             net.join(Role::Node(node))?;
@@ -218,10 +203,7 @@ impl Cluster {
         self.process(Role::Node(node), Process::start)?
     }
 
-    /// A node belongs to the cluster no more, and another perhaps does.
-    ///
-    /// # Errors
-    /// When its process cannot be ended, or the topology not be written.
+    /// Kills a node and removes it from the topology, optionally adding its replacement.
     pub(crate) fn forget(&self, gone: u64, instead: Option<u64>) -> anyhow::Result<()> {
         self.process(Role::Node(gone), Process::kill)??;
         {
@@ -232,17 +214,17 @@ impl Cluster {
         self.write_topology(self.nodes())
     }
 
-    /// Names these nodes, and all gateways.
+    /// Writes a topology with these nodes and all gateways.
     fn write_topology(&self, nodes: impl IntoIterator<Item = u64>) -> anyhow::Result<()> {
         let addresses = &self.addresses;
         let mut text = format!("name = \"jepsen\"\nshards = {}\n", self.plan.shards);
         text.extend(self.plan.groups.map(|groups| format!("groups = {groups}\n")));
         for id in nodes {
-            let address = addresses.get(&Role::Node(id)).context("a node has an address")?;
+            let address = addresses.get(&Role::Node(id)).context("the node has no address")?;
             let _ = write!(text, "\n[[nodes]]\nid = {id}\ngrpc = \"{address}\"\n");
         }
         for number in 1..=self.plan.gateways {
-            let address = addresses.get(&Role::Gateway(number)).context("so has a gateway")?;
+            let address = addresses.get(&Role::Gateway(number)).context("no gateway address")?;
             let _ = write!(text, "\n[[gateways]]\ngrpc = \"{address}\"\n");
         }
         let _ = write!(text, "\n[store]\ncheckpoint_log_bytes = {CHECKPOINT_BYTES}\n");
@@ -307,10 +289,7 @@ impl Cluster {
         help.contains("--threads").then(|| format!("--threads={}", self.plan.threads))
     }
 
-    /// Starts the nodes and the gateways, and waits until every shard is led and every gateway answers.
-    ///
-    /// # Errors
-    /// When that takes too long.
+    /// Starts all processes, and waits until every shard has a leader and every gateway responds.
     pub(crate) async fn start(&self) -> anyhow::Result<()> {
         for role in self.roles().into_iter().chain(self.plan.bank.map(|_| Role::Bank)) {
             self.process(role, Process::start)??;
@@ -320,7 +299,7 @@ impl Cluster {
             match self.is_ready().await {
                 Ok(true) => return Ok(()),
                 Ok(false) | Err(_) if began.elapsed() < READY_MAX => {}
-                Ok(false) => anyhow::bail!("no leader of every shard after {READY_MAX:?}"),
+                Ok(false) => anyhow::bail!("some shard has no leader after {READY_MAX:?}"),
                 Err(why) => return Err(why.context(format!("not ready after {READY_MAX:?}"))),
             }
             tokio::time::sleep(READY_LOOK).await;
@@ -342,28 +321,26 @@ impl Cluster {
         Ok(true)
     }
 
-    /// The processes that belong to the cluster.
+    /// The current nodes and the gateways.
     pub(crate) fn roles(&self) -> Vec<Role> {
         let nodes = self.nodes().into_iter().map(Role::Node);
         nodes.chain((1..=self.plan.gateways).map(Role::Gateway)).collect()
     }
 
-    /// The nodes that belong to it.
+    /// The current member nodes.
     pub(crate) fn nodes(&self) -> Vec<u64> {
         self.members.borrow().iter().copied().collect()
     }
 
-    /// What it is made of.
     pub(crate) const fn plan(&self) -> &Plan {
         &self.plan
     }
 
-    /// Where a process listens.
     pub(crate) fn address(&self, role: Role) -> Option<String> {
         self.addresses.get(&role).cloned()
     }
 
-    /// Does something to a process.
+    /// Calls `change` on a process.
     pub(crate) fn process<T>(
         &self,
         role: Role,
@@ -378,8 +355,8 @@ impl Cluster {
         Ok(changed)
     }
 
-    /// Makes the bank answer every request. A payment is asked about only six times in five minutes, and a bank that went on
-    /// dropping requests could miss them all.
+    /// Stops the bank from dropping requests. A payment is polled only six times in five minutes,
+    /// and a bank that kept dropping requests could miss them all.
     pub(crate) fn heal_bank(&self) -> anyhow::Result<()> {
         self.process(Role::Bank, |process| process.restart_without(bank::DROPS))?.map(drop)
     }
@@ -387,17 +364,17 @@ impl Cluster {
     /// The nodes' own disks.
     ///
     /// # Errors
-    /// When they have none.
+    /// When the run has none.
     pub(crate) fn disks(&self) -> anyhow::Result<&Disks> {
         self.disks.as_ref().context("nodes have no disks of their own here")
     }
 
-    /// What joins the processes.
+    /// The network between the processes.
     pub(crate) const fn wires(&self) -> &Wires {
         &self.wires
     }
 
-    /// A client of a gateway; it connects when it is first used, and again whenever that broke.
+    /// A client for a gateway. It connects on first use, and reconnects as needed.
     pub(crate) fn client(&self, gateway: u64) -> anyhow::Result<Client> {
         let address = self.address(Role::Gateway(gateway)).context("there is no such gateway")?;
         if self.plan.net.is_none() {
@@ -407,10 +384,7 @@ impl Cluster {
         Ok(Client::connect_lazy_tls(format!("https://{address}"), Tls::trusting(&authority))?)
     }
 
-    /// What the command line says of the cluster.
-    ///
-    /// # Errors
-    /// When it does not.
+    /// Runs `paycore cluster status`.
     pub(crate) async fn status(&self) -> anyhow::Result<Status> {
         let said = self.command(&["status", "-o", "json"]).await?;
         Ok(serde_json::from_str(&said)?)
@@ -424,10 +398,7 @@ impl Cluster {
         Ok(u16::try_from(groups.len())?)
     }
 
-    /// Who leads a shard, once somebody does.
-    ///
-    /// # Errors
-    /// When nobody does for long.
+    /// Waits until a shard has a leader, and returns it.
     pub(crate) async fn leader(&self, shard: u16) -> anyhow::Result<u64> {
         let began = Instant::now();
         loop {
@@ -436,15 +407,12 @@ impl Cluster {
             if let Some(leader) = found.and_then(|at| at.leader) {
                 return Ok(leader);
             }
-            anyhow::ensure!(began.elapsed() < ELECTED_MAX, "nobody leads shard {shard}");
+            anyhow::ensure!(began.elapsed() < ELECTED_MAX, "shard {shard} has no leader");
             tokio::time::sleep(READY_LOOK).await;
         }
     }
 
-    /// Runs `paycore cluster …`.
-    ///
-    /// # Errors
-    /// With what it said.
+    /// Runs `paycore cluster …`, and returns its stdout. An error includes its stderr.
     pub(crate) async fn command(&self, words: &[&str]) -> anyhow::Result<String> {
         let (topology, binary) = (text(&self.topology()), &self.plan.binary);
         let output = tokio::process::Command::new(binary)
@@ -470,12 +438,13 @@ impl Cluster {
         Process::new(line.into_iter().map(str::to_owned).collect(), Vec::new(), log)
     }
 
-    /// Stops everything, the gateways first.
+    /// Stops all processes, the gateways first.
     pub(crate) async fn stop(&self) -> anyhow::Result<()> {
-        // Taken out, because waiting must not hold them: nobody else touches them any more.
+        // Moved out of the `RefCell`, so that no borrow is held across an await.
         let mut processes = std::mem::take(&mut *self.processes.borrow_mut());
         for process in processes.values_mut().rev() {
-            // One that is paused hears nothing; one that does not run needs not.
+            // A paused process must be resumed before it can stop. The signal fails harmlessly if
+            // it is not running.
             let _ = process.signal(Signal::CONT);
             process.stop().await?;
         }
@@ -483,25 +452,24 @@ impl Cluster {
         self.disks.as_ref().map_or(Ok(()), |disks| disks.keep(&self.plan.dir.join("data")))
     }
 
-    /// Every process that ended by itself, and how.
+    /// Describes every unexpected exit of a process.
     pub(crate) fn deaths(&self) -> Vec<String> {
         let mut processes = self.processes.borrow_mut();
         let died = processes.iter_mut().flat_map(|(role, process)| {
             let log = process.log().display().to_string();
             let deaths = process.deaths().iter();
             deaths
-                .map(|how| format!("{role} ended by itself: {how}; see {log}"))
+                .map(|how| format!("{role} exited unexpectedly: {how}; see {log}"))
                 .collect::<Vec<_>>()
         });
         died.collect()
     }
 
-    /// The topology's file.
     pub(crate) fn topology(&self) -> PathBuf {
         self.plan.dir.join("cluster.toml")
     }
 
-    /// Where a node keeps what it knows.
+    /// A node's data directory.
     pub(crate) fn data(&self, id: u64) -> PathBuf {
         if let Some(disks) = &self.disks {
             return disks.data(id);
@@ -509,17 +477,17 @@ impl Cluster {
         self.plan.dir.join("data").join(format!("n{id}"))
     }
 
-    /// The file that says how wrong a process's clock is; only a planted build reads it.
+    /// The file with a process's clock offset. Only a planted build reads it.
     pub(crate) fn clock_file(&self, role: Role) -> PathBuf {
         self.plan.dir.join(format!("{role}.clock"))
     }
 }
 
-/// What joins the processes, where others reach each, and where those listen that are reached through a proxy.
+/// The network, each process's public address, and the real addresses of those behind a proxy.
 type Places = (Wires, BTreeMap<Role, String>, BTreeMap<Role, SocketAddr>);
 
-/// Ports of this machine for everybody; a proxy before every node. Somebody else may take one before we do; then the
-/// process that was to have it says so.
+/// Assigns loopback ports to all processes, with a proxy in front of every node. Another program
+/// may take a port first. The process then fails to start, and reports that.
 fn on_loopback(roles: &[Role]) -> anyhow::Result<Places> {
     let proxies = Proxies::new();
     let (mut addresses, mut behind) = (BTreeMap::new(), BTreeMap::new());

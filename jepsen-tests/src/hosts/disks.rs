@@ -1,15 +1,17 @@
-//! Disks that can lose their power, fail, and be full: what each node keeps lies in a file system of its own, in a file.
+//! Disks that can lose power, fail and fill up. Each node's data is on its own ext4 image, mounted
+//! through a loop device.
 //!
-//! When the power of one is cut, the file system itself forgets what was not synced, and takes nothing any more
-//! (`EXT4_IOC_SHUTDOWN`). A node that goes on meanwhile has a disk that fails. And the loop device can be made so small that
-//! nearly all of the file system lies beyond its end: then writes are taken, and no sync of them succeeds. When the power
-//! is back, or the disk works again, what is mounted is a copy of what had reached the file: the kernel may still know the
-//! file system that it was.
+//! - A power cut uses `EXT4_IOC_SHUTDOWN`. The file system drops unsynced data and rejects all
+//!   further IO, so a node that keeps running sees a failed disk.
+//! - A sync failure shrinks the loop device, so that nearly all of the file system lies beyond its
+//!   end. Writes are still accepted, but no sync succeeds.
+//! - Recovery mounts a copy of the image, because the kernel may still cache the old file system.
 //!
-//! A copy is whole or it is no disk: where one cannot be made, the test bed has failed, and says so.
+//! A partial copy is never used. If a copy fails, the run reports a failure of the test bed.
 //!
-//! **Invariant:** nothing of it outlives the tester, however that ends. A file has no name any more as soon as it is
-//! mounted, its loop device goes with the mount, and the tester has a mount namespace of its own.
+//! **Invariant:** nothing outlives the tester, however it exits. An image is unlinked as soon as it
+//! is mounted, its loop device is released with the mount, and the tester has its own mount
+//! namespace.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -22,34 +24,35 @@ use anyhow::Context;
 use super::BedFailed;
 use super::shell::{run, text, works};
 
-/// How large each is: a run fills a small part of it, and what is never written takes no space.
+/// The size of each image. A run fills only a small part, and the file is sparse.
 const DISK_BYTES: u64 = 384 << 20;
 
-/// With less than so many bytes free, a node proposes nothing more.
+/// A node refuses writes when less than this is free.
 pub(crate) const FREE_BYTES_MIN: u64 = 8 << 20;
 
-/// What a full disk has left for what is under way: less than nodes want, and enough for their logs. Checkpoints wait
-/// until there is more.
+/// The space left on a nearly full disk. It is below [`FREE_BYTES_MIN`], but enough for log writes
+/// in flight. Checkpoints wait for more space.
 pub(crate) const NEARLY_FULL_BYTES: u64 = 4 << 20;
 
-/// A part of what is free the file system needs itself.
+/// Free space that the file system needs for itself.
 const OWN_BYTES: u64 = 1 << 20;
 
-/// What takes up the room of a full disk.
+/// The files that fill a disk.
 const BALLAST: [&str; 2] = ["ballast-rest", "ballast"];
 
-/// What is written and not synced just before the power is cut.
+/// The size of the witness file, which is written without a sync just before a power cut.
 const WITNESS_BYTES: u64 = 64 << 10;
 
-/// Writes witnesses, then has one file system after the other forget what was not synced, and refuse everything from now
-/// on. All in one process, so that hardly any time is between them.
+/// Writes the witness files, then shuts down each file system without flushing. One process does it
+/// all, so that the cuts are nearly simultaneous.
 const CUT: &str = "import fcntl,os,struct,sys\n\
                    fds=[os.open(at,os.O_RDONLY) for at in sys.argv[2:]]\n\
                    for at in sys.argv[2:]:\n \
                    with open(at+'/witness','wb') as file: file.write(b'w'*int(sys.argv[1]))\n\
                    for fd in fds: fcntl.ioctl(fd,0x8004587d,struct.pack('I',2))\n";
 
-/// Has a file system's loop device end after its first blocks (`LOOP_SET_STATUS64`, `lo_sizelimit`).
+/// Truncates a file system's loop device after its first blocks (`LOOP_SET_STATUS64`,
+/// `lo_sizelimit`).
 const SHRINK: &str = "import fcntl,os,struct,sys\n\
                       at='/dev/loop%d'%os.minor(os.stat(sys.argv[1]).st_dev)\n\
                       fd,status=os.open(at,os.O_RDWR),bytearray(232)\n\
@@ -61,29 +64,23 @@ const SHRINK: &str = "import fcntl,os,struct,sys\n\
 #[derive(Debug)]
 pub(crate) struct Disks {
     at: PathBuf,
-    /// The file of each node's disk.
+    /// Each node's open image file.
     files: RefCell<BTreeMap<u64, File>>,
 }
 
 impl Disks {
-    /// Where they will be; there are none yet.
-    ///
-    /// # Errors
-    /// When this machine, or this user, may not.
+    /// Prepares the directory in which the disks are mounted. Needs permission to mount.
     pub(crate) fn create(at: PathBuf) -> anyhow::Result<Self> {
         std::fs::create_dir_all(&at)?;
         let disks = Self { at, files: RefCell::default() };
         let at = text(&disks.at);
-        // Nodes have mount namespaces of their own: from there too a disk must go when it is taken away.
+        // Nodes have their own mount namespaces, so an unmount must propagate to them.
         run(&["mount", "--bind", &at, &at])?;
         run(&["mount", "--make-shared", &at])?;
         Ok(disks)
     }
 
     /// Gives a node a new, empty disk, unless it has one.
-    ///
-    /// # Errors
-    /// When a command fails.
     pub(crate) fn give(&self, node: u64) -> anyhow::Result<()> {
         if self.files.borrow().contains_key(&node) {
             return Ok(());
@@ -95,15 +92,13 @@ impl Disks {
         self.mount(node)
     }
 
-    /// Where a node keeps what it knows.
+    /// A node's data directory.
     pub(crate) fn data(&self, node: u64) -> PathBuf {
         self.disk(node).join("data")
     }
 
-    /// Cuts the power of these nodes' disks at once. Gives how many bytes had been written to each that were not synced.
-    ///
-    /// # Errors
-    /// When it cannot be cut.
+    /// Cuts the power of these nodes' disks at once. Returns the size of the unsynced witness on
+    /// each.
     pub(crate) fn cut_power(&self, nodes: &[u64]) -> anyhow::Result<u64> {
         let bytes = WITNESS_BYTES.to_string();
         let disks: Vec<String> = nodes.iter().map(|node| text(&self.disk(*node))).collect();
@@ -113,43 +108,34 @@ impl Disks {
         Ok(WITNESS_BYTES)
     }
 
-    /// From now on a node's disk takes writes, and no sync of them succeeds.
-    ///
-    /// # Errors
-    /// When it cannot be done.
+    /// Makes a node's disk accept writes but fail every sync.
     pub(crate) fn fail_syncs(&self, node: u64) -> anyhow::Result<()> {
         run(&["python3", "-c", SHRINK, &text(&self.disk(node))]).context("making syncs fail")?;
         Ok(())
     }
 
-    /// The power is there again, or the disk works. Gives how many bytes of what was written last are left. Nobody may use the disk meanwhile.
-    ///
-    /// # Errors
-    /// When it cannot be mounted any more.
+    /// Restores a disk after a power cut or a failure, and returns how many bytes of the witness
+    /// survived. The disk must not be in use.
     pub(crate) fn come_back(&self, node: u64) -> anyhow::Result<u64> {
         let image = self.image(node);
         {
             let files = self.files.borrow();
-            let file = files.get(&node).context("it has no disk")?;
+            let file = files.get(&node).context("the node has no disk")?;
             let nameless = format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd());
             copy_image(Path::new(&nameless), &image)?;
         }
         run(&["umount", "--lazy", &text(&self.disk(node))])?;
         self.mount(node)?;
-        // That there was room again had perhaps not reached the file.
+        // An earlier removal of the ballast may not have been durable.
         self.make_room(node)?;
         let witness = self.disk(node).join("witness");
         let left = std::fs::read(&witness).unwrap_or_default();
-        // Where it never became durable there is nothing to remove.
+        // The witness may not have survived.
         let _ = std::fs::remove_file(&witness);
         Ok(u64::try_from(left.iter().filter(|byte| **byte == b'w').count())?)
     }
 
-    /// Takes all but so many bytes of what is free on a node's disk; all of them, when none is to be left. Gives how many
-    /// are free then.
-    ///
-    /// # Errors
-    /// When they cannot be taken.
+    /// Fills a node's disk until `leave` bytes are free, and returns the actual free space.
     pub(crate) fn fill(&self, node: u64, leave: u64) -> anyhow::Result<u64> {
         let taken = self.free(node)?.saturating_sub(leave.max(OWN_BYTES));
         let [rest, ballast] = BALLAST.map(|name| self.disk(node).join(name));
@@ -157,17 +143,15 @@ impl Disks {
         if leave == 0 {
             let rest = File::create(rest)?;
             let full = std::io::copy(&mut std::io::repeat(7), &mut &rest);
-            anyhow::ensure!(full.is_err(), "a disk without end");
-            // What is not on it yet must have its place too; that there is none for all of it is what is wanted.
+            anyhow::ensure!(full.is_err(), "the disk did not fill up");
+            // Force the allocation of the buffered data. The sync is expected to fail for lack of
+            // space.
             drop(rest.sync_all());
         }
         self.free(node)
     }
 
-    /// There is room again.
-    ///
-    /// # Errors
-    /// When what took it cannot be removed.
+    /// Removes the ballast.
     pub(crate) fn make_room(&self, node: u64) -> anyhow::Result<()> {
         for ballast in BALLAST {
             let ballast = self.disk(node).join(ballast);
@@ -178,10 +162,7 @@ impl Disks {
         Ok(())
     }
 
-    /// Copies what all nodes keep to where it stays when the disks are gone.
-    ///
-    /// # Errors
-    /// When a disk cannot be read.
+    /// Copies all nodes' data to `to`, so that it outlives the disks.
     pub(crate) fn keep(&self, to: &Path) -> anyhow::Result<()> {
         for node in self.files.borrow().keys() {
             let data = self.data(*node);
@@ -196,10 +177,11 @@ impl Disks {
         free(&self.disk(node))
     }
 
-    /// Mounts a node's image, which has no name from then on.
+    /// Mounts a node's image, and unlinks it.
     fn mount(&self, node: u64) -> anyhow::Result<()> {
         let image = self.image(node);
-        // What has never been written takes its place when it is: without one, a disk would fail that nobody made fail.
+        // The sparse image grows as it is written. If the host ran out of space, that would be an
+        // unplanned disk fault.
         let room = free(&self.at)?;
         anyhow::ensure!(room >= DISK_BYTES, "{room} bytes are left for a disk of {DISK_BYTES}");
         let file = File::open(&image)?;
@@ -221,7 +203,7 @@ impl Disks {
 impl Drop for Disks {
     fn drop(&mut self) {
         for node in self.files.borrow().keys() {
-            // What cannot be taken away here goes with the tester's mount namespace.
+            // A mount that cannot be removed here disappears with the tester's mount namespace.
             let _ = works(&["umount", "--lazy", &text(&self.disk(*node))]);
         }
         let _ = works(&["umount", "--lazy", &text(&self.at)]);
@@ -229,13 +211,13 @@ impl Drop for Disks {
     }
 }
 
-/// What is free where this lies.
+/// The free bytes of the file system that contains `at`.
 fn free(at: &Path) -> anyhow::Result<u64> {
-    let stat = rustix::fs::statvfs(at).context("asking what is free")?;
+    let stat = rustix::fs::statvfs(at).context("reading the free space")?;
     Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
 }
 
-/// Copies an image, whole or not at all.
+/// Copies an image atomically.
 fn copy_image(from: &Path, to: &Path) -> anyhow::Result<()> {
     let len = |file: &Path| std::fs::metadata(file).map(|about| about.len());
     copy(&["cp", "--sparse=always"], (from, to), |part| {
@@ -245,15 +227,13 @@ fn copy_image(from: &Path, to: &Path) -> anyhow::Result<()> {
     })
 }
 
-/// Copies a directory, whole or not at all.
-///
-/// # Errors
-/// When there is no room for all of it: the test bed has failed.
+/// Copies a directory atomically. An error is a failure of the test bed.
 pub(crate) fn copy_dir(from: &Path, to: &Path) -> anyhow::Result<()> {
     copy(&["cp", "-aT"], (from, to), |_| Ok(()))
 }
 
-/// Copies with a command. What was copied has its name only once it is all there: half a disk must never be taken for one.
+/// Copies with `command` to a temporary name and then renames it, so that a partial copy is never
+/// taken for a disk.
 fn copy(
     command: &[&str],
     (from, to): (&Path, &Path),
@@ -262,20 +242,20 @@ fn copy(
     let part = to.with_extension("part");
     let copied = run(&[command, &[&text(from), &text(&part)]].concat())
         .and_then(|_| is_whole(&part))
-        .and_then(|()| std::fs::rename(&part, to).context("naming a copy"));
+        .and_then(|()| std::fs::rename(&part, to).context("renaming a copy"));
     if copied.is_err() {
-        // It may not even have begun.
+        // The partial copy may not exist.
         let _ = works(&["rm", "-rf", &text(&part)]);
     }
     copied.with_context(|| format!("copying {}", from.display())).context(BedFailed)
 }
 
-/// Why there can be no such disks, in words; `None` when there can. `dir` is where some would be.
+/// Why disk faults are unavailable, or `None` if they work. `dir` is used for a trial.
 pub(crate) fn obstacle(dir: &Path) -> Option<String> {
     let tools = ["mkfs.ext4", "mount", "umount", "fallocate", "python3"];
     let missing: Vec<&str> = tools.into_iter().filter(|tool| !works(&["which", tool])).collect();
     if !missing.is_empty() {
-        return Some(format!("no {} here", missing.join(", ")));
+        return Some(format!("missing tools: {}", missing.join(", ")));
     }
     if !rustix::process::geteuid().is_root() {
         return Some("only root may mount disks".to_owned());
@@ -286,7 +266,7 @@ pub(crate) fn obstacle(dir: &Path) -> Option<String> {
         disks.cut_power(&[0])?;
         disks.come_back(0)
     };
-    tried().err().map(|why| format!("no disk can be made here: {why:#}"))
+    tried().err().map(|why| format!("cannot create a disk: {why:#}"))
 }
 
 #[cfg(test)]
@@ -295,7 +275,7 @@ mod tests {
 
     use super::*;
 
-    /// A write is taken and its sync fails, and what was synced before is there when the disk works again.
+    /// A write is accepted and its sync fails. Data that was synced earlier survives.
     #[test]
     #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_takes_writes_that_it_cannot_sync() {
@@ -314,10 +294,11 @@ mod tests {
         assert_eq!(std::fs::read(&path).unwrap(), [7; 8_192]);
     }
 
-    /// The power is cut just after a full disk has room again: what was removed is there again, and must go again.
+    /// A power cut just after the ballast is removed brings the ballast back, so recovery must
+    /// remove it again.
     #[test]
     #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
-    fn a_disk_whose_power_was_cut_is_not_full_of_what_filled_it_before() {
+    fn a_power_cut_does_not_bring_the_ballast_back() {
         let dir = tempfile::tempdir().unwrap();
         assert_eq!(obstacle(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
@@ -330,9 +311,9 @@ mod tests {
         assert!(disks.free(1).unwrap() > DISK_BYTES / 2, "{:?}", disks.free(1));
     }
 
-    /// Half an image is no disk, and a copy for which there is no room leaves nothing.
+    /// A truncated image is refused, and a failed copy leaves no file.
     #[test]
-    fn a_copy_is_whole_or_it_is_the_beds_own_failure() {
+    fn an_incomplete_copy_is_a_failure_of_the_test_bed() {
         let dir = tempfile::tempdir().unwrap();
         let (short, image) = (dir.path().join("short"), dir.path().join("n1.img"));
         std::fs::write(&short, [1; 4_096]).unwrap();
@@ -364,8 +345,8 @@ mod tests {
         assert_eq!(std::fs::read(old.join("log")).unwrap(), vec![7; 8 << 20]);
     }
 
-    /// What was synced is there when the power is back, what was not is gone; a full disk takes nothing, until there is
-    /// room.
+    /// Synced data survives a power cut, and unsynced data does not. A disk can be filled and freed
+    /// again.
     #[test]
     #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_forgets_what_was_not_synced_and_is_full_until_there_is_room() {
@@ -377,14 +358,14 @@ mod tests {
         std::fs::write(&file, b"kept").unwrap();
         File::open(&file).unwrap().sync_all().unwrap();
         assert_eq!(disks.cut_power(&[1]).unwrap(), WITNESS_BYTES);
-        assert!(std::fs::write(disks.disk(1).join("late"), b"late").is_err(), "it takes nothing");
+        assert!(std::fs::write(disks.disk(1).join("late"), b"late").is_err(), "writes fail");
         assert_eq!(disks.come_back(1).unwrap(), 0, "what was not synced is gone");
         assert_eq!(std::fs::read(&file).unwrap(), b"kept");
         assert!(disks.fill(1, NEARLY_FULL_BYTES).unwrap() < FREE_BYTES_MIN);
         disks.make_room(1).unwrap();
         assert!(
             disks.fill(1, 0).unwrap() < 64 << 10,
-            "but for what the file system keeps to itself"
+            "only the file system's reserve is free"
         );
         disks.make_room(1).unwrap();
         assert!(disks.free(1).unwrap() > DISK_BYTES / 2);

@@ -1,5 +1,5 @@
-//! Where the processes run: each in a network namespace of its own, when that is allowed, or all on this machine's
-//! loopback; and on what disks.
+//! Hosts the processes under test: each in its own network namespace if permitted, or else all on
+//! loopback, optionally with their own disks.
 
 pub(crate) mod bank;
 pub(crate) mod cluster;
@@ -17,14 +17,13 @@ use std::fmt;
 pub(crate) enum Role {
     /// A node, by its id.
     Node(u64),
-    /// A gateway, counted from 1.
+    /// A gateway, numbered from 1.
     Gateway(u64),
-    /// The bank whose cards are repaid. It is no part of the cluster, and nothing is done to it.
+    /// The simulated bank. It is not part of the cluster, and no faults target it.
     Bank,
 }
 
-/// What an error says beside its reason when the test bed itself has failed: whatever the history says then, it says nothing of
-/// the cluster.
+/// Marks an error as a failure of the test bed. The history then proves nothing about the cluster.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BedFailed;
 

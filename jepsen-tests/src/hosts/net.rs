@@ -1,10 +1,13 @@
-//! Network namespaces: one for each process, joined by a bridge in one more, the *hub*, where the tester itself runs.
+//! Network namespaces: one for each process, joined by a bridge in another one, the *hub*, where
+//! the tester runs.
 //!
-//! So no packet of a run touches the machine's own network, and two runs never meet. Names begin with `jp` and the
-//! tester's process id: whoever starts later removes what a tester left that is no more. With a network namespace goes one
-//! of mounts; on loopback, whoever may has that alone.
+//! No packet of a run touches the machine's own network, and concurrent runs are isolated.
+//! Namespace names start with `jp` and the tester's process id, so a later tester can remove those
+//! of one that has exited. The tester also gets its own mount namespace, on loopback too if
+//! permitted.
 //!
-//! A cut is a rule that drops packets where they arrive; the kernel counts what it drops.
+//! A partition is an iptables rule that drops packets at the receiver. The kernel's drop counters
+//! are the evidence.
 
 use std::path::Path;
 
@@ -15,10 +18,11 @@ use tokio::signal::unix::SignalKind;
 use super::Role;
 use super::shell::{run, works};
 
-/// What every namespace of ours is called at the beginning.
+/// The prefix of all namespace names.
 const PREFIX: &str = "jp";
 
-/// Tells the tester in the hub what its namespaces are called; on loopback, where it has only a namespace of mounts, nothing.
+/// The environment variable that passes the run's namespace prefix to the re-executed tester. It is
+/// empty on loopback.
 const HUB: &str = "PAYCORE_JEPSEN_NET";
 
 /// The namespaces of a run.
@@ -28,10 +32,7 @@ pub(crate) struct Net {
 }
 
 impl Net {
-    /// Makes a hub, after removing what others left.
-    ///
-    /// # Errors
-    /// When this machine, or this user, may not.
+    /// Removes stale namespaces, and creates the hub. Needs root.
     pub(crate) fn make() -> anyhow::Result<Self> {
         sweep();
         let net = Self { prefix: format!("{PREFIX}{}", std::process::id()) };
@@ -51,24 +52,21 @@ impl Net {
         Ok(net)
     }
 
-    /// Where the tester runs.
+    /// The name of the tester's namespace.
     pub(crate) fn hub(&self) -> String {
         format!("{}-hub", self.prefix)
     }
 
-    /// Where a process runs.
+    /// The name of a process's namespace.
     pub(crate) fn of(&self, role: Role) -> String {
         format!("{}-{role}", self.prefix)
     }
 
-    /// Makes a namespace for a process, on the bridge.
-    ///
-    /// # Errors
-    /// When a command fails.
+    /// Creates a process's namespace, and attaches it to the bridge.
     pub(crate) fn join(&self, role: Role) -> anyhow::Result<()> {
         let (hub, own, end) = (self.hub(), self.of(role), format!("to-{role}"));
         run(&["ip", "netns", "add", &own])?;
-        // An earlier run's may still be about to go with its namespace.
+        // An earlier run's link may not have been removed with its namespace yet.
         let _ = works(&["ip", "-n", &hub, "link", "del", &end]);
         run(&[
             "ip", "-n", &hub, "link", "add", &end, "type", "veth", "peer", "name", "eth0", "netns",
@@ -82,18 +80,12 @@ impl Net {
         Ok(())
     }
 
-    /// From now on `to` hears nothing of `from`.
-    ///
-    /// # Errors
-    /// When a command fails.
+    /// Drops all packets from `from` to `to`.
     pub(crate) fn cut(&self, from: Role, to: Role) -> anyhow::Result<()> {
         self.tables(to, &["-A", "INPUT", "-s", &ip(from), "-j", "DROP"]).map(drop)
     }
 
-    /// From now on `to` loses so many of a hundred packets of `from`.
-    ///
-    /// # Errors
-    /// When a command fails.
+    /// Drops `percent` of the packets from `from` to `to`.
     pub(crate) fn lose(&self, from: Role, to: Role, percent: u64) -> anyhow::Result<()> {
         let probability = format!("0.{percent:02}");
         let words = ["-A", "INPUT", "-s", &ip(from), "-m", "statistic", "--mode", "random"];
@@ -102,29 +94,21 @@ impl Net {
     }
 
     /// How many packets a process's rules have dropped so far.
-    ///
-    /// # Errors
-    /// When a command fails.
     pub(crate) fn dropped(&self, at: Role) -> anyhow::Result<u64> {
         Ok(dropped(&self.tables(at, &["-L", "INPUT", "-n", "-v", "-x"])?))
     }
 
-    /// Everybody hears everybody again.
-    ///
-    /// # Errors
-    /// When a command fails.
+    /// Removes all network faults of a process.
     pub(crate) fn heal(&self, at: Role) -> anyhow::Result<()> {
         self.tables(at, &["-F", "INPUT"])?;
         let own = self.of(at);
-        // Without a discipline of ours there is none to remove.
+        // This fails harmlessly if no qdisc was added.
         let _ = works(&["tc", "-n", &own, "qdisc", "del", "dev", "eth0", "root"]);
         Ok(())
     }
 
-    /// Whatever a process sends comes late, and some of it out of order where the kernel can do that. Says how.
-    ///
-    /// # Errors
-    /// When the kernel can delay nothing.
+    /// Delays a process's outgoing packets, and reorders some if the kernel has netem. Returns a
+    /// description of the method.
     pub(crate) fn delay(&self, at: Role) -> anyhow::Result<&'static str> {
         let own = self.of(at);
         let words = ["tc", "-n", &own, "qdisc", "add", "dev", "eth0", "root"];
@@ -132,16 +116,13 @@ impl Net {
         if works(&[words.as_slice(), &netem].concat()) {
             return Ok("netem delay 80ms 60ms reorder 25%");
         }
-        // A bottleneck makes queues, and queues make packets late, and lost.
+        // Without netem, a rate limit builds a queue, which delays and drops packets.
         let bucket = ["tbf", "rate", "200kbit", "burst", "4kb", "latency", "400ms"];
         run(&[words.as_slice(), &bucket].concat())?;
         Ok("tbf rate 200kbit latency 400ms (this kernel has no netem: no reordering)")
     }
 
-    /// How often a process's packets had to wait, or were dropped for waiting too long.
-    ///
-    /// # Errors
-    /// When a command fails.
+    /// How many of a process's packets were delayed or dropped, with the output of `tc`.
     pub(crate) fn delayed(&self, at: Role) -> anyhow::Result<(u64, String)> {
         let text = run(&["tc", "-n", &self.of(at), "-s", "qdisc", "show", "dev", "eth0"])?;
         Ok((delayed(&text), text.split_whitespace().collect::<Vec<_>>().join(" ")))
@@ -152,13 +133,13 @@ impl Net {
         run(&[["ip", "netns", "exec", &own, "iptables", "-w"].as_slice(), words].concat())
     }
 
-    /// Removes the processes' namespaces; the hub stays for the next run.
+    /// Removes the processes' namespaces. The hub stays for the next run.
     pub(crate) fn empty(&self) {
         let hub = self.hub();
         remove_all(&|name| name.starts_with(&format!("{}-", self.prefix)) && name != hub);
     }
 
-    /// Removes everything.
+    /// Removes all namespaces of this tester.
     pub(crate) fn remove(&self) {
         remove_all(&|name| name.starts_with(&format!("{}-", self.prefix)));
     }
@@ -173,27 +154,27 @@ pub(crate) fn ip(role: Role) -> String {
     }
 }
 
-/// Packets dropped, from what `iptables -L -n -v -x` says: the first column of each rule.
+/// Sums the packet counters of the DROP rules in the output of `iptables -L -n -v -x`.
 fn dropped(text: &str) -> u64 {
     let rules = text.lines().filter(|line| line.contains("DROP") && !line.contains("policy"));
     let packets = rules.filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());
     packets.fold(0, u64::saturating_add)
 }
 
-/// Packets dropped or held back, from what `tc -s qdisc` says.
+/// The dropped or delayed packets in the output of `tc -s qdisc`.
 fn delayed(text: &str) -> u64 {
     let number = |after: &str| {
         let (_, rest) = text.split_once(after)?;
         let digits: String = rest.trim_start().chars().take_while(char::is_ascii_digit).collect();
         digits.parse::<u64>().ok()
     };
-    // A token bucket counts what had to wait; netem delays all that it sends.
+    // A token bucket counts the packets that had to wait. netem delays every packet that it sends.
     let waited = number("overlimits").unwrap_or(0);
     let sent = if text.contains("netem") { number("bytes").unwrap_or(0) } else { 0 };
     waited.saturating_add(number("dropped").unwrap_or(0)).saturating_add(sent)
 }
 
-/// Removes what testers left who are no more.
+/// Removes the namespaces of testers that have exited.
 fn sweep() {
     remove_all(&|name| {
         let pid = name.strip_prefix(PREFIX).and_then(|rest| rest.split_once('-'));
@@ -206,38 +187,35 @@ fn remove_all(which: &dyn Fn(&str) -> bool) {
     let all = run(&["ip", "netns", "list"]).unwrap_or_default();
     let names = all.lines().filter_map(|line| line.split_whitespace().next());
     for name in names.filter(|name| which(name)) {
-        // One that somebody else removes meanwhile is gone all the same.
+        // Another tester may be removing it too.
         let _ = works(&["ip", "netns", "del", name]);
     }
 }
 
-/// Why namespaces cannot be had, in words; `None` when they can.
+/// Why namespaces are unavailable, or `None` if they work.
 pub(crate) fn obstacle() -> Option<String> {
     let tools = ["ip", "iptables", "tc"];
     let missing: Vec<&str> = tools.into_iter().filter(|tool| !works(&["which", tool])).collect();
     if !missing.is_empty() {
-        return Some(format!("no {} here", missing.join(", ")));
+        return Some(format!("of missing tools ({})", missing.join(", ")));
     }
     let is_root = rustix::process::geteuid().is_root();
     (!is_root).then(|| "only root may make network namespaces".to_owned())
 }
 
-/// Whether this process was started in namespaces by another of this program, and in which; `None` when it was not. It
-/// ends with whoever made them, and so do its children: nobody runs in namespaces that a later tester may remove.
+/// The namespaces that this process inherited through [`again_in`]. The outer `None` means that it
+/// was not re-executed, and the inner one means loopback.
 ///
-/// # Errors
-/// When the kernel does not promise that.
+/// It also makes this process die with its parent, so that nothing keeps running in namespaces that
+/// a later tester may remove.
 pub(crate) fn inherited() -> anyhow::Result<Option<Option<Net>>> {
     let Ok(prefix) = std::env::var(HUB) else { return Ok(None) };
     set_parent_process_death_signal(Some(Signal::KILL)).context("asking to end with the parent")?;
     Ok(Some((!prefix.is_empty()).then_some(Net { prefix })))
 }
 
-/// Runs this same program in the hub, or on loopback with mounts of its own, and gives its exit code. Whoever interrupts
-/// this one interrupts that one, which ends in good order.
-///
-/// # Errors
-/// When it cannot be started.
+/// Re-executes this program in the hub, or on loopback in a new mount namespace, and returns its
+/// exit code. An interrupt is forwarded to the child, which shuts down cleanly.
 pub(crate) async fn again_in(net: Option<&Net>) -> anyhow::Result<u8> {
     let own = std::env::current_exe().context("finding this program")?;
     let hub = net.map(Net::hub);
@@ -245,7 +223,7 @@ pub(crate) async fn again_in(net: Option<&Net>) -> anyhow::Result<u8> {
         Some(hub) => vec!["ip", "netns", "exec", hub],
         None => vec!["unshare", "--mount", "--propagation", "private"],
     };
-    let (program, args) = words.split_first().context("a command has a name")?;
+    let (program, args) = words.split_first().context("empty command")?;
     let mut child = tokio::process::Command::new(program)
         .args(args)
         .arg(own)
@@ -257,19 +235,19 @@ pub(crate) async fn again_in(net: Option<&Net>) -> anyhow::Result<u8> {
     let status = loop {
         tokio::select! {
             status = child.wait() => break status?,
-            // One that has ended meanwhile needs no telling.
+            // The child may have exited already.
             () = interrupted() => drop(pid.map(|pid| kill_process(pid, Signal::TERM))),
         }
     };
     Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(2))
 }
 
-/// Waits until somebody asks this process to end.
+/// Waits for SIGINT or SIGTERM.
 pub(crate) async fn interrupted() {
     let asked = |kind| tokio::signal::unix::signal(kind).ok();
     let (interrupt, terminate) = (asked(SignalKind::interrupt()), asked(SignalKind::terminate()));
     let (Some(mut interrupt), Some(mut terminate)) = (interrupt, terminate) else {
-        // Without handlers the signals end it at once.
+        // Without handlers, the signals terminate the process directly.
         return std::future::pending().await;
     };
     tokio::select! {
@@ -283,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_kernel_counted_is_read() {
+    fn kernel_counters_are_parsed() {
         let text = "Chain INPUT (policy ACCEPT 9 packets, 1 bytes)\n    pkts      bytes target\n      \
                     12      720 DROP       0    --  *      *       10.77.0.1   0.0.0.0/0\n       3  \
                     180 DROP       0    --  *      *       10.77.0.2   0.0.0.0/0\n";

@@ -1,4 +1,4 @@
-//! A child process: started, killed, paused, started again; and what the kernel says of it.
+//! A child process that can be started, killed, paused and restarted.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -8,16 +8,16 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use rustix::process::{Pid, Signal, kill_process};
 
-/// Names the parent to a process of `paycore` that is to end with it.
+/// The environment variable that makes a `paycore` process exit with its parent.
 const PARENT: &str = "PAYCORE_PARENT";
 
-/// How long a process may take to stop.
+/// The grace period after SIGTERM.
 const STOP_MAX: Duration = Duration::from_secs(30);
 
-/// How often it is looked at meanwhile.
+/// The polling interval while it stops.
 const STOP_LOOK: Duration = Duration::from_millis(20);
 
-/// A program with its arguments, and the process that runs it, if any. Dropped, it is killed.
+/// A command and its running process, if any. The process is killed when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Process {
     words: Vec<String>,
@@ -28,7 +28,7 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// A program that does not run yet. What it writes goes to the end of `log`.
+    /// Does not start the command. Its output is appended to `log`.
     pub(crate) const fn new(
         words: Vec<String>,
         environment: Vec<(String, String)>,
@@ -37,13 +37,13 @@ impl Process {
         Self { words, environment, log, child: None, deaths: Vec::new() }
     }
 
-    /// Starts it, unless it runs. Gives its id.
+    /// Starts the process unless it is running, and returns its id.
     pub(crate) fn start(&mut self) -> anyhow::Result<u32> {
         self.look();
         if let Some(pid) = self.pid() {
             return Ok(pid);
         }
-        let (program, args) = self.words.split_first().context("a command has a name")?;
+        let (program, args) = self.words.split_first().context("empty command")?;
         let log = File::options().create(true).append(true).open(&self.log)?;
         let child = Command::new(program)
             .args(args)
@@ -59,25 +59,24 @@ impl Process {
         Ok(pid)
     }
 
-    /// Kills it, and starts it again without an argument.
+    /// Restarts the process without one of its arguments.
     pub(crate) fn restart_without(&mut self, argument: &str) -> anyhow::Result<u32> {
         self.kill()?;
         self.words.retain(|word| word != argument);
         self.start()
     }
 
-    /// Its id while it runs.
     pub(crate) fn pid(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
     }
 
-    /// Its state, one letter: `R`, `S`, `D`, `T` for stopped, `Z` for dead.
+    /// The state in `/proc`: `R`, `S`, `D`, `T` for stopped, or `Z` for a zombie.
     pub(crate) fn state(&self) -> Option<char> {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.pid()?)).ok()?;
         state(&stat)
     }
 
-    /// Kills it, and waits until it is gone. Gives the id that it had.
+    /// Kills the process and waits for it. Returns its id, or `None` if it was not running.
     pub(crate) fn kill(&mut self) -> anyhow::Result<Option<u32>> {
         self.look();
         let Some(mut child) = self.child.take() else { return Ok(None) };
@@ -86,13 +85,12 @@ impl Process {
         Ok(Some(child.id()))
     }
 
-    /// Sends a signal.
     pub(crate) fn signal(&self, signal: Signal) -> anyhow::Result<()> {
         let pid = self.pid().and_then(|pid| i32::try_from(pid).ok()).and_then(Pid::from_raw);
-        kill_process(pid.context("it does not run")?, signal).context("sending a signal")
+        kill_process(pid.context("the process is not running")?, signal).context("sending a signal")
     }
 
-    /// Asks it to stop, and waits; kills it when that takes too long.
+    /// Sends SIGTERM and waits. Kills the process after a timeout.
     pub(crate) async fn stop(&mut self) -> anyhow::Result<()> {
         self.look();
         if self.child.is_none() {
@@ -104,7 +102,7 @@ impl Process {
             if child.try_wait()?.is_some() {
                 self.child = None;
             } else if began.elapsed() > STOP_MAX {
-                self.deaths.push("did not stop when it was asked to".to_owned());
+                self.deaths.push("did not stop after SIGTERM".to_owned());
                 self.kill()?;
             } else {
                 tokio::time::sleep(STOP_LOOK).await;
@@ -113,35 +111,34 @@ impl Process {
         Ok(())
     }
 
-    /// How it ended whenever it ended by itself.
+    /// The statuses of all unexpected exits.
     pub(crate) fn deaths(&mut self) -> &[String] {
         self.look();
         &self.deaths
     }
 
-    /// The same, and they are forgotten: it was made to.
+    /// Returns and clears the recorded exits, for those that a fault caused on purpose.
     pub(crate) fn forgive(&mut self) -> Vec<String> {
         self.look();
         std::mem::take(&mut self.deaths)
     }
 
-    /// How much it has written to its log.
+    /// The log's length in bytes.
     pub(crate) fn log_len(&self) -> usize {
         std::fs::read(&self.log).map_or(0, |text| text.len())
     }
 
-    /// What it has written to its log since that had this length.
+    /// The log's text after the first `len` bytes.
     pub(crate) fn said_since(&self, len: usize) -> String {
         let text = std::fs::read(&self.log).unwrap_or_default();
         String::from_utf8_lossy(text.get(len..).unwrap_or_default()).into_owned()
     }
 
-    /// Its log.
     pub(crate) fn log(&self) -> &Path {
         &self.log
     }
 
-    /// Notices when it has ended by itself.
+    /// Records an exit that has happened since the last call.
     fn look(&mut self) {
         let ended: Option<ExitStatus> =
             self.child.as_mut().and_then(|child| child.try_wait().ok().flatten());
@@ -155,14 +152,15 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         if let Some(child) = &mut self.child {
-            // One that is gone already needs no killing.
+            // The process may have exited already.
             drop(child.kill());
             drop(child.wait());
         }
     }
 }
 
-/// The third field; the second is a name in parentheses that may contain anything.
+/// The third field of `/proc/PID/stat`. The second is a name in parentheses that may contain
+/// anything.
 fn state(stat: &str) -> Option<char> {
     stat.rsplit_once(')')?.1.trim_start().chars().next()
 }
@@ -172,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_is_paused_goes_on_and_dies() {
+    fn a_process_is_paused_resumed_and_killed() {
         let dir = tempfile::tempdir().unwrap();
         let words = vec!["sleep".to_owned(), "1000".to_owned()];
         let mut sleep = Process::new(words, Vec::new(), dir.path().join("log"));
@@ -185,7 +183,7 @@ mod tests {
         sleep.signal(Signal::CONT).unwrap();
         assert_eq!(sleep.kill().unwrap(), Some(first));
         assert_ne!(sleep.start().unwrap(), first);
-        assert!(sleep.deaths().is_empty(), "it was told to end");
+        assert!(sleep.deaths().is_empty(), "the exit was requested");
         assert_eq!(state("42 (a) b (c) T 1 42"), Some('T'));
     }
 }

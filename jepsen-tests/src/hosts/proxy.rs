@@ -1,8 +1,8 @@
-//! Cuts on loopback: whoever calls a node reaches a proxy of ours, which passes on what it hears, or holds it back.
+//! Partitions on loopback: every node is behind a TCP proxy, which can hold traffic back.
 //!
-//! All processes have one address, so the proxy asks the kernel whose socket is at the other end: the processes are our
-//! children, and their sockets stand in `/proc`. What is held back is passed on when the cut is healed, as TCP would send
-//! it again. Who is none of them, such as the operator's command line, is never held back.
+//! All processes share one address, so the proxy identifies a connection's peer by its socket in
+//! `/proc`. Held data is delivered when the partition heals, as TCP would retransmit it.
+//! Connections from unknown processes, such as the operator's CLI, are never held back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -16,19 +16,19 @@ use tokio::sync::watch;
 
 use super::Role;
 
-/// Bytes that are passed on at a time.
+/// The size of the copy buffer.
 const CHUNK_BYTES: usize = 16 << 10;
 
 /// A socket's own port, and its peer's.
 type Ports = (u16, u16);
 
-/// From whom, to whom.
+/// A direction of traffic: sender and receiver.
 type Way = (Role, Role);
 
-/// A way whose caller is looked up when a cut first needs it.
+/// A direction whose caller is identified lazily, when a partition first needs it.
 type PendingWay = future::Shared<BoxFuture<'static, Option<Way>>>;
 
-/// The proxies before all nodes of a run. They end with the runtime.
+/// The proxies in front of all nodes of a run. They stop with the runtime.
 #[derive(Clone, Debug)]
 pub(crate) struct Proxies {
     shared: Arc<Shared>,
@@ -37,25 +37,22 @@ pub(crate) struct Proxies {
 #[derive(Debug)]
 struct Shared {
     cuts: watch::Sender<BTreeSet<Way>>,
-    /// Bytes that were held back on their way to a process.
+    /// The bytes held back, by receiver.
     held: Mutex<BTreeMap<Role, u64>>,
-    /// Which process is who.
+    /// The role of each process id.
     pids: Mutex<BTreeMap<u32, Role>>,
     owners: tokio::sync::Mutex<Owners>,
 }
 
 impl Proxies {
-    /// None yet.
     pub(crate) fn new() -> Self {
         let (held, pids) = (Mutex::default(), Mutex::default());
         let owners = tokio::sync::Mutex::default();
         Self { shared: Arc::new(Shared { cuts: watch::Sender::default(), held, pids, owners }) }
     }
 
-    /// Passes on, from now on, what comes to a node to where it listens.
-    ///
-    /// # Errors
-    /// When the socket cannot be used.
+    /// Starts a proxy that forwards connections from `listener` to the node's real address,
+    /// `behind`.
     pub(crate) fn stand_before(
         &self,
         node: Role,
@@ -66,7 +63,7 @@ impl Proxies {
         let listener = TcpListener::from_std(listener)?;
         let shared = Arc::clone(&self.shared);
         tokio::spawn(async move {
-            // A socket that can take nobody now may later.
+            // An accept error may be temporary, so keep listening.
             loop {
                 if let Ok((caller, from)) = listener.accept().await {
                     tokio::spawn(Arc::clone(&shared).pass_on(caller, from, (node, behind)));
@@ -76,22 +73,22 @@ impl Proxies {
         Ok(())
     }
 
-    /// A process runs, under this id.
+    /// Registers a process's id.
     pub(crate) fn know(&self, role: Role, pid: u32) {
         self.shared.pids().insert(pid, role);
     }
 
-    /// From now on `to` hears nothing of `from`.
+    /// Holds back all traffic from `from` to `to`.
     pub(crate) fn cut(&self, from: Role, to: Role) {
         self.shared.cuts.send_modify(|cuts| cuts.extend([(from, to)]));
     }
 
-    /// How many bytes have been held back on their way to a process so far.
+    /// The bytes held back on their way to a process.
     pub(crate) fn held(&self, to: Role) -> u64 {
         self.shared.held().get(&to).copied().unwrap_or(0)
     }
 
-    /// A process hears everybody again; what was held back is not counted any more.
+    /// Heals all partitions towards a process, and resets its counter.
     pub(crate) fn heal(&self, to: Role) {
         self.shared.cuts.send_modify(|cuts| cuts.retain(|(_, other)| *other != to));
         self.shared.held().remove(&to);
@@ -116,7 +113,7 @@ impl Shared {
         let _ = (caller.set_nodelay(true), callee.set_nodelay(true));
         let (mut from_caller, mut to_caller) = caller.into_split();
         let (mut from_callee, mut to_callee) = callee.into_split();
-        // When one direction ends, the other has nobody to talk to.
+        // When either direction ends, close the connection.
         tokio::select! {
             () = self.pump(&mut from_caller, &mut to_callee, &there) => {}
             () = self.pump(&mut from_callee, &mut to_caller, &back) => {}
@@ -139,7 +136,7 @@ impl Shared {
         }
     }
 
-    /// Waits as long as a way is cut.
+    /// Waits while a direction is cut.
     async fn until_whole(&self, way: &PendingWay, bytes: u64) {
         if self.cuts.borrow().is_empty() {
             return;
@@ -154,11 +151,12 @@ impl Shared {
             let of = held.entry(way.1).or_default();
             *of = of.saturating_add(bytes.max(1));
         }
-        // The sender lives as long as we do.
+        // This cannot fail, because `self` owns the sender.
         let _ = cuts.wait_for(|cuts| !cuts.contains(&way)).await;
     }
 
-    /// Whose connection this is. Reading `/proc` is slow, so one reading serves all connections that were accepted before it.
+    /// Identifies a connection's caller. Reading `/proc` is slow, so one scan serves all
+    /// connections that were accepted before it.
     async fn who(self: Arc<Self>, ports: Ports, accepted: Instant) -> Option<Role> {
         let mut owners = self.owners.lock().await;
         if owners.read_at < Some(accepted) {
@@ -177,7 +175,7 @@ impl Shared {
     }
 }
 
-/// Which process had which connection.
+/// The owner of each connection at the last scan.
 #[derive(Debug, Default)]
 struct Owners {
     read_at: Option<Instant>,
@@ -202,7 +200,8 @@ impl Owners {
     }
 }
 
-/// A line of `/proc/net/tcp`: the socket as a file descriptor's link names it, and its ports. One that has ended has no inode.
+/// Parses a line of `/proc/net/tcp` into the socket's link name and its ports. A closed socket has
+/// no inode.
 fn socket(line: &str) -> Option<(String, Ports)> {
     let port = |address: &str| u16::from_str_radix(address.split_once(':')?.1, 16).ok();
     let mut words = line.split_whitespace().skip(1);
@@ -228,7 +227,7 @@ mod tests {
         assert_eq!(found, open.map(|(name, remote)| (name.to_owned(), (0x1F90_u16, remote))));
     }
 
-    /// What one says to the other passes, is held back while they are cut, in that direction alone, and arrives after.
+    /// A cut holds traffic back in one direction only, and healing delivers it.
     #[tokio::test]
     async fn a_cut_holds_back_one_direction_until_it_is_healed() {
         let behind = TcpListener::bind("127.0.0.1:0").await.unwrap();

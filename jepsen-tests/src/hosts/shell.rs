@@ -1,16 +1,13 @@
-//! Commands of the operating system.
+//! Runs system commands.
 
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::Context;
 
-/// Runs a command, and gives what it wrote.
-///
-/// # Errors
-/// When it is not there, or does not succeed; with what it wrote.
+/// Runs a command, and returns its stdout. An error includes its stderr.
 pub(crate) fn run(words: &[&str]) -> anyhow::Result<String> {
-    let (program, args) = words.split_first().context("a command has a name")?;
+    let (program, args) = words.split_first().context("empty command")?;
     let output =
         Command::new(program).args(args).output().with_context(|| format!("running {program}"))?;
     let said = String::from_utf8_lossy(&output.stderr);
@@ -23,7 +20,7 @@ pub(crate) fn works(words: &[&str]) -> bool {
     run(words).is_ok()
 }
 
-/// A path as a command's word.
+/// A path as a command argument.
 pub(crate) fn text(path: &Path) -> String {
     path.display().to_string()
 }

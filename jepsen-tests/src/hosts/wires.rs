@@ -1,23 +1,18 @@
-//! What joins the processes, as far as it can be cut: the kernel's rules between namespaces, or our proxies on loopback.
+//! The network between the processes, with partitions: iptables rules between namespaces, or
+//! proxies on loopback.
 
 use super::Role;
 use super::net::Net;
 use super::proxy::Proxies;
 
-/// What joins the processes.
 #[derive(Clone, Debug)]
 pub(crate) enum Wires {
-    /// Namespaces.
     Net(Net),
-    /// Loopback.
     Proxies(Proxies),
 }
 
 impl Wires {
-    /// From now on `to` hears nothing of `from`.
-    ///
-    /// # Errors
-    /// When a command fails.
+    /// Blocks all traffic from `from` to `to`.
     pub(crate) fn cut(&self, from: Role, to: Role) -> anyhow::Result<()> {
         match self {
             Self::Net(net) => net.cut(from, to),
@@ -28,10 +23,7 @@ impl Wires {
         }
     }
 
-    /// How much a process has not heard so far, and of what that is the number.
-    ///
-    /// # Errors
-    /// When a command fails.
+    /// The traffic to a process that was blocked so far, and its unit.
     pub(crate) fn missed(&self, at: Role) -> anyhow::Result<(u64, &'static str)> {
         match self {
             Self::Net(net) => Ok((net.dropped(at)?, "packets")),
@@ -39,10 +31,7 @@ impl Wires {
         }
     }
 
-    /// A process hears everybody again.
-    ///
-    /// # Errors
-    /// When a command fails.
+    /// Removes all network faults of a process.
     pub(crate) fn heal(&self, at: Role) -> anyhow::Result<()> {
         match self {
             Self::Net(net) => net.heal(at),
@@ -53,10 +42,10 @@ impl Wires {
         }
     }
 
-    /// Namespaces: what only they can do.
+    /// The namespaces, for faults that need them.
     ///
     /// # Errors
-    /// When there are none.
+    /// On loopback.
     pub(crate) fn net(&self) -> anyhow::Result<&Net> {
         match self {
             Self::Net(net) => Ok(net),

@@ -1,8 +1,9 @@
-//! Disks that forgot: a node comes back with nothing, or with what it had some time ago. It has promised things that it
-//! no longer knows, so it must not take part, and stops by itself. Proof: it stopped, under a directory that was another.
+//! Disk amnesia: a node restarts with an empty disk, or with an older copy of its own. It has
+//! forgotten votes and entries that it acknowledged, so it must not rejoin, and has to stop by
+//! itself. Evidence: it exited.
 //!
-//! Whoever lost everything is replaced, as an operator would, by a new node under a new id; whoever came back with an old
-//! disk gets its own again.
+//! A node that lost everything is then replaced by a new one with a new id, as an operator would
+//! do. A node with a stale disk gets its real disk back.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,11 +17,11 @@ use crate::hosts::disks::copy_dir;
 use crate::hosts::process::Process;
 use crate::hosts::{BedFailed, Role};
 
-/// How long a node that forgot has to notice: it asks its peers first.
+/// The time allowed for the node to detect the loss. It has to contact its peers first.
 const NOTICE_MAX: Duration = Duration::from_secs(20);
 
 impl Nemesis<'_> {
-    /// A node comes back with an empty disk; it is dead, and another gets what it kept.
+    /// Restarts a node with an empty disk, and then replaces it with a new node.
     pub(super) async fn lose_disk(&mut self) -> anyhow::Result<Bite> {
         let node = self.any_node();
         let keeps = self.cluster.status().await?.kept_by(node);
@@ -30,7 +31,7 @@ impl Nemesis<'_> {
             return Ok(bite);
         }
         for disk in [&aside, &self.cluster.data(node)] {
-            std::fs::remove_dir_all(disk).context("throwing a disk away")?;
+            std::fs::remove_dir_all(disk).context("deleting a disk")?;
         }
         let (heir, address, pid) = self.newcomer()?;
         let (dead, new) = (node.to_string(), heir.to_string());
@@ -48,7 +49,7 @@ impl Nemesis<'_> {
         Ok(bite)
     }
 
-    /// A node comes back with what it had some time ago.
+    /// Restarts a node with an older copy of its disk.
     pub(super) async fn stale_disk(&mut self, stays: Duration) -> anyhow::Result<Bite> {
         let node = self.any_node();
         let (role, data) = (Role::Node(node), self.cluster.data(node));
@@ -57,7 +58,8 @@ impl Nemesis<'_> {
         copy_dir(&data, &old)?;
         self.cluster.process(role, Process::start)??;
         tokio::time::sleep(stays).await;
-        // Until it has something new to forget: a node that has just begun may take a while to catch up.
+        // Wait until the node has new data to forget. It may need a while to catch up after the
+        // restart.
         let began = Instant::now();
         while bytes(&data) <= bytes(&old) && began.elapsed() < NOTICE_MAX {
             tokio::time::sleep(Duration::from_millis(500)).await;
@@ -67,35 +69,38 @@ impl Nemesis<'_> {
         if bite.bit {
             let given =
                 std::fs::remove_dir_all(&data).and_then(|()| std::fs::rename(&aside, &data));
-            given.context("giving the disk back").context(BedFailed)?;
+            given.context("restoring the disk").context(BedFailed)?;
             let pid = self.cluster.process(role, Process::start)??;
-            bite.evidence.push(format!("with its own disk, it is process {pid}"));
+            bite.evidence.push(format!("restarted on its own disk as process {pid}"));
         }
         Ok(bite)
     }
 
-    /// A node comes back with another disk, and is to stop. Says where its own one is.
+    /// Starts a node on another disk, where it must stop by itself. Returns the location of its
+    /// real disk.
     async fn comes_back(&self, node: u64, with: Option<&Path>) -> anyhow::Result<(PathBuf, Bite)> {
         let (role, data) = (Role::Node(node), self.cluster.data(node));
         let aside = data.with_extension("aside");
-        // A node must not be started again where half of this was done.
-        std::fs::rename(&data, &aside).context("taking a disk away").context(BedFailed)?;
+        // If the swap fails halfway, the node must not be started again.
+        std::fs::rename(&data, &aside).context("moving a disk aside").context(BedFailed)?;
         if let Some(with) = with {
-            std::fs::rename(with, &data).context("putting an old disk in").context(BedFailed)?;
+            std::fs::rename(with, &data).context("installing an old disk").context(BedFailed)?;
         }
         self.cluster.process(role, Process::start)??;
         let stopped = self.until_stopped(role, NOTICE_MAX).await?;
         let lost = bytes(&aside).saturating_sub(bytes(&data));
         if stopped.is_none() {
-            // Whoever takes part keeps the disk that it has; the next that is taken away needs the place.
-            std::fs::remove_dir_all(&aside).context("throwing a disk away").context(BedFailed)?;
+            // The node has rejoined, so it keeps this disk. Remove the other one, whose path the
+            // next fault needs.
+            std::fs::remove_dir_all(&aside).context("deleting a disk").context(BedFailed)?;
         }
         let evidence = vec![
-            format!("n{node}: came back with {lost} bytes less"),
+            format!("n{node}: restarted with {lost} bytes less"),
             match &stopped {
                 Some(how) => format!("it stopped: {how}"),
-                // What it has promised since, only this disk knows: it keeps it, and the checkers judge.
-                None => "it did not stop, and takes part".to_owned(),
+                // Only this disk has what the node acknowledged since, so it stays. The checkers
+                // decide whether harm was done.
+                None => "it did not stop, and rejoined".to_owned(),
             },
         ];
         let targets = vec![role.to_string()];
@@ -103,7 +108,7 @@ impl Nemesis<'_> {
     }
 }
 
-/// Bytes below a directory that are not zero: logs are made larger than they are.
+/// The non-zero bytes in a directory tree. File sizes would mislead, because logs are preallocated.
 fn bytes(dir: &Path) -> u64 {
     let Ok(entries) = std::fs::read_dir(dir) else { return 0 };
     let of = |path: &Path| match path.is_dir() {

@@ -1,5 +1,5 @@
-//! Trouble in the net: who does not hear whom. Proof: packets that rules dropped, counted by the kernel; or, on loopback,
-//! bytes that our proxies held back.
+//! Network faults. Evidence: the kernel's count of dropped packets or, on loopback, the bytes that
+//! the proxies held back.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,16 +11,15 @@ use super::{Bite, Nemesis, Trouble};
 use crate::hosts::Role;
 use crate::hosts::wires::Wires;
 
-/// Of a hundred packets, so many are lost.
 const LOST_PERCENT: u64 = 20;
 
-/// How often a shard is handed over so that two nodes lead.
+/// Attempts to transfer leadership so that two nodes lead.
 const HANDED_MAX: u32 = 5;
 
 /// How long a flapping link is down, and then up.
 const FLAP: Duration = Duration::from_millis(400);
 
-/// Who does not hear whom: from, to.
+/// The blocked directions, as sender and receiver.
 type Cuts = BTreeSet<(Role, Role)>;
 
 impl Nemesis<'_> {
@@ -59,7 +58,7 @@ impl Nemesis<'_> {
         done
     }
 
-    /// Who does not hear whom under a fault.
+    /// The directions that a fault blocks.
     async fn cuts(&mut self, trouble: Trouble) -> anyhow::Result<Cuts> {
         let nodes = self.cluster.nodes();
         let shard = self.any_shard();
@@ -102,7 +101,8 @@ impl Nemesis<'_> {
         Ok(cuts)
     }
 
-    /// Those who lead shards: two at the least. When one leads them all, another is given one.
+    /// The nodes that lead shards, at least two. If one leads all, a shard is transferred to
+    /// another.
     async fn leaders(&mut self) -> anyhow::Result<Vec<u64>> {
         for _ in 0..HANDED_MAX {
             let status = self.cluster.status().await?;
@@ -113,14 +113,14 @@ impl Nemesis<'_> {
             }
             let other = self.cluster.nodes().into_iter().find(|node| !leaders.contains(node));
             let (shard, to) = (self.any_shard().to_string(), other.context("another node")?);
-            // One that cannot take it now may a little later.
+            // A failed transfer is retried in the next round.
             let _ =
                 self.cluster.command(&["transfer-leader", &shard, &to.to_string(), "--yes"]).await;
         }
         anyhow::bail!("one node leads all shards")
     }
 
-    /// A node and the first gateway on one side, everybody else on the other: so there are callers on both.
+    /// Isolates a node together with the first gateway, so that both sides have callers.
     fn apart(&self, node: u64, cuts: &mut Cuts) {
         let small = [Role::Node(node), Role::Gateway(1)];
         let large: Vec<Role> =
@@ -142,7 +142,8 @@ fn pairs(nodes: &[u64]) -> Vec<(u64, u64)> {
     all.filter(|(one, other)| one < other).collect()
 }
 
-/// Only neighbours hear each other. Of three nodes all are neighbours: then two of them part.
+/// Leaves only the links between ring neighbours. Three nodes are all neighbours, so one link is
+/// cut instead.
 fn ring(nodes: &[u64], cuts: &mut Cuts) {
     let last = nodes.len().saturating_sub(1);
     for (one, from) in nodes.iter().enumerate() {
@@ -191,7 +192,7 @@ async fn delay(wires: &Wires, nodes: Vec<u64>, stays: Duration) -> anyhow::Resul
     Ok(bite)
 }
 
-/// What has not been heard.
+/// The blocked traffic, as evidence.
 fn counted(wires: &Wires, cuts: &Cuts) -> anyhow::Result<Bite> {
     let mut bite = Bite::default();
     let mut all = 0_u64;
@@ -201,7 +202,7 @@ fn counted(wires: &Wires, cuts: &Cuts) -> anyhow::Result<Bite> {
         let from = cuts.iter().filter(|(_, other)| *other == to).map(|(from, _)| from.to_string());
         let from = from.collect::<Vec<_>>().join(" ");
         bite.targets.push(to.to_string());
-        bite.evidence.push(format!("{to}: {dropped} {what} of {from} not heard"));
+        bite.evidence.push(format!("{to}: {dropped} {what} from {from} blocked"));
     }
     bite.bit = all > 0;
     Ok(bite)
@@ -212,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn in_a_ring_only_neighbours_hear_each_other() {
+    fn in_a_ring_only_neighbours_are_connected() {
         let mut cuts = Cuts::new();
         ring(&[1, 2, 3, 4, 5], &mut cuts);
         assert_eq!(cuts.len(), 10, "five chords, in both directions");

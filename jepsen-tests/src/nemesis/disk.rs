@@ -1,8 +1,10 @@
-//! Disks that are slow, and disks that rot.
+//! Slow disks and bit rot.
 //!
-//! A slow disk is a limit on the writes of one process, set in the kernel's block controller. Proof: the kernel counted
-//! writes under the limit. Rot is a few bits of the log that change while the node is down. Proof: the file differs; and
-//! then the node must either stop and say so, or have no harm from it.
+//! A slow disk is a limit on one process's writes, set in the kernel's block IO controller.
+//! Evidence: the kernel counted writes under the limit.
+//!
+//! Bit rot flips a bit in the log while the node is down. The node must then either stop with an
+//! error, or be unaffected.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -15,22 +17,22 @@ use crate::hosts::Role;
 use crate::hosts::process::Process;
 use crate::hosts::shell::{run, works};
 
-/// Writes a second that a slow disk carries out.
+/// The write limit of a slow disk.
 const WRITES_A_SECOND: u64 = 25;
 
-/// Where the block controller usually is.
+/// The usual mount point of the block IO controller.
 const CONTROLLER: &str = "/sys/fs/cgroup/blkio";
 
-/// How long a node with a rotten log has to notice.
+/// The time allowed for a node to detect a corrupt log.
 const NOTICE_MAX: Duration = Duration::from_secs(10);
 
 impl Nemesis<'_> {
-    /// A leader's disk carries out only so many writes a second.
+    /// Throttles the disk writes of a leader.
     pub(super) async fn slow_disk(&mut self, stays: Duration) -> anyhow::Result<Bite> {
         let shard = self.any_shard();
         let leader = self.cluster.leader(shard).await?;
         let pid = self.cluster.process(Role::Node(leader), |process| process.pid())?;
-        let pid = pid.context("the leader does not run")?.to_string();
+        let pid = pid.context("the leader is not running")?.to_string();
         let disk = std::fs::metadata(self.cluster.data(leader))?.dev();
         let disk = format!("{}:{}", disk / 256 % 4_096, disk % 256);
         let controller = Controller::find(&self.cluster.plan().dir)?;
@@ -46,7 +48,7 @@ impl Nemesis<'_> {
             Ok(std::fs::read_to_string(group.join("blkio.throttle.io_serviced"))?)
         };
         let counted: anyhow::Result<String> = slow.await;
-        // Whatever was seen, the process goes back, and the group goes away.
+        // Always move the process back and remove the cgroup, even after an error.
         let back = std::fs::write(controller.at.join("cgroup.procs"), &pid);
         let gone = std::fs::remove_dir(&group);
         back.context("leaving the control group")?;
@@ -58,7 +60,8 @@ impl Nemesis<'_> {
         Ok(Bite { targets: vec![format!("n{leader}")], bit: writes > 0, evidence: vec![evidence] })
     }
 
-    /// Some bits of a node's log change while it is down. Whoever notices stops, gets back what was there, and goes on.
+    /// Flips a bit in a node's log while it is down. If the node then stops, the file is restored
+    /// and the node restarted.
     pub(super) async fn flip_bits(&mut self, stays: Duration) -> anyhow::Result<Bite> {
         let node = self.any_node();
         let role = Role::Node(node);
@@ -70,15 +73,15 @@ impl Nemesis<'_> {
             evidence.push(format!("it stopped: {how}"));
             std::fs::write(&file, before)?;
             let pid = self.cluster.process(role, Process::start)??;
-            evidence.push(format!("with the file as it was, it is process {pid}"));
+            evidence.push(format!("restarted with the original file as process {pid}"));
         } else {
-            evidence.push("it went on, and keeps what it has".to_owned());
+            evidence.push("it kept running with the changed file".to_owned());
         }
         Ok(Bite { targets: vec![role.to_string()], bit: true, evidence })
     }
 }
 
-/// Where the kernel's block controller is mounted; unmounted again when it was mounted here.
+/// The mount point of the block IO controller. It is unmounted on drop if it was mounted here.
 struct Controller {
     at: PathBuf,
     is_ours: bool,
@@ -90,7 +93,7 @@ impl Controller {
         if usual.join("blkio.throttle.write_iops_device").exists() {
             return Ok(Self { at: usual, is_ours: false });
         }
-        // Whoever enters a network namespace loses sight of it.
+        // `ip netns exec` remounts `/sys`, which hides the usual mount point.
         let at = dir.join("blkio");
         std::fs::create_dir_all(&at)?;
         run(&["mount", "-t", "cgroup", "-o", "blkio", "none", &at.display().to_string()])
@@ -102,7 +105,7 @@ impl Controller {
 impl Drop for Controller {
     fn drop(&mut self) {
         if self.is_ours {
-            // It goes with the tester's own mounts at the latest.
+            // At the latest, it disappears with the tester's mount namespace.
             let _ = works(&["umount", &self.at.display().to_string()]);
             let _ = std::fs::remove_dir(&self.at);
         }
@@ -116,19 +119,19 @@ fn writes(text: &str) -> u64 {
     counts.fold(0, u64::saturating_add)
 }
 
-/// Changes a byte in the middle of what is written in the first of a log's files. Gives the file, where, and the bytes
-/// that were there before.
+/// Flips a bit in the middle of the written part of a log's first file. Returns the file, the
+/// offset and the original content.
 fn flip(log: &Path) -> anyhow::Result<(PathBuf, usize, Vec<u8>)> {
     let mut files: Vec<PathBuf> =
         std::fs::read_dir(log)?.map(|entry| Ok(entry?.path())).collect::<anyhow::Result<_>>()?;
     files.retain(|file| file.extension().is_some_and(|end| end == "log"));
     files.sort();
-    let file = files.into_iter().next().context("a log has a file")?;
+    let file = files.into_iter().next().context("the log has no file")?;
     let before = std::fs::read(&file)?;
     let written = before.iter().rposition(|byte| *byte != 0).context("the log is empty")?;
     let at = written / 2;
     let mut after = before.clone();
-    let byte = after.get_mut(at).context("within the file")?;
+    let byte = after.get_mut(at).context("the offset is outside the file")?;
     *byte ^= 0x10;
     std::fs::write(&file, after)?;
     Ok((file, at, before))

@@ -1,6 +1,8 @@
-//! Disks that are full, until there is room again. Proof of one that is nearly full: its node has seen it, and leads no
-//! more; of all: callers were told so. Proof of one that has no byte left: the node has stopped by itself, with the error
-//! in its last words.
+//! Full disks. The evidence depends on the fault:
+//!
+//! - One nearly full disk: its node reports that, and gives up its leaderships.
+//! - All disks nearly full: callers get `DISK_FULL`.
+//! - A completely full disk: the node stops by itself, and logs the error.
 
 use std::time::Duration;
 
@@ -12,14 +14,15 @@ use crate::hosts::Role;
 use crate::hosts::disks::FREE_BYTES_MIN;
 use crate::hosts::process::Process;
 
-/// What callers are told.
+/// The error code that callers get.
 const REFUSED: &str = "disk_full";
 
-/// What the system says.
+/// The operating system's error message.
 const FULL: &[&str] = &["No space left"];
 
 impl Nemesis<'_> {
-    /// So many bytes are left on these nodes' disks, which is too few, until it has bitten and the time is over.
+    /// Fills these nodes' disks until `leave` bytes are free. Frees them once the fault has taken
+    /// effect and `stays` has passed.
     pub(super) async fn fill(
         &self,
         nodes: &[u64],
@@ -38,7 +41,7 @@ impl Nemesis<'_> {
         }
         while !bite.bit && began.elapsed() < NOTICE_MAX {
             tokio::time::sleep(LOOK).await;
-            // Whoever is not told how the cluster does looks again.
+            // If the status is unavailable, poll again.
             bite.bit = self.has_bitten(nodes, since).await.unwrap_or(false);
         }
         tokio::time::sleep(stays.saturating_sub(began.elapsed())).await;
@@ -46,14 +49,15 @@ impl Nemesis<'_> {
         nodes.iter().try_for_each(|node| disks.make_room(*node))?;
         for node in nodes {
             let leads = now.as_ref().map_or(0, |now| now.led_by(*node));
-            bite.evidence.push(format!("n{node}: leads {leads} when there is room again"));
+            bite.evidence.push(format!("n{node}: leads {leads} shards when space is freed"));
         }
         let told = self.recorder.told(REFUSED, since);
-        bite.evidence.push(format!("{told} calls were told {REFUSED}"));
+        bite.evidence.push(format!("{told} calls got {REFUSED}"));
         Ok(bite)
     }
 
-    /// A full disk is left by its leaders; when all are full, callers are told.
+    /// With one full disk, its node must give up its leaderships. With all full, callers must be
+    /// refused.
     async fn has_bitten(&self, nodes: &[u64], since: u64) -> anyhow::Result<bool> {
         if nodes.len() > 1 {
             return Ok(self.recorder.told(REFUSED, since) > 0);
@@ -66,7 +70,8 @@ impl Nemesis<'_> {
         Ok(nodes.iter().all(|node| seen(node) && now.led_by(*node) == 0))
     }
 
-    /// A node's disk has no byte left: it has to stop by itself and say so, and goes on when there is room.
+    /// Fills a node's disk completely. The node must stop by itself with that error, and is
+    /// restarted once there is space.
     pub(super) async fn no_space(&mut self, stays: Duration) -> anyhow::Result<Bite> {
         let node = self.any_node();
         let disks = self.cluster.disks()?;
@@ -77,10 +82,10 @@ impl Nemesis<'_> {
         tokio::time::sleep(stays.saturating_sub(began.elapsed())).await;
         disks.make_room(node)?;
         let pid = self.cluster.process(Role::Node(node), Process::start)??;
-        // One that has needed no new byte so long has every right to go on.
+        // A node that needed no new space in that time may keep running.
         let mut bite = stopped.unwrap_or_default();
         bite.evidence.insert(0, format!("n{node}: {left} bytes are left"));
-        bite.evidence.push(format!("with room, it is process {pid}"));
+        bite.evidence.push(format!("restarted with free space as process {pid}"));
         Ok(bite)
     }
 }

@@ -1,4 +1,4 @@
-//! Processes that are killed. Proof: the process id is another one afterwards.
+//! Kills processes. Evidence: a new process id afterwards.
 
 use std::time::Duration;
 
@@ -8,7 +8,8 @@ use super::{Bite, Nemesis};
 use crate::hosts::Role;
 use crate::hosts::process::Process;
 
-/// What was killed stays dead for a part of the fault's time, so that it has to catch up under load.
+/// A killed process stays down for the fault's duration divided by this, so that it has to catch up
+/// under load.
 const DEAD_PART: u32 = 2;
 
 impl Nemesis<'_> {

@@ -1,5 +1,5 @@
-//! Changes that an operator makes under load: a node joins and is removed, leaders are handed over. Proof: what the
-//! cluster says of itself before and after.
+//! Operator actions under load: adding and removing a node, and transferring leadership. Evidence:
+//! the cluster's status before and after.
 
 use std::time::Duration;
 
@@ -9,20 +9,20 @@ use tokio::time::Instant;
 use super::{Bite, Nemesis};
 use crate::hosts::Role;
 
-/// Nodes that may join in one run, each with a number of its own which is never used again: at the least, and at the most.
+/// Bounds on the number of spare nodes in a run. Each has its own id, which is never reused.
 const SPARE_MIN: u64 = 4;
 const SPARE_MAX: u64 = 60;
 
-/// Nobody joins more often than once in so many seconds.
+/// The minimum interval between two joins.
 const JOIN_EVERY_S: u64 = 6;
 
-/// Nodes that may join in a run that lasts so long.
+/// The number of spare nodes for a run of this duration.
 pub(crate) fn spare(duration: Duration) -> u64 {
     (duration.as_secs() / JOIN_EVERY_S).clamp(SPARE_MIN, SPARE_MAX)
 }
 
 impl Nemesis<'_> {
-    /// Starts a node that has never been, to join. Gives its id, where it listens, and its process's id.
+    /// Starts a spare node. Returns its node id, its address and its process id.
     pub(super) fn newcomer(&mut self) -> anyhow::Result<(u64, String, u32)> {
         self.joined = self.joined.saturating_add(1);
         let id = self.cluster.plan().nodes.saturating_add(self.joined);
@@ -31,7 +31,7 @@ impl Nemesis<'_> {
         Ok((id, address, self.cluster.join(id)?))
     }
 
-    /// A new node gets its share of the replicas, and is removed again.
+    /// Adds a node, which gets its share of the replicas, and removes it again.
     pub(super) async fn change_members(&mut self) -> anyhow::Result<Bite> {
         let (id, address, pid) = self.newcomer()?;
         let number = id.to_string();
@@ -39,14 +39,14 @@ impl Nemesis<'_> {
         let there = self.cluster.status().await?;
         let left = self.until_done(&["remove-node", &number, "--yes"]).await;
         let gone = self.cluster.status().await?;
-        // It is stopped only when it keeps nothing: otherwise shards would be one short.
+        // Stop the node only if it was removed. Otherwise its shards would lose a replica.
         if left.is_ok() {
             self.cluster.forget(id, None)?;
         }
         let (kept, keeps) = (there.kept_by(id), gone.kept_by(id));
         let evidence = vec![
             format!(
-                "n{id}: process {pid}; it kept {kept} replicas, and {keeps} after it was removed"
+                "n{id}: process {pid}; it had {kept} replicas, and {keeps} after it was removed"
             ),
             format!("joining: {}", said(joined)),
             format!("leaving: {}", said(left)),
@@ -54,7 +54,8 @@ impl Nemesis<'_> {
         Ok(Bite { targets: vec![format!("n{id}")], bit: kept > 0 && keeps == 0, evidence })
     }
 
-    /// A command that plans from what it finds may be given again until it succeeds. Says at which attempt it did.
+    /// Retries a cluster command, which is safe because it plans from the current state. Returns
+    /// the number of attempts.
     pub(super) async fn until_done(&self, words: &[&str]) -> anyhow::Result<u64> {
         let mut last = None;
         for attempt in 1..=5 {
@@ -67,7 +68,7 @@ impl Nemesis<'_> {
         Err(last.context("no attempt was made")?)
     }
 
-    /// Leaders go from node to node.
+    /// Transfers the leadership of random shards to the next node, repeatedly.
     pub(super) async fn hand_over(&mut self, stays: Duration) -> anyhow::Result<Bite> {
         let began = Instant::now();
         let mut bite = Bite::default();
@@ -76,7 +77,7 @@ impl Nemesis<'_> {
             let old = self.cluster.leader(shard).await?;
             let nodes = self.cluster.nodes();
             let next = nodes.iter().find(|node| **node > old).or(nodes.first());
-            let new = *next.context("a cluster has nodes")?;
+            let new = *next.context("the cluster has no nodes")?;
             let (of, to) = (shard.to_string(), new.to_string());
             let told = self.cluster.command(&["transfer-leader", &of, &to, "--yes"]).await;
             let now = self.cluster.leader(shard).await.ok();
@@ -90,7 +91,7 @@ impl Nemesis<'_> {
     }
 }
 
-/// How often a command was given, or why it was never carried out.
+/// Describes a command's number of attempts, or its error.
 pub(super) fn said(what: anyhow::Result<u64>) -> String {
     match what {
         Ok(times) => format!("done at attempt {times}"),

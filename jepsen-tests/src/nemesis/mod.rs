@@ -1,5 +1,6 @@
-//! What goes wrong on purpose. Each fault strikes, stays for a while, and is healed; and it proves by what the operating
-//! system says that it bit. One that did not bite makes a run worth nothing.
+//! Fault injection. Each fault is injected, lasts for a while, and is healed. It must leave
+//! evidence that it took effect ("bit"). A kind of fault that never takes effect makes the run
+//! inconclusive.
 
 mod amnesia;
 mod cut;
@@ -27,48 +28,47 @@ use crate::hosts::process::Process;
 use crate::hosts::{BedFailed, Role};
 use crate::recorder::Recorder;
 
-/// How long a fault stays, and how long it is quiet after it; a third of what the fault took, at least, so that it is
-/// quiet for a quarter of the time.
+/// The duration of a fault, and of the quiet period after it. The quiet period is at least a third
+/// of the fault's actual duration, so a quarter of the run is free of faults.
 const STAYS_MS: std::ops::Range<u64> = 3_000..5_000;
 const QUIET_MS: std::ops::Range<u64> = 1_500..3_000;
 
-/// How often it is looked whether a fault has bitten.
+/// The polling interval for a fault's effect.
 const LOOK: Duration = Duration::from_millis(100);
 
-/// What may go wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
-    /// Some node is killed.
+    /// A random node is killed.
     KillNode,
     /// The node that leads a shard is killed.
     KillLeader,
-    /// As many nodes as may be gone are killed.
+    /// The largest minority of nodes is killed.
     KillMinority,
     /// Every process is killed.
     KillAll,
-    /// A leader is stopped for longer than its lease, and goes on under another.
+    /// A leader is paused for longer than its lease, and resumes after another is elected.
     PauseLeader,
-    /// Somebody does not hear somebody.
+    /// A network fault.
     Net(Trouble),
     /// One node's clock is an hour off.
     ClockJump,
-    /// One node's clock jumps to and fro.
+    /// One node's clock jumps back and forth.
     ClockStrobe,
     /// A node joins, and is removed.
     Members,
-    /// Leaders are handed over.
+    /// Leadership is transferred.
     Handover,
     /// A gateway is killed.
     KillGateway,
     /// A leader's disk is slow.
     SlowDisk,
-    /// A node's log rots while it is down.
+    /// A bit of a node's log is flipped while it is down.
     FlipBits,
-    /// A node comes back with what it had some time ago.
+    /// A node restarts with an older copy of its disk.
     StaleDisk,
-    /// A node comes back with nothing, and another takes its place.
+    /// A node restarts with an empty disk, and is replaced.
     LoseDisk,
-    /// A disk that can be made to fail does.
+    /// A fault that needs the nodes' own disk images.
     Disk(Ailment),
     /// Groups are split or merged.
     Scale(Option<Disturbance>),
@@ -79,59 +79,59 @@ pub(crate) enum Fault {
 pub(crate) enum Disturbance {
     /// The command is killed.
     Interrupt,
-    /// Some node is killed.
+    /// A random node is killed.
     KillNode,
     /// All nodes and gateways are killed.
     KillAll,
-    /// Some node is cut off, the first gateway with it.
+    /// A random node is isolated, together with the first gateway.
     CutNode,
 }
 
-/// Who does not hear whom, or not at once.
+/// A network fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Trouble {
-    /// A leader is cut off, with a gateway that still reaches it.
+    /// A leader is isolated, together with one gateway.
     CutLeader,
-    /// Some node is cut off, the first gateway with it.
+    /// A random node is isolated, together with the first gateway.
     CutNode,
-    /// Two nodes do not hear each other; the others hear both.
+    /// Two nodes cannot reach each other, but the others reach both.
     Bridge,
-    /// Every node hears only its neighbours in a ring.
+    /// Every node reaches only its neighbours in a ring.
     Ring,
-    /// Leaders of different shards do not hear each other.
+    /// The leaders of different shards cannot reach each other.
     CutLeaders,
-    /// Nobody hears a leader, and it hears everybody.
+    /// A leader receives, but cannot send.
     Mute,
-    /// A leader hears nobody, and everybody hears it.
+    /// A leader sends, but cannot receive.
     Deaf,
     /// Packets between nodes are lost.
     Loss,
-    /// Packets come late.
+    /// Packets are delayed.
     Delay,
-    /// A node is cut off, and is back, again and again.
+    /// A node is repeatedly isolated and reconnected.
     Flap,
 }
 
-/// What only disks of the nodes' own can have.
+/// A fault that needs the nodes' own disk images.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Ailment {
-    /// The power of one node is cut: what was not synced is gone.
+    /// One node loses power, and its unsynced data.
     PowerCut,
     /// The power of all nodes is cut at once.
     PowerCutAll,
-    /// No sync succeeds, while the node goes on and its writes are taken.
+    /// Every sync fails, while writes are still accepted and the node keeps running.
     FailSync,
-    /// No write and no sync succeeds, while the node goes on.
+    /// Every write and sync fails, while the node keeps running.
     FailDisk,
     /// A leader's disk is nearly full.
     Full,
     /// All disks are nearly full.
     FullAll,
-    /// A disk has no byte left.
+    /// A disk is completely full.
     NoSpace,
 }
 
-/// Every fault, and what it is called.
+/// Every fault by name.
 const FAULTS: &[(&str, Fault)] = &[
     ("kill-node", Fault::KillNode),
     ("kill-leader", Fault::KillLeader),
@@ -171,7 +171,7 @@ const FAULTS: &[(&str, Fault)] = &[
     ("scale-cut", Fault::Scale(Some(Disturbance::CutNode))),
 ];
 
-/// Families of faults, as they are numbered in the plan of what is tested.
+/// The fault families, numbered as in the README.
 const FAMILIES: &[(&str, &[Fault])] = &[
     ("n1", &[]),
     ("n2", &[Fault::KillLeader, Fault::KillNode, Fault::KillMinority, Fault::KillAll]),
@@ -247,12 +247,10 @@ const FAMILIES: &[(&str, &[Fault])] = &[
 ];
 
 impl Fault {
-    /// What it is called.
     pub(crate) fn name(self) -> &'static str {
         FAULTS.iter().find(|(_, fault)| *fault == self).map_or("?", |(name, _)| name)
     }
 
-    /// What it needs.
     pub(crate) const fn needs(self) -> Needs {
         match self {
             Self::Net(Trouble::Loss | Trouble::Delay) => Needs::Net,
@@ -284,33 +282,31 @@ impl Fault {
         }
     }
 
-    /// Whether nodes join for it.
+    /// Whether the fault needs spare nodes.
     pub(crate) fn adds_nodes(self) -> bool {
         [Self::Members, Self::LoseDisk].contains(&self)
     }
 }
 
-/// What a fault needs that is not everywhere.
+/// A fault's requirement on the environment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Needs {
-    /// Nothing.
     Nothing,
-    /// Processes in network namespaces of their own.
+    /// Network namespaces.
     Net,
-    /// Nodes with disks of their own.
+    /// A disk image for each node.
     Disks,
-    /// A planted build.
+    /// A `paycore` built with the `planted` feature.
     Planted,
     /// A release that can split and merge groups.
     Groups,
 }
 
-/// Faults that go together: a family, or one fault.
+/// A value of `--fault`: a family, or a single fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Family {
-    /// As it was written.
+    /// The name on the command line.
     pub(crate) name: String,
-    /// What it has.
     pub(crate) faults: Vec<Fault>,
 }
 
@@ -331,12 +327,12 @@ impl FromStr for Family {
     }
 }
 
-/// Every family of faults that there is, by name.
+/// The names of all families.
 pub(crate) fn families() -> impl Iterator<Item = &'static str> {
     FAMILIES.iter().map(|(name, _)| *name)
 }
 
-/// Whom a fault struck, and how the operating system says so.
+/// A fault's targets, whether it took effect, and the evidence.
 #[derive(Clone, Debug, Default)]
 struct Bite {
     targets: Vec<String>,
@@ -344,22 +340,23 @@ struct Bite {
     evidence: Vec<String>,
 }
 
-/// What strikes.
+/// Injects faults into a cluster.
 pub(crate) struct Nemesis<'a> {
     cluster: &'a Cluster,
     recorder: &'a Recorder,
     rng: StdRng,
-    /// Nodes that have joined so far.
+    /// The number of nodes that have joined so far.
     joined: u64,
 }
 
 impl<'a> Nemesis<'a> {
-    /// Draws from the seed whom it strikes, and when.
+    /// `seed` determines the faults' targets and timing.
     pub(crate) fn new(cluster: &'a Cluster, recorder: &'a Recorder, seed: u64) -> Self {
         Self { cluster, recorder, rng: StdRng::seed_from_u64(seed), joined: 0 }
     }
 
-    /// Strikes one fault after the other, with quiet between, until the time is up; each is healed before that.
+    /// Injects the faults in turn, with quiet periods between, until the time `until`. Each is
+    /// healed before the next.
     pub(crate) async fn torment(&mut self, faults: &[Fault], until: u64) -> anyhow::Result<()> {
         let mut took_ms = 0_u64;
         for fault in faults.iter().cycle() {
@@ -404,7 +401,7 @@ impl<'a> Nemesis<'a> {
         let Bite { targets, bit, evidence } = match bite {
             Ok(bite) => bite,
             Err(why) if why.is::<BedFailed>() => return Err(why),
-            // A fault that could not strike has not bitten; the run says so.
+            // A fault that could not be injected is recorded as having had no effect.
             Err(why) => {
                 self.heal().context(BedFailed)?;
                 Bite { evidence: vec![format!("{why:#}")], ..Bite::default() }
@@ -415,7 +412,8 @@ impl<'a> Nemesis<'a> {
         self.recorder.put(Event::Fault { fault })
     }
 
-    /// Undoes whatever a fault may have left that broke off: somebody dead, stopped, cut off, with a full disk or a wrong clock.
+    /// Undoes whatever an aborted fault may have left: dead or paused processes, partitions, full
+    /// disks and clock offsets.
     fn heal(&self) -> anyhow::Result<()> {
         for role in self.cluster.roles() {
             self.cluster.wires().heal(role)?;
@@ -423,27 +421,25 @@ impl<'a> Nemesis<'a> {
             if let (Role::Node(node), Ok(disks)) = (role, self.cluster.disks()) {
                 disks.make_room(node)?;
             }
-            // Who does not run hears nothing, and is started.
+            // The signal fails if the process is not running. It is started next.
             let _ = self.cluster.process(role, |process| process.signal(Signal::CONT))?;
             self.cluster.process(role, Process::start)??;
         }
         Ok(())
     }
 
-    /// Some shard.
     fn any_shard(&mut self) -> u16 {
         self.rng.random_range(0..self.cluster.plan().shards)
     }
 
-    /// Some node.
     fn any_node(&mut self) -> u64 {
         let nodes = self.cluster.nodes();
         let place = self.rng.random_range(0..nodes.len().max(1));
         nodes.get(place).copied().unwrap_or(1)
     }
 
-    /// Waits until a process has stopped by itself, and forgives it: it was made to. Says how it ended; nothing, when it
-    /// went on as long as that.
+    /// Waits for a process to exit, which the fault expects, so it is not counted as a crash.
+    /// Returns the exit status, or `None` after the timeout.
     async fn until_stopped(&self, role: Role, within: Duration) -> anyhow::Result<Option<String>> {
         let began = Instant::now();
         loop {
@@ -458,7 +454,7 @@ impl<'a> Nemesis<'a> {
         }
     }
 
-    /// Every node but these.
+    /// All nodes except these.
     fn others(&self, but: &[u64]) -> Vec<Role> {
         let nodes = self.cluster.nodes().into_iter().filter(|node| !but.contains(node));
         nodes.map(Role::Node).collect()

@@ -1,5 +1,5 @@
-//! A leader that is stopped in the middle of whatever it does, and goes on when others have another leader. Proof: the
-//! kernel says `T`, and the shard has a leader that is not the stopped one.
+//! Pauses a leader with SIGSTOP, and resumes it after the others have elected a new one. Evidence:
+//! its process state is `T`, and the shard has another leader.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::{Bite, Nemesis};
 use crate::hosts::Role;
 use crate::hosts::process::Process;
 
-/// How long a leader is stopped at the least: the others wait two seconds for it, and then elect.
+/// The minimum pause. Followers wait up to two seconds before they start an election.
 const PAUSE_MIN: Duration = Duration::from_millis(4_000);
 
 impl Nemesis<'_> {
@@ -20,12 +20,12 @@ impl Nemesis<'_> {
         self.cluster.process(role, |process| process.signal(Signal::STOP))??;
         tokio::time::sleep(stays.max(PAUSE_MIN)).await;
         let state = self.cluster.process(role, |process| Process::state(process));
-        // Whatever was seen, nobody is left stopped.
+        // Resume the process even if its state could not be read.
         self.cluster.process(role, |process| process.signal(Signal::CONT))??;
         let (state, new) = (state?, self.cluster.leader(shard).await?);
         let evidence = vec![
             format!("{role}: state {} while it was stopped", state.unwrap_or('?')),
-            format!("shard {shard}: led by n{old} before, and by n{new} as soon as it went on"),
+            format!("shard {shard}: led by n{old} before, and by n{new} after the pause"),
         ];
         let bit = state == Some('T') && new != old;
         Ok(Bite { targets: vec![role.to_string()], bit, evidence })

@@ -1,6 +1,7 @@
-//! Disks whose power is cut, and disks that fail under a process that goes on. Proof of a cut: what was written just
-//! before it is gone, for it was not synced. Proof of a failure: the node has stopped by itself, with the error in its
-//! last words.
+//! Power cuts, and disks that fail under a running node.
+//!
+//! Evidence of a power cut: unsynced data that was written just before it is gone. Evidence of a
+//! failure: the node stops by itself, and logs the error.
 
 use std::time::Duration;
 
@@ -12,24 +13,26 @@ use crate::hosts::disks::{Disks, NEARLY_FULL_BYTES};
 use crate::hosts::process::Process;
 use crate::hosts::{BedFailed, Role};
 
-/// What was cut off is without power for a part of the fault's time, so that it has to catch up under load.
+/// A node stays down for the fault's duration divided by this, so that it has to catch up under
+/// load.
 const DARK_PART: u32 = 2;
 
-/// How long a node may take to notice that it can write nothing: it writes all the time.
+/// The time allowed for a node to notice a failed disk. It writes constantly.
 pub(super) const NOTICE_MAX: Duration = Duration::from_secs(30);
 
-/// How a node ends whose disk fails.
+/// The exit status of a node whose disk has failed.
 const STOPPED: &str = "exit status: 70";
 
-/// How a node begins its last words.
+/// The start of the log message with which a node stops.
 const LAST_WORDS: &str = "the node stops";
 
-/// What the system says of a disk that fails: what cannot be written; or, when the file system has noticed before the node
-/// did, that it takes nothing any more.
+/// The operating system's errors for a failed disk. The second occurs if the file system noticed
+/// the failure before the node did.
 const FAILED: &[&str] = &["Input/output error", "Read-only file system"];
 
 impl Nemesis<'_> {
-    /// Something happens to disks. One that was broken and is not whole again when the fault is over is the bed's failure.
+    /// Injects a disk fault. A disk that cannot be restored afterwards is a failure of the test
+    /// bed.
     pub(super) async fn ail(&mut self, ailment: Ailment, stays: Duration) -> anyhow::Result<Bite> {
         match ailment {
             Ailment::PowerCut => {
@@ -54,7 +57,7 @@ impl Nemesis<'_> {
         }
     }
 
-    /// The power of these nodes is cut, and their processes die of it.
+    /// Cuts the power of these nodes' disks, and kills their processes.
     async fn cut_power(&self, nodes: &[u64], stays: Duration) -> anyhow::Result<Bite> {
         let disks = self.cluster.disks()?;
         let mut before = Vec::new();
@@ -64,7 +67,7 @@ impl Nemesis<'_> {
         let written = disks.cut_power(nodes)?;
         for node in nodes {
             self.cluster.process(Role::Node(*node), Process::kill)??;
-            // Whoever noticed before it was killed had to stop.
+            // A node may have noticed and stopped before it was killed, which is not a crash.
             self.cluster.process(Role::Node(*node), Process::forgive)?;
         }
         tokio::time::sleep(stays.checked_div(DARK_PART).unwrap_or(stays)).await;
@@ -77,13 +80,13 @@ impl Nemesis<'_> {
             bite.bit &= lost > 0 && pid.is_some_and(|pid| pid != now);
             let pid = pid.map_or_else(|| "none".to_owned(), |pid| pid.to_string());
             bite.evidence.push(format!(
-                "n{node}: {lost} bytes lost of {written} that were not synced; process {pid} is {now} now"
+                "n{node}: {lost} bytes lost of {written} that were not synced; process {pid} restarted as {now}"
             ));
         }
         Ok(bite)
     }
 
-    /// A disk fails under its node, which has to stop by itself and say so.
+    /// Fails a disk under its node, which must stop by itself and log the error.
     async fn fail(
         &mut self,
         fail: impl FnOnce(&Disks, u64) -> anyhow::Result<()>,
@@ -101,21 +104,21 @@ impl Nemesis<'_> {
         tokio::time::sleep(stays.checked_div(DARK_PART).unwrap_or(stays)).await;
         disks.come_back(node)?;
         let pid = self.cluster.process(Role::Node(node), Process::start)??;
-        bite.evidence.push(format!("when the disk works again, it is process {pid}"));
+        bite.evidence.push(format!("restarted on the restored disk as process {pid}"));
         Ok(bite)
     }
 
-    /// A node that goes on without a disk is a finding; it is killed.
+    /// Records a violation for a node that kept running on a failed disk, and kills it.
     fn went_on(&self, node: u64) -> anyhow::Result<Bite> {
         let role = Role::Node(node);
-        let what = format!("{role} went on for {NOTICE_MAX:?} on a disk that takes nothing");
+        let what = format!("{role} kept running for {NOTICE_MAX:?} on a failed disk");
         self.recorder.phase(&format!("{DIED}{what}"))?;
         self.cluster.process(role, Process::kill)??;
         Ok(Bite { targets: vec![role.to_string()], bit: true, evidence: vec![what] })
     }
 
-    /// Waits until a node has stopped by itself, because of an error that it names in what it has said since; nothing,
-    /// when it goes on.
+    /// Waits for a node to stop, and checks that it logged one of `errors` after the offset `said`.
+    /// `None` if it keeps running.
     pub(super) async fn stopped_by(
         &self,
         node: u64,

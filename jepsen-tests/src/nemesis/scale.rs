@@ -1,5 +1,5 @@
-//! Groups are split or merged under load, and perhaps disturbed on the way. `cluster scale` must then finish when it is run again.
-//! Proof: the cluster reports the new number of groups.
+//! Splits or merges groups under load, optionally with a disturbance. `cluster scale` must then
+//! finish when it is run again. Evidence: the cluster reports the new number of groups.
 
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ use tokio::time::Instant;
 use super::{Bite, Disturbance, Nemesis, Trouble};
 use crate::checkers::DIED;
 
-/// How long after the command has printed its plan it is disturbed: within its first steps.
+/// The delay between the command's plan and the disturbance, so that it hits the first steps.
 const DISTURB_AFTER_MS: std::ops::Range<u64> = 0..200;
 
-/// How often its output is looked at until then.
+/// The polling interval for the plan in the command's output.
 const PLAN_LOOK: Duration = Duration::from_millis(5);
 
-/// For how long the command is repeated while a healed cluster refuses it, and how often.
+/// How long and how often the command is retried while a healed cluster refuses it.
 const REPEAT_FOR: Duration = Duration::from_secs(60);
 const REPEAT_EVERY: Duration = Duration::from_millis(500);
 
@@ -40,7 +40,7 @@ impl Nemesis<'_> {
         let began = Instant::now();
         while let Err(why) = self.reach(&words, groups).await {
             if began.elapsed() > REPEAT_FOR {
-                // A violation, and not just a fault that missed.
+                // This is a violation, not just a fault without effect.
                 self.recorder.phase(&format!("{DIED}scaling cannot be finished: {why:#}"))?;
                 return Err(why);
             }

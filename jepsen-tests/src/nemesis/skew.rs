@@ -1,5 +1,5 @@
-//! Wall clocks that are wrong. The kernel has one wall clock for all, so this needs a planted build, which reads from a
-//! file how far its clock is off. Proof: the node itself raises the alarm, and says by how much.
+//! Clock skew. All processes share the kernel's wall clock, so this needs a planted build, which
+//! reads its offset from a file. Evidence: the node raises its clock alarm, and reports the offset.
 
 use std::time::Duration;
 
@@ -10,14 +10,15 @@ use tokio::time::Instant;
 use super::{Bite, Nemesis};
 use crate::hosts::Role;
 
-/// How far a clock is off, in milliseconds.
+/// The injected offset.
 const OFF_MS: i64 = 3_600_000;
 
-/// How far it must be seen to be off.
+/// The minimum reported offset that counts as evidence.
 const SEEN_MS: u64 = 1_800_000;
 
 impl Nemesis<'_> {
-    /// One node's clock is an hour off; or to and fro between that and the right time.
+    /// Offsets one node's clock by an hour. With `strobe`, it alternates between that and the right
+    /// time.
     pub(super) async fn skew(
         &mut self,
         strobe: Option<Duration>,
@@ -41,15 +42,15 @@ impl Nemesis<'_> {
                 tokio::time::sleep(pause).await;
             }
         }
-        let evidence = format!("n{node} said that its clock is {off_ms} ms off; {jumps} jumps");
+        let evidence = format!("n{node} reported that its clock is {off_ms} ms off; {jumps} jumps");
         let targets = vec![format!("n{node}")];
         Ok(Bite { targets, bit: off_ms >= SEEN_MS, evidence: vec![evidence] })
     }
 
-    /// How far a node says that its clock is off.
+    /// The clock offset that a node reports, in milliseconds.
     async fn alarm(&self, node: u64) -> anyhow::Result<u64> {
         let status = self.cluster.status().await?;
-        let at = status.nodes.iter().find(|at| at.node == node && at.up).context("it is down")?;
+        let at = status.nodes.iter().find(|at| at.node == node && at.up).context("the node is down")?;
         let alarm = at.clock_alarm.as_deref().unwrap_or_default();
         Ok(alarm.split_whitespace().find_map(|word| word.parse().ok()).unwrap_or(0))
     }

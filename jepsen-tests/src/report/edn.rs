@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::history::{Event, FaultWindow};
 
-/// A vector of operations, one a line; faults are the nemesis's.
+/// A vector of operations, one per line. Faults belong to the `:nemesis` process.
 pub(super) fn history(events: &[Event]) -> anyhow::Result<String> {
     let mut text = "[\n".to_owned();
     let mut faults: Vec<&FaultWindow> = Vec::new();
@@ -17,7 +17,7 @@ pub(super) fn history(events: &[Event]) -> anyhow::Result<String> {
                 text.push('\n');
             }
             Event::Fault { fault } => faults.push(fault),
-            // What is not an operation has no place there.
+            // The format has only operations.
             Event::Meta(_) | Event::Phase { .. } | Event::Final { .. } => {}
         }
     }

@@ -1,4 +1,4 @@
-//! `index.html`: all runs of a folder.
+//! `index.html`: a list of all runs in a directory.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -8,16 +8,13 @@ use anyhow::Context;
 use super::Results;
 use super::timeline::escape;
 
-/// Writes the page of all runs that lie in a folder.
-///
-/// # Errors
-/// When the folder cannot be read or written.
+/// Writes the index of the runs in `dir`.
 pub(crate) fn write(dir: &Path) -> anyhow::Result<()> {
     let mut runs = Vec::new();
     for entry in std::fs::read_dir(dir).with_context(|| format!("reading {}", dir.display()))? {
         let entry = entry?;
         let Ok(text) = std::fs::read_to_string(entry.path().join("results.json")) else { continue };
-        // What another release wrote is not listed.
+        // Results in another release's format are skipped.
         if let Ok(results) = serde_json::from_str::<Results>(&text) {
             runs.push((entry.file_name().to_string_lossy().into_owned(), results));
         }

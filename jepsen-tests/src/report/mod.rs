@@ -1,4 +1,5 @@
-//! The run's folder: the history in two forms, the verdict, a timeline, two plots, and the logs.
+//! The files of a run directory: the history in two formats, the verdict, a timeline, two plots,
+//! and the logs.
 //!
 //! ```text
 //! history.jsonl · history.edn · results.json · verdict.txt · timeline.html · latency.svg · rate.svg · cluster.toml · logs/
@@ -25,20 +26,19 @@ use crate::vacuity::{self, Count};
 pub(crate) use index::write as write_index;
 pub(crate) use verdict::verdict;
 
-/// How a run ended.
+/// A run's overall result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Ending {
-    /// Nothing was found, and enough was looked at.
+    /// No violation was found, and the run was conclusive.
     Ok,
-    /// What must never happen did.
+    /// A violation was found.
     Finding,
-    /// The run says nothing.
+    /// The run was inconclusive.
     Vacuous,
 }
 
 impl Ending {
-    /// The exit code.
     pub(crate) const fn exit(self) -> u8 {
         match self {
             Self::Ok => 0,
@@ -51,43 +51,36 @@ impl Ending {
 /// `results.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Results {
-    /// How it ended.
     pub(crate) ending: Ending,
-    /// What was run.
     pub(crate) meta: MetaShown,
-    /// Histories that were shown to the checkers first.
+    /// The number of histories in the checkers' self-test.
     pub(crate) self_tested: usize,
-    /// What each checker says.
     pub(crate) verdicts: Vec<Verdict>,
-    /// Why the run says nothing.
+    /// Why the run is inconclusive.
     pub(crate) vacuous: Vec<String>,
-    /// Every fault, with its proof.
+    /// Every fault, with its evidence.
     pub(crate) faults: Vec<FaultWindow>,
     /// Calls by kind.
     pub(crate) counts: BTreeMap<String, Count>,
-    /// How long everything took to finish when all was quiet, in milliseconds.
+    /// How long everything took to finish after the last fault.
     pub(crate) healed_ms: Option<u64>,
-    /// How the run was started.
+    /// The command line of the run.
     pub(crate) command: String,
-    /// What the binary says of itself, and where it is.
+    /// The version and path of the binary under test.
     pub(crate) version: String,
 }
 
-/// What was run, without the accounts.
+/// The run's parameters, without the accounts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct MetaShown {
-    /// The seed.
     pub(crate) seed: u64,
-    /// Calls.
     pub(crate) workloads: Vec<String>,
-    /// Faults.
     pub(crate) faults: Vec<String>,
-    /// What was to go wrong and could not, and why.
+    /// The requested faults that could not be injected, with the reasons.
     #[serde(default)]
     pub(crate) refused: Vec<String>,
     /// How the processes were hosted.
     pub(crate) hosts: String,
-    /// For how long, in milliseconds.
     pub(crate) duration_ms: u64,
 }
 
@@ -105,19 +98,17 @@ impl MetaShown {
 }
 
 /// Reads a run's history.
-///
-/// # Errors
-/// When there is none.
 pub(crate) fn events(dir: &Path) -> anyhow::Result<Vec<Event>> {
     let path = dir.join("history.jsonl");
     let file = File::open(&path).with_context(|| format!("opening {}", path.display()))?;
     read(BufReader::new(file))
 }
 
-/// Judges a history. The checkers have just been shown `self_tested` histories whose verdict is known.
+/// Runs the checkers on a history. `self_tested` is the number of histories in the preceding
+/// self-test.
 ///
 /// # Errors
-/// When the history makes no sense.
+/// When the history is malformed.
 pub(crate) fn results(
     events: &[Event],
     self_tested: usize,
@@ -153,10 +144,7 @@ pub(crate) fn results(
     })
 }
 
-/// Writes everything that is made from a history.
-///
-/// # Errors
-/// When a file cannot be written.
+/// Writes all files that are derived from a history.
 pub(crate) fn write(dir: &Path, events: &[Event], results: &Results) -> anyhow::Result<()> {
     let history = History::of(events)?;
     let put = |name: &str, text: String| {
@@ -170,10 +158,10 @@ pub(crate) fn write(dir: &Path, events: &[Event], results: &Results) -> anyhow::
     put("rate.svg", plot::rate(&history))
 }
 
-/// The books at the end of a history, as its last line.
+/// Builds the `final` line of a history from its last statements.
 ///
 /// # Errors
-/// When the history makes no sense.
+/// When the history is malformed.
 pub(crate) fn books(events: &[Event]) -> anyhow::Result<Event> {
     let history = History::of(events)?;
     let mut ids: BTreeMap<&str, &str> = BTreeMap::new();

@@ -1,24 +1,24 @@
-//! Two plots of a run, with the faults' windows shaded: how long calls took, and how many there were.
+//! Plots of a run's latency and call rate, with the faults shaded.
 
 use std::fmt::Write as _;
 
 use crate::history::{End, History, Op};
 
-/// The picture, in points.
+/// The plot's dimensions.
 const WIDTH: u64 = 960;
 const HEIGHT: u64 = 360;
 const LEFT: u64 = 60;
 const TOP: u64 = 20;
 const BOTTOM: u64 = 330;
 
-/// Points in a picture at the most: of more calls, some are left out.
+/// Maximum dots in a plot. A longer history is sampled.
 const POINTS_MAX: usize = 20_000;
 
-/// The least and the greatest latency that the axis shows, as powers of two of microseconds: 64 µs to 17 s.
+/// The range of the latency axis, as powers of two of microseconds: 64 µs to 17 s.
 const POWER_MIN: u64 = 6;
 const POWER_MAX: u64 = 24;
 
-/// Where things are.
+/// The time axis.
 struct Axis {
     /// The run's end, in nanoseconds.
     end: u64,
@@ -38,7 +38,7 @@ impl Axis {
         LEFT.saturating_add(u64::try_from(x).unwrap_or(0))
     }
 
-    /// The picture's beginning: paper, windows, seconds.
+    /// The start of the SVG: background, fault windows and time labels.
     fn open(&self, history: &History, title: &str) -> String {
         let mut svg = format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" font-family=\"sans-serif\" \
@@ -66,7 +66,7 @@ impl Axis {
     }
 }
 
-/// How long each call took; and of each second, the median and the 99th of a hundred.
+/// Plots each call's latency, and each second's median and p99.
 pub(super) fn latency(history: &History) -> String {
     let axis = Axis::of(history);
     let mut svg = axis.open(history, "latency of each call; lines: median and p99 of each second");
@@ -102,7 +102,7 @@ pub(super) fn latency(history: &History) -> String {
     svg + "</svg>\n"
 }
 
-/// How many calls ended in each second: done, refused, unknown.
+/// Plots the successful and the failed calls per second.
 pub(super) fn rate(history: &History) -> String {
     let axis = Axis::of(history);
     let mut svg =
@@ -136,7 +136,7 @@ pub(super) fn rate(history: &History) -> String {
     svg + "</svg>\n"
 }
 
-/// What those took that ended in each second, in microseconds.
+/// The latencies of successful calls in microseconds, by the second in which they ended.
 fn by_second(history: &History) -> std::collections::BTreeMap<u64, Vec<u64>> {
     let mut seconds: std::collections::BTreeMap<u64, Vec<u64>> = std::collections::BTreeMap::new();
     for op in history.ops.iter().filter(|op| matches!(op.end, End::Ok(_))) {
@@ -149,7 +149,7 @@ const fn micros(op: &Op) -> u64 {
     op.ended.saturating_sub(op.began) / 1_000
 }
 
-/// Where a latency is on an axis on which each doubling is as high as the next.
+/// A latency's y coordinate on the logarithmic axis.
 fn height(micros: u64) -> u64 {
     let power = u64::from(micros.max(1).ilog2());
     let whole = 1_u64.checked_shl(micros.max(1).ilog2()).unwrap_or(1);
@@ -161,7 +161,7 @@ fn height(micros: u64) -> u64 {
     BOTTOM.saturating_sub(tall.checked_div(high.saturating_sub(low)).unwrap_or(0))
 }
 
-/// A call's colour: done, not done, unknown.
+/// The colour of a successful, failed or unknown call.
 pub(super) const fn colour(end: &End) -> &'static str {
     match end {
         End::Ok(_) => "#2a7",
@@ -175,7 +175,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn twice_as_long_is_always_as_much_higher() {
+    fn the_latency_axis_is_logarithmic() {
         let steps: Vec<u64> =
             (7..23).map(|power| height(1 << power) - height(1 << (power + 1))).collect();
         assert!(steps.iter().all(|step| (17..=18).contains(step)), "{steps:?}");

@@ -1,4 +1,4 @@
-//! `timeline.html`: every process's calls side by side, with the faults across them; and above it the verdict.
+//! `timeline.html`: the verdict, and a timeline of each process's calls with the faults overlaid.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -7,14 +7,14 @@ use super::Results;
 use super::plot::colour;
 use crate::history::{End, History};
 
-/// Calls that are drawn at the most: the first ones. A page with more is no page.
+/// Only this many calls are drawn, to keep the page usable.
 const CALLS_MAX: usize = 6_000;
 
-/// Pixels a second, and a process.
+/// Pixels per second, and per process.
 const SECOND: u64 = 160;
 const ROW: u64 = 7;
 
-/// The page. It asks the network for nothing.
+/// Renders the page, which is self-contained.
 pub(super) fn page(history: &History, results: &Results) -> String {
     let mut page = String::from(
         "<!doctype html><meta charset=\"utf-8\"><title>jepsen</title><style>body{font:14px sans-serif;margin:1.5em}\
@@ -33,7 +33,7 @@ pub(super) fn page(history: &History, results: &Results) -> String {
         escape(&results.version),
         escape(&results.command),
     );
-    page.push_str("<table><tr><th>checker<th>promise<th>looked at<th>found</tr>");
+    page.push_str("<table><tr><th>checker<th>property<th>checked<th>violations</tr>");
     for verdict in &results.verdicts {
         let (name, promise) = (escape(&verdict.checker), escape(&verdict.promise));
         let (checked, found) = (verdict.checked, verdict.found);
@@ -95,7 +95,7 @@ fn calls(history: &History) -> String {
         let about = match &op.end {
             End::Ok(_) => "ok".to_owned(),
             End::Fail(_, why) => why.clone(),
-            End::Info => "nobody answered".to_owned(),
+            End::Info => "outcome unknown".to_owned(),
         };
         let title = escape(&format!("{}: {:?} by {}: {about}", op.index, op.call, op.process));
         let colour = colour(&op.end);
@@ -107,7 +107,7 @@ fn calls(history: &History) -> String {
     svg + "</svg></div>"
 }
 
-/// Text as a page may hold it.
+/// Escapes text for HTML.
 pub(super) fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

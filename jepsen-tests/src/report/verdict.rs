@@ -1,13 +1,13 @@
-//! `verdict.txt`: what came of a run, for a person.
+//! `verdict.txt`: a human-readable summary of a run.
 
 use std::fmt::Write as _;
 
 use super::Results;
 
-/// Findings of one checker that are shown; the others are in `results.json`.
+/// Findings shown per checker. The others are in `results.json`.
 const SHOWN: usize = 10;
 
-/// How a run ended, what was done, what went wrong on purpose and what by itself; some lines.
+/// The summary: the result, the call counts, the faults and the findings.
 pub(crate) fn verdict(results: &Results) -> String {
     let meta = &results.meta;
     let (workloads, seconds) = (meta.workloads.join(","), meta.duration_ms / 1_000);
@@ -21,7 +21,7 @@ pub(crate) fn verdict(results: &Results) -> String {
         let _ = writeln!(text, "  {words}");
     };
     for why in &meta.refused {
-        line(format!("cannot be had here: {why}"));
+        line(format!("unavailable fault: {why}"));
     }
     let counts = results.counts.iter().map(|(kind, count)| {
         format!("{kind} {}/{}/{}/{}", count.ok, count.rejected, count.fail, count.info)
@@ -32,11 +32,11 @@ pub(crate) fn verdict(results: &Results) -> String {
     for fault in &results.faults {
         let took = fault.ended.saturating_sub(fault.began) / 1_000_000;
         let (name, at, proof) = (&fault.name, fault.began / 1_000_000, fault.evidence.join("; "));
-        line(format!("{name} at {at} ms for {took} ms, bit: {}: {proof}", fault.bit));
+        line(format!("{name} at {at} ms for {took} ms, took effect: {}: {proof}", fault.bit));
     }
     for verdict in &results.verdicts {
         let (name, checked, found) = (&verdict.checker, verdict.checked, verdict.found);
-        line(format!("{name}: looked at {checked}, found {found}"));
+        line(format!("{name}: {checked} checked, {found} violations"));
         for what in verdict.findings.iter().take(SHOWN) {
             line(format!("  {what}"));
         }

@@ -1,4 +1,4 @@
-//! The end of a run, when all is quiet: everybody has his answers, and everything is read.
+//! The end of a run, after the last fault: waits for all outcomes, and reads the final state.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -12,20 +12,21 @@ use crate::history::{Answer, Call, End, RepaymentStage};
 use crate::hosts::bank;
 use crate::workload::{BRIEF_MS, limits};
 
-/// How long a bank may take to say what it did: as long as it is asked again and again within minutes.
+/// The timeout for the bank's final results. It covers the first minutes, in which the bank is
+/// polled frequently.
 const BANKS_MAX: Duration = Duration::from_secs(300);
 
-/// How often it is looked whether it has.
+/// The polling interval for those results.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
 
-/// How long after its time an envelope may take to expire, elections included.
+/// How long after its deadline an envelope may take to expire, including elections.
 const EXPIRED_MAX: Duration = Duration::from_secs(5);
 
-/// How many things are read at the same time when all is quiet.
+/// Concurrent final reads.
 const READERS: usize = 8;
 
 impl Shared {
-    /// Waits until every caller has its answers, and no money is on its way any more.
+    /// Waits until every call has an outcome, and no money is in transit.
     pub(super) async fn finish(
         &self,
         callers: Vec<JoinHandle<anyhow::Result<()>>>,
@@ -41,7 +42,7 @@ impl Shared {
         self.until_arrived().await
     }
 
-    /// Reads the end, at every gateway.
+    /// Reads the final state through every gateway.
     pub(super) async fn read_end(&self) -> anyhow::Result<()> {
         self.recorder.phase("final")?;
         for gateway in 0..self.clients.len() {
@@ -59,7 +60,7 @@ impl Shared {
         self.recorder.phase("end")
     }
 
-    /// Finds out what counts against each customer's limits.
+    /// Reads each customer's limit counters.
     async fn look_at_counters(&self) -> anyhow::Result<()> {
         let readers = (0..READERS).map(|first| async move {
             for payer in self.meta.limits.keys().skip(first).step_by(READERS) {
@@ -86,7 +87,7 @@ impl Shared {
         }
     }
 
-    /// Waits until the bank has said what it did, for as long as it may take.
+    /// Waits until all repayments are final or the timeout expires.
     pub(super) async fn until_repaid(&self) -> anyhow::Result<()> {
         let (reader, began) = (self.fresh_process(), Instant::now());
         self.recorder.phase("banks")?;
@@ -103,7 +104,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Looks at everything that there ever was: longer, the longer the run was.
+    /// Reads back every object that the run created, and looks up the keys that failed without
+    /// effect. The time grows with the run.
     pub(super) async fn look_back(&self) -> anyhow::Result<()> {
         self.all_told(0, self.made()).await?;
         let reader = self.fresh_process();
@@ -113,7 +115,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Looks at what the bank has paid, by the list in the run's folder.
+    /// Records the bank's payments, from its data file in the run directory.
     pub(super) fn look_at_bank(&self, dir: &Path) -> anyhow::Result<()> {
         let reader = self.fresh_process();
         self.recorder.begin(reader, &Call::ReadBank)?;
@@ -123,13 +125,13 @@ impl Shared {
         self.recorder.end(reader, &Call::ReadBank, &end, String::new())
     }
 
-    /// What reads everything that callers have made, as far as they were told.
+    /// The reads of all objects whose creation was acknowledged.
     fn made(&self) -> Vec<Call> {
         let (sent, book) = (self.sent.borrow(), self.book.borrow());
         sent.values().filter_map(|call| book.reader_of(call)).collect()
     }
 
-    /// Reads all of this, several things at a time, each until there is an answer.
+    /// Makes these reads concurrently, and retries each until it succeeds.
     async fn all_told(&self, gateway: usize, calls: Vec<Call>) -> anyhow::Result<()> {
         let calls = &calls;
         let readers = (0..READERS.min(calls.len())).map(|first| async move {
@@ -142,7 +144,7 @@ impl Shared {
         try_join_all(readers).await.map(drop)
     }
 
-    /// Reads until there is an answer: the run's own clock says when that is too late.
+    /// Retries a read until it succeeds. The caller sets the timeout.
     async fn until_told(&self, process: u64, gateway: usize, call: &Call) -> anyhow::Result<()> {
         while matches!(self.call(process, gateway, call).await?, End::Fail(..)) {
             tokio::time::sleep(REST).await;

@@ -1,4 +1,5 @@
-//! Races that are staged: several calls that belong together begin at once, at both gateways, and the next race when all have ended.
+//! Staged races. Related calls start at once through both gateways, and the next race starts when
+//! all have ended.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -12,17 +13,17 @@ use crate::caller;
 use crate::history::{Call, End, Leg, Refusal};
 use crate::workload::payroll::Batch;
 
-/// How long after one batch began the next does, and after one customer's turn the next's: a look at a password takes a processor some
-/// hundredths of a second.
+/// The intervals between payroll batches, and between password customers. A password check takes
+/// tens of milliseconds of CPU.
 const BATCH_EVERY: Duration = Duration::from_millis(100);
 const TURN_EVERY: Duration = Duration::from_secs(1);
 
-/// Payments that race for a password that was shown once, and guesses for its five tries.
+/// The payments that race for one password check, and the guesses that race for its five tries.
 const PAYMENTS: usize = 3;
 const GUESSES: usize = 8;
 
 impl Shared {
-    /// Pays one batch after the other, each through both gateways at once.
+    /// Sends one batch after another, each through both gateways at once.
     pub(super) async fn paymaster(self: Rc<Self>) -> anyhow::Result<()> {
         while !self.over.get() {
             let (began, copies) = (Instant::now(), self.generator.borrow_mut().payroll());
@@ -33,9 +34,10 @@ impl Shared {
         Ok(())
     }
 
-    /// Each row is a call of a process of its own. One that nobody answered is sent again as the transfer that it is, under the same key.
+    /// Records each row as a call of its own process. A row with an unknown outcome is retried as a
+    /// plain transfer under the same key.
     async fn pay_batch(&self, gateway: usize, batch: &Batch) -> anyhow::Result<()> {
-        let client = self.clients.get(gateway).context("a cluster has two gateways")?;
+        let client = self.clients.get(gateway).context("no such gateway")?;
         let rows: Vec<(u64, Call)> =
             batch.transfers().into_iter().map(|call| (self.fresh_process(), call)).collect();
         rows.iter().try_for_each(|(process, call)| self.recorder.begin(*process, call))?;
@@ -48,7 +50,8 @@ impl Shared {
         try_join_all(unanswered.into_iter().map(|call| self.insist(gateway, call))).await.map(drop)
     }
 
-    /// One customer after the other shows his password and pays; then it is guessed until it is locked, and he tries again.
+    /// For each customer in turn: checks the password, races payments, guesses until it locks, and
+    /// then tries the right one again.
     pub(super) async fn guesser(self: Rc<Self>) -> anyhow::Result<()> {
         for account in self.meta.guarded.iter().take_while(|_| !self.over.get()) {
             let began = Instant::now();
@@ -71,7 +74,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Freezes one trader after the other while a transaction debits it, and sends another before the thaw.
+    /// Freezes one trader after another while a transaction debits it, and sends another
+    /// transaction before the unfreeze.
     pub(super) async fn freezer(self: Rc<Self>) -> anyhow::Result<()> {
         let payers = self.meta.traders.keys().filter(|name| name.starts_with(['d', 'w']));
         for (turn, account) in payers.cycle().enumerate().take_while(|_| !self.over.get()) {
@@ -111,7 +115,7 @@ impl Shared {
         self.call(self.fresh_process(), gateway, &call).await.map(drop)
     }
 
-    /// Asks one gateway after the other until there is an answer, or the ledger's no.
+    /// Retries a call on alternating gateways until it succeeds or is rejected.
     pub(super) async fn insist(&self, gateway: usize, call: &Call) -> anyhow::Result<()> {
         self.outcome(gateway, call).await.map(drop)
     }

@@ -1,5 +1,5 @@
-//! What callers ask of charges: several pay the same one, one of them closes it meanwhile, and several refund what was paid, or share it and
-//! give that back.
+//! Generates calls on charges. Several callers pay the same charge while another closes it. Paid
+//! charges get concurrent refunds, shares and returns of shares.
 
 use std::collections::VecDeque;
 
@@ -8,28 +8,27 @@ use rand::rngs::StdRng;
 
 use crate::history::{Call, End};
 
-/// Accounts that charge: `m…`.
+/// The number of merchants, `m…`.
 pub(super) const MERCHANTS: u64 = 4;
-/// Accounts that pay: `p…`.
+/// The number of payers, `p…`.
 pub(super) const PAYERS: u64 = 8;
-/// What a charge asks for, at the most.
+/// The maximum amount of a charge.
 const CHARGE_MAX: i64 = 300;
 /// Charges that are paid, refunded and settled at the same time.
 const RACED_FOR: usize = 6;
-/// Charges that nobody has paid as far as we know. With more, they are paid and no new ones made.
+/// Maximum charges that are not known to be paid. Beyond that, payments replace new charges.
 const UNPAID_MAX: usize = 64;
-/// Refunds of which another caller may send a copy.
+/// The number of recent refunds that another caller may repeat.
 const COPIED: usize = 4;
-/// Of so many refunds one is such a copy.
+/// One refund in this many is such a repeat.
 const COPY_ONE_IN: u32 = 4;
-/// Shares that may be given back.
+/// Maximum shares that are remembered for returns.
 const SHARED_MAX: usize = 32;
-/// Of so many shares that are given back, one is more than there is.
+/// One return in this many exceeds the share.
 const TOO_MUCH_ONE_IN: u32 = 8;
-/// Of so many payments one offers more than the charge asks for.
+/// One payment in this many has the wrong amount.
 const WRONG_ONE_IN: u32 = 16;
 
-/// One kind of call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Charge,
@@ -40,18 +39,18 @@ pub(super) enum Kind {
     ReturnShare,
     Settle,
     Read,
-    /// Merchants pay as well, so that payers do not run out of money.
+    /// A transfer from a merchant to a payer, so that payers do not run out of money.
     Supply,
 }
 
-/// A charge that was made.
+/// A created charge.
 #[derive(Clone, Debug)]
 struct Made {
     id: String,
     amount: i64,
 }
 
-/// What somebody has of a charge.
+/// A partner's share of a charge.
 #[derive(Clone, Debug)]
 struct Shared {
     charge: String,
@@ -76,7 +75,7 @@ impl Charges {
             Kind::Charge if self.unpaid.len() < UNPAID_MAX => None,
             Kind::Charge | Kind::Pay => self.pay(&id, payer, rng),
             Kind::Close => {
-                // Either one that several pay just now, or the newest.
+                // Either one that is being paid right now, or the newest.
                 let is_raced_for = rng.random();
                 let made =
                     if is_raced_for { any(&self.unpaid, rng) } else { self.unpaid.back().cloned() };
@@ -97,7 +96,7 @@ impl Charges {
                 return Call::Transfer { id, from: merchant, to: payer, amount };
             }
         };
-        // Where there is nothing yet to do it with, a charge is made.
+        // If there is no suitable charge yet, create one.
         drawn.unwrap_or_else(|| Call::Charge {
             id,
             merchant,
@@ -105,7 +104,7 @@ impl Charges {
         })
     }
 
-    /// A call has ended.
+    /// Records a call's result.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
         let is_done = matches!(end, End::Ok(_));
         let forget = |all: &mut VecDeque<Made>, id: &str| {
@@ -137,7 +136,7 @@ impl Charges {
                 self.shared.pop_front();
             }
         }
-        // Closed, or paid before.
+        // The charge is now closed, or was already paid.
         if let Call::Close { charge, .. } = call {
             forget(&mut self.unpaid, charge);
         }
@@ -149,7 +148,7 @@ impl Charges {
         Some(Call::Pay { id: id.to_owned(), charge, payer, amount: amount.saturating_add(more) })
     }
 
-    /// A part of what was paid, or a copy of what somebody else has just asked.
+    /// A partial refund, or a repeat of a recent one.
     fn refund(&mut self, id: &str, rng: &mut StdRng) -> Option<Call> {
         if !self.refunds.is_empty() && rng.random_ratio(1, COPY_ONE_IN) {
             let place = rng.random_range(0..self.refunds.len());
@@ -165,14 +164,15 @@ impl Charges {
         Some(refund)
     }
 
-    /// So little that several fit.
+    /// A share that is small enough for several to fit.
     fn share(&self, id: &str, partner: String, rng: &mut StdRng) -> Option<Call> {
         let Made { id: charge, amount: paid } = any(&self.paid, rng)?;
         let amount = rng.random_range(1..=(paid / 10).max(1));
         Some(Call::Share { id: id.to_owned(), charge, partner, amount })
     }
 
-    /// All of a share or some of it, and sometimes more. Another caller may give the same back.
+    /// Returns part or all of a share, and sometimes more. Another caller may return the same
+    /// share.
     fn return_share(&mut self, id: &str, rng: &mut StdRng) -> Option<Call> {
         let place = rng.random_range(0..self.shared.len().max(1));
         let Shared { charge, partner, amount } = if rng.random_ratio(4, 5) {
@@ -185,7 +185,8 @@ impl Charges {
         Some(Call::ReturnShare { id: id.to_owned(), charge, partner, amount })
     }
 
-    /// Mostly it is the last that is asked of a charge; whoever comes later takes it from the merchant, or is refused.
+    /// Usually the charge is then forgotten. Otherwise later calls on it are paid by the merchant,
+    /// or rejected.
     fn settle(&mut self, id: &str, rng: &mut StdRng) -> Option<Call> {
         let Made { id: charge, .. } = any(&self.paid, rng)?;
         if rng.random_ratio(4, 5) {
@@ -195,7 +196,7 @@ impl Charges {
     }
 }
 
-/// One of the oldest.
+/// One of the oldest charges.
 fn any(of: &VecDeque<Made>, rng: &mut StdRng) -> Option<Made> {
     let raced_for = of.len().clamp(1, RACED_FOR);
     of.get(rng.random_range(0..raced_for)).cloned()

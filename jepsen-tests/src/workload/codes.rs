@@ -1,23 +1,23 @@
-//! What callers ask of payment codes: each is read by two or three merchants, who all collect by it at once.
+//! Generates collections by payment code. Two or three merchants collect each code at once.
 
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use crate::history::Call;
 
-/// Accounts that show codes, `q…`, and those that read them, `t…`.
+/// The numbers of customers, `q…`, and of merchants, `t…`.
 pub(super) const SHOWING: u64 = 8;
 pub(super) const TILLS: u64 = 4;
-/// What each who shows codes begins with: as much as he may ever pay.
+/// A customer's opening balance, which equals the lifetime spending limit.
 pub(super) const SHOWING_OPENING: i64 = 100_000;
-/// What is collected at once, at the most.
+/// The maximum amount of a collection.
 const COLLECTED_MAX: i64 = 20;
 
-/// The code that is being shown.
+/// The current code.
 #[derive(Default)]
 pub(super) struct Codes {
     number: u64,
-    /// How many more merchants read it.
+    /// The remaining collections of this code.
     readers: u32,
 }
 

@@ -10,14 +10,14 @@ use super::limits::{Payers, customers_for};
 use super::{Kind, Workload};
 use crate::history::Call;
 
-/// Below the daily limit of printed codes, so that only the credit limit refuses.
+/// Below the daily limit of static QR codes, so that only the credit limit rejects purchases.
 const LIMIT: i64 = 40_000;
 /// About 25 purchases fill a line.
 const PURCHASE_MAX: i64 = 3_200;
 /// Enough for most purchases to cross shards.
 const SHOPS: u64 = 4;
 
-/// The borrowers `b…` of a run that makes so many calls, with their limits.
+/// The borrowers `b…` of a run with this many calls, and their limits.
 pub(crate) fn limits(workloads: &[Workload], calls: u64) -> BTreeMap<String, i64> {
     (0..customers_for(Kind::Buy, workloads, calls)).map(|n| (format!("b{n:03}"), LIMIT)).collect()
 }

@@ -1,6 +1,8 @@
-//! What callers ask of limits: they all pay from the same few customers, until those may pay no more, and then from the next.
+//! Generates payments under limits. All callers pay from the same few customers until those reach
+//! their limits, and then from the next.
 //!
-//! A day's limit is reached once. So a run has as many customers as it takes to be near somebody's limit all the time.
+//! A daily limit can be reached only once, so a run has enough customers to keep one near a limit
+//! at all times.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,41 +12,42 @@ use rand::rngs::StdRng;
 use super::{Kind as Any, OPENING, Workload};
 use crate::history::{Call, End, LIMIT_EXCEEDED, Limits};
 
-/// What customers let themselves pay in a day, in turn: less than printed codes allow, and more.
+/// The customers' own daily limits, alternating: one below and one above the limit for static QR
+/// codes.
 const OWN_DAY_MAX: [i64; 2] = [45_000, 80_000];
-/// What anybody may pay by printed codes in a day, and ever out of an account of the first class, where no table says otherwise.
+/// The built-in limits: per day for static QR codes, and for the lifetime of a class 1 account.
 const STATIC_CODE_DAY_MAX: i64 = 50_000;
 const EVER_MAX: i64 = 100_000;
 /// More than any limit allows.
 const TOO_MUCH: i64 = 200_000;
-/// What a customer begins with: only limits stop him.
+/// A customer's opening balance. It is large enough that only limits reject payments.
 const PAYERS_OPENING: i64 = 1_000_000;
-/// Accounts that are paid: `s…`.
+/// The number of shops, `s…`.
 const SHOPS: u64 = 4;
-/// What is paid at once, at the most.
+/// The maximum amount of a payment.
 const PAYMENT_MAX: i64 = 4_000;
 /// Customers who pay at the same time.
 const RACING: usize = 2;
-/// After so many refusals it is the next customer's turn.
+/// The rejections after which the next customer takes over.
 const REFUSALS_MAX: u32 = 12;
-/// Payments that a customer is opened for: fewer than his turn takes on average, so that some are left at the end.
+/// The payments budgeted per customer. It is below the average of a turn, so that some customers
+/// are left at the end.
 const PAYMENTS_EACH: u64 = 32;
-/// Customers of a run at the most: every whole picture has them all.
+/// Maximum customers, limited because every `read-all` includes them.
 const PAYERS_MAX: u64 = 512;
 
-/// One kind of call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Spend,
     Read,
 }
 
-/// Customers in the order of their turns, each with how often he was refused in it.
+/// The queue of customers, each with the rejections in its current turn.
 #[derive(Default)]
 pub(super) struct Payers(VecDeque<(String, u32)>);
 
 impl Payers {
-    /// These, in the order of their names.
+    /// Queues these customers in name order.
     pub(super) fn of<T>(limits: &BTreeMap<String, T>) -> Self {
         Self(limits.keys().map(|name| (name.clone(), 0)).collect())
     }
@@ -67,7 +70,7 @@ impl Payers {
         }
     }
 
-    /// A call has ended.
+    /// Records a call's result.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
         let (Call::Spend { from, .. } | Call::Buy { borrower: from, .. }, End::Fail(_, code)) =
             (call, end)
@@ -84,7 +87,8 @@ impl Payers {
     }
 }
 
-/// The customers `l…` of a run that makes so many calls, each with his limits; nobody, when it does not race for limits.
+/// The customers `l…` of a run with this many calls, and their limits. Empty without the limits
+/// workload.
 pub(crate) fn payers(workloads: &[Workload], calls: u64) -> BTreeMap<String, Limits> {
     let count = customers_for(Any::Limit(Kind::Spend), workloads, calls);
     let limited = |(n, own_day): (u64, i64)| {
@@ -93,7 +97,7 @@ pub(crate) fn payers(workloads: &[Workload], calls: u64) -> BTreeMap<String, Lim
     (0..count).zip(OWN_DAY_MAX.into_iter().cycle()).map(limited).collect()
 }
 
-/// How many customers one kind of payment uses up in so many calls. Zero if no workload has it.
+/// How many customers one kind of payment uses up in this many calls. Zero if no workload has it.
 pub(super) fn customers_for(payment: Any, workloads: &[Workload], calls: u64) -> u64 {
     let (mut all, mut spends) = (0_u64, 0_u64);
     for (kind, weight) in workloads.iter().flat_map(|workload| workload.mix()) {
@@ -106,14 +110,15 @@ pub(super) fn customers_for(payment: Any, workloads: &[Workload], calls: u64) ->
     if spends == 0 { 0 } else { payments.div_ceil(PAYMENTS_EACH).clamp(2, PAYERS_MAX) }
 }
 
-/// The wallets of these customers and of their shops, with what they begin with.
+/// The wallets of these customers and of their shops, with their opening balances.
 pub(crate) fn wallets(limits: &BTreeMap<String, Limits>) -> BTreeMap<String, i64> {
     let shops = if limits.is_empty() { 0 } else { SHOPS };
     let shops = (0..shops).map(|n| (shop(n), OPENING));
     limits.keys().map(|name| (name.clone(), PAYERS_OPENING)).chain(shops).collect()
 }
 
-/// What shows a customer's counters. Those of the day cannot be read: whoever asks for too much hears what they leave.
+/// The calls that reveal a customer's counters. Daily counters cannot be read, but an oversized
+/// payment's rejection reports the remaining allowance.
 pub(crate) fn last_calls(account: &str) -> [Call; 3] {
     let too_much = |way: &str, is_scanned: bool| Call::Spend {
         id: format!("{account}-{way}"),
@@ -147,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_refused_again_and_again_makes_room_for_the_next() {
+    fn a_repeatedly_rejected_customer_yields_to_the_next() {
         let mut turns = Payers::of(&payers(&[Workload::Limits], 4_800));
         let [call, ..] = last_calls("l000");
         let refused = End::Fail(Refusal::default(), LIMIT_EXCEEDED.to_owned());

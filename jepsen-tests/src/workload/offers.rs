@@ -1,4 +1,4 @@
-//! What callers ask of offers: money is offered, and then several accept and return it at the same time.
+//! Generates offers, which several callers then accept and return at the same time.
 
 use std::collections::VecDeque;
 
@@ -7,18 +7,17 @@ use rand::rngs::StdRng;
 
 use crate::history::{Call, End};
 
-/// Accounts that offer each other money: `o…`.
+/// The number of accounts, `o…`.
 pub(super) const OFFERING: u64 = 8;
-/// What is offered, at the most.
+/// The maximum amount of an offer.
 const OFFER_MAX: i64 = 300;
 /// Offers that are raced for at the same time.
 const RACED_FOR: usize = 4;
-/// Offers that nobody has ended as far as we know. With more, they are ended and no new ones made.
+/// Maximum offers that are not known to have ended. Beyond that, accepts replace new offers.
 const OPEN_MAX: usize = 32;
-/// Of so many who accept one is somebody for whom it is not.
+/// One accept in this many is by a random user instead of the receiver.
 const WRONG_ONE_IN: u32 = 16;
 
-/// One kind of call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Offer,
@@ -27,7 +26,7 @@ pub(super) enum Kind {
     Read,
 }
 
-/// Offers that later calls may build on, oldest first: each with its receiver.
+/// The open offers with their receivers, oldest first.
 #[derive(Default)]
 pub(super) struct Offers(VecDeque<(String, String)>);
 
@@ -51,12 +50,12 @@ impl Offers {
         }
     }
 
-    /// A call has ended.
+    /// Records a call's result.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
         if let (Call::Offer { id, to, .. }, End::Ok(_)) = (call, end) {
             self.0.push_back((id.clone(), to.clone()));
         }
-        // Others may still be on their way to it.
+        // Forget the offer. Other calls on it may still be in flight.
         if let Call::Accept { offer, .. } | Call::ReturnOffer { offer, .. } = call
             && !matches!(end, End::Fail(_, code) if code == "offer_for_another")
         {

@@ -1,4 +1,4 @@
-//! What callers ask of payrolls: a batch, of which several have copies that are not quite alike.
+//! Generates payroll batches, each in two slightly different copies.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
@@ -6,22 +6,21 @@ use rand::seq::SliceRandom;
 use super::{AMOUNT_MAX, BANK, Generator};
 use crate::history::Call;
 
-/// Rows of a batch at the most.
+/// Maximum rows per batch.
 const ROWS_MAX: u32 = 6;
 
-/// A payroll as one of its senders has it.
+/// One copy of a payroll.
 #[derive(Clone, Debug)]
 pub(crate) struct Batch {
-    /// Its name.
     pub(crate) name: String,
-    /// Who pays.
     pub(crate) payer: String,
-    /// Each row's id, who is paid, and how much.
+    /// Each row's id, payee and amount.
     pub(crate) rows: Vec<(String, String, i64)>,
 }
 
 impl Batch {
-    /// What each row is to the ledger, and so to the checkers: a transfer under a key that the batch's name and its id make.
+    /// The rows as the ledger and the checkers see them: transfers whose keys are derived from the
+    /// batch name and the row id.
     pub(crate) fn transfers(&self) -> Vec<Call> {
         let transfer = |(id, to, amount): &(String, String, i64)| Call::Transfer {
             id: format!("{}{} {id}", crate::history::PAYROLL, self.name),
@@ -34,7 +33,8 @@ impl Batch {
 }
 
 impl Generator {
-    /// Two copies of a new batch. The second has its rows in another order, perhaps one less, and now and then one that was corrected.
+    /// Two copies of a new batch. The second has its rows shuffled, sometimes lacks one, and
+    /// occasionally has a changed amount.
     pub(crate) fn payroll(&mut self) -> [Batch; 2] {
         let (name, payer) = (self.id("b"), self.one_of("a", BANK));
         let mut rows = Vec::new();

@@ -1,4 +1,4 @@
-//! What callers ask of repayments: cards are repaid, money is moved by debit cards, and it is read what has become of that.
+//! Generates card repayments, debit card operations, and reads of both.
 
 use std::collections::VecDeque;
 
@@ -7,20 +7,20 @@ use rand::rngs::StdRng;
 
 use crate::history::{Call, End, Route};
 
-/// Accounts that repay cards: `r…`.
+/// The number of accounts that repay cards, `r…`.
 pub(super) const REPAYERS: u64 = 4;
-/// What each begins with. What goes to a bank never comes back, so it is enough for the longest run.
+/// Their opening balance. Money paid to a bank never returns, so it must last for the longest run.
 pub(super) const REPAYERS_OPENING: i64 = 1_000_000_000;
-/// Accounts that have bound a debit card and a credit card: `c…`.
+/// The number of accounts with a debit card and a credit card, `c…`.
 const HOLDERS: u64 = 8;
 /// Cards that are repaid.
 const CARDS: u64 = 7;
-/// What is repaid, at the most.
+/// The maximum amount of a repayment.
 const REPAYMENT_MAX: i64 = 500;
-/// Repayments that are read again and again, so that it is seen when one changes after its end.
+/// The number of recent repayments that are read repeatedly, to detect a change after their final
+/// state.
 const READ: usize = 16;
 
-/// One kind of call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Repay,
@@ -48,7 +48,7 @@ impl Repayments {
         Call::Repay { id, payer, card, amount: rng.random_range(1..=REPAYMENT_MAX) }
     }
 
-    /// A call has ended.
+    /// Records a call's result.
     pub(super) fn learn(&mut self, call: &Call, end: &End) {
         if let (Call::Repay { id, .. } | Call::Move { id, .. }, End::Ok(_)) = (call, end) {
             self.0.push_back(id.clone());
@@ -59,7 +59,7 @@ impl Repayments {
     }
 }
 
-/// Those who have cards of their own.
+/// The names of the accounts with bound cards.
 pub(crate) fn card_holders() -> impl Iterator<Item = String> {
     (0..HOLDERS).map(|n| format!("c{n}"))
 }

@@ -1,4 +1,5 @@
-//! Transactions in dollars and points. Their accounts, the *traders*, open with nothing and are paid by external accounts.
+//! Transactions in dollars and points. Their accounts, the *traders*, open with a zero balance and
+//! are funded by external accounts.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -21,7 +22,8 @@ const IN_POINTS: &[&str] = &["xp", "v0", "v1", "v2", "v3", "v4"];
 const OVERDRAFT_LIMIT: i64 = 2_000;
 const EXTERNAL_LIMIT: i64 = 1_000_000_000_000;
 
-/// What each of the others is paid first. Without it, most early transactions are rejected.
+/// The initial funding of each non-external trader. Without it, most early transactions would be
+/// rejected.
 const FUNDS: i64 = 3_000;
 
 /// The most that a usual leg moves. One leg in 16 moves up to 20 times as much, so that payers run out.
@@ -33,10 +35,9 @@ const TTL_MS_MAX: u64 = 4_000;
 /// Transactions that are remembered, to be ended or reversed.
 const KNOWN_MAX: usize = 8;
 
-/// Empty accounts `z…` of a run at the most. Each can be closed once.
+/// Maximum empty accounts `z…` in a run. Each can be closed once.
 const EMPTY_MAX: u64 = 256;
 
-/// One kind of call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Create,
@@ -45,7 +46,7 @@ pub(super) enum Kind {
     Reverse,
 }
 
-/// The traders of a run of so many seconds. None without the workload.
+/// The traders of a run of this many seconds. Empty without the workload.
 pub(crate) fn traders(workloads: &[Workload], seconds: u64) -> BTreeMap<String, Trader> {
     let named = [(IN_DOLLARS, DOLLARS), (IN_POINTS, POINTS)].into_iter();
     let named = named.flat_map(|(names, of)| names.iter().map(move |it| ((*it).to_owned(), of)));

@@ -1,11 +1,12 @@
-//! What statements have of charges, at the end.
+//! Checks the charges' lines in the final statements.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Kind, Story, Verdict};
 use crate::history::{ChargeSeen, ChargeStage, History, LARGE_MERCHANT, LineKind, Product};
 
-/// Every payer has each payment and each refund once, and every merchant what is left of what he was settled with.
+/// Every payer must have each payment and each refund once, and every merchant the net amount of
+/// its charges.
 pub(super) fn check(history: &History, stories: &BTreeMap<&str, Story<'_>>, verdict: &mut Verdict) {
     let customers = history.customers();
     let mut earned: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
@@ -30,7 +31,8 @@ pub(super) fn check(history: &History, stories: &BTreeMap<&str, Story<'_>>, verd
         for back in story.done(Kind::ReturnShare) {
             count(back.payer, back.amount.saturating_neg(), 1);
         }
-        // A payment that came too late on another shard left, and came back; and so did more of a share than there was.
+        // A late payment from another shard was debited and returned. So was an attempt to return
+        // more than the share.
         for (pay, _) in story.refused.iter().filter(|(_, code)| *code == "returned") {
             count(pay.payer, pay.amount.saturating_neg(), 1);
             count(pay.payer, pay.amount, 1);
@@ -49,7 +51,7 @@ pub(super) fn check(history: &History, stories: &BTreeMap<&str, Story<'_>>, verd
         if let Some((least, most)) = earned.get(account) {
             let has = of_charges.map(|line| line.amount).fold(0, i64::saturating_add);
             verdict.expect((*least..=*most).contains(&has), || {
-                format!("{account}: {has} came of its charges, and {least} to {most} should have")
+                format!("{account}: its charges paid {has}, expected {least} to {most}")
             });
         } else {
             of_charges.for_each(|line| count(account, line.amount, -1));
@@ -57,13 +59,14 @@ pub(super) fn check(history: &History, stories: &BTreeMap<&str, Story<'_>>, verd
     }
     for ((payer, amount), missing) in due {
         verdict.expect(missing == 0, || {
-            format!("{payer}: {missing} lines of {amount} too few for what was paid and went back")
+            format!("{payer}: {missing} lines of {amount} missing for payments and refunds")
         });
     }
 }
 
-/// What the last reading says that its merchant has: the payment less the fee, when he was settled with, and less what went back and what
-/// others have. Before that he has nothing of it, and has perhaps added to refunds what others had: how much at the most.
+/// The merchant's net amount by the last read, and the most that it may have contributed to
+/// refunds. After the settlement, the net amount is the payment less the fee, refunds and shares.
+/// Before, it is zero, and the merchant may have covered the shared part of refunds.
 fn left_to_merchant(story: &Story<'_>) -> (i64, i64) {
     let last = story.seen.iter().max_by_key(|(op, _)| op.ended);
     let Some((_, ChargeSeen { stage, amount, refunded, shared, fee, .. })) = last else {
@@ -75,7 +78,7 @@ fn left_to_merchant(story: &Story<'_>) -> (i64, i64) {
     }
     let ever = story.possible(Kind::Share, u64::MAX).map(|share| share.amount);
     let ever = ever.fold(0, i64::saturating_add);
-    // Where a charge in a bucket lacks a part of a refund, he sends it the whole.
+    // If a charge in a bucket cannot cover a refund, the merchant deposits the whole refund.
     let is_large = story.made.is_some_and(|(merchant, _)| merchant == LARGE_MERCHANT);
     (0, if is_large && ever > 0 { *refunded } else { ever.min(*refunded) })
 }

@@ -1,8 +1,8 @@
-//! A guess at the order: the one that the account's statement shows at the end.
+//! The fast path of the linearizability check: tries the order of the account's final statement.
 //!
-//! Searching takes long where many calls are open at once, and nearly always the statement has the answer. It is not
-//! believed: its order is tried like any other, with balances counted here, and what was read or refused must find its
-//! place in it. A guess that fits is an order that explains everything; one that does not fit says nothing.
+//! The search is slow when many calls are concurrent, and the statement's order nearly always
+//! works. That order is not trusted. Its balances are recomputed here, and every read and rejection
+//! must fit into it. If it fits, the history is linearizable. If not, the search decides.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -10,9 +10,9 @@ use super::Named;
 use super::search::{Act, Step};
 use crate::history::StatementLine;
 
-/// Which step each line of a statement is, the oldest first. Of what came back, and of what nobody was told, no caller
-/// knows the name: such a line is the oldest step of its amount that has none. Each step is one line at the most. Nothing,
-/// when a line has none left.
+/// Maps each statement line to a step, oldest first. Returned and unacknowledged transfers have no
+/// known id, so such a line gets the oldest unnamed step of its amount. Each step is used at most
+/// once. Returns `None` if a line has no step.
 pub(super) fn order(lines: &[StatementLine], steps: &[Named<'_>]) -> Option<Vec<usize>> {
     let mut named: BTreeMap<&str, usize> = BTreeMap::new();
     let mut nameless: BTreeMap<i64, VecDeque<usize>> = BTreeMap::new();
@@ -27,21 +27,22 @@ pub(super) fn order(lines: &[StatementLine], steps: &[Named<'_>]) -> Option<Vec<
         let told = named.remove(line.transfer.as_str());
         told.or_else(|| nameless.get_mut(&line.amount)?.pop_front())
     };
-    // The first line is the opening, and no step.
+    // The first line is the opening balance, which is not a step.
     lines.iter().skip(1).map(&mut step).collect()
 }
 
-/// What is so after the first additions of an order.
+/// The state after a prefix of an order's additions.
 #[derive(Clone, Copy)]
 struct Level {
     balance: i64,
-    /// The latest beginning of what has happened: not before this.
+    /// The earliest time of this state: the latest start among the applied steps.
     from: u64,
-    /// The earliest end of what has not: not after this.
+    /// The latest time of this state: the earliest end among the remaining steps.
     until: u64,
 }
 
-/// Whether additions in this order explain everything. Whoever was never answered may be left out.
+/// Whether this order of additions explains all steps. Steps with an unknown outcome may be left
+/// out.
 pub(super) fn fits(opening: i64, bounded: bool, steps: &[Step], order: &[usize]) -> bool {
     let Some(levels) = levels(opening, bounded, steps, order) else { return false };
     let placed: BTreeSet<&usize> = order.iter().collect();
@@ -51,7 +52,7 @@ pub(super) fn fits(opening: i64, bounded: bool, steps: &[Step], order: &[usize])
     is_whole && looks_fit(&levels, steps)
 }
 
-/// The levels of an order; nothing, when an addition cannot come where it is.
+/// The levels of an order. `None` if an addition is impossible at its position.
 fn levels(opening: i64, bounded: bool, steps: &[Step], order: &[usize]) -> Option<Vec<Level>> {
     let mut level = Level { balance: opening, from: 0, until: u64::MAX };
     let mut levels = vec![level];
@@ -77,12 +78,14 @@ fn levels(opening: i64, bounded: bool, steps: &[Step], order: &[usize]) -> Optio
     Some(levels)
 }
 
-/// Whether whatever was read or refused finds a level, and nobody who looked later finds a lower one.
+/// Whether every read and rejection matches a level, and none matches an earlier level than one
+/// that preceded it in real time.
 fn looks_fit(levels: &[Level], steps: &[Step]) -> bool {
     let looks = steps.iter().filter(|step| !matches!(step.act, Act::Add(_)));
     let mut looks: Vec<&Step> = looks.filter(|step| step.ended != u64::MAX).collect();
     looks.sort_by_key(|step| step.began);
-    // By when they ended: the levels of those who have looked, and the highest of those who had ended before a time.
+    // `ended` maps the end time of each placed observation to its level. `floor` is the highest
+    // level among those that ended before the current one started.
     let mut ended: BTreeMap<u64, usize> = BTreeMap::new();
     let mut floor = 0;
     for look in looks {
@@ -117,9 +120,9 @@ mod tests {
     }
 
     #[test]
-    fn what_no_caller_knows_the_name_of_is_known_by_its_amount() {
+    fn lines_without_a_known_id_are_matched_by_amount() {
         let step = |amount| Step { began: 1, ended: 9, act: Act::Add(amount), index: 1 };
-        // A transfer, one that came back, and two that nobody was told of.
+        // An acknowledged transfer, a returned one, and two unacknowledged ones.
         let steps = [
             (step(5), Some("tr_1")),
             (step(-3), None),

@@ -1,69 +1,72 @@
-//! The search for an order, after Wing and Gong, as Lowe does it: time goes by, and at each moment there is a set of
-//! what may have happened so far.
+//! The search for a linearization: Wing and Gong's algorithm with Lowe's just-in-time refinement.
+//! It sweeps through time, and keeps the set of possible states.
 //!
-//! A *configuration* is a balance and which of the calls that are still open have taken effect already. When a call
-//! ends, it must have taken effect: each configuration in which it had not goes on with every order of open calls that
-//! ends with it. No configuration left: no order explains the history. Nothing takes effect before something needs it.
+//! A *configuration* is a balance and the set of open calls that have already taken effect. When a
+//! call ends, it must have taken effect. Each configuration in which it has not is extended by
+//! every order of open calls that ends with it. If no configuration remains, the history is not
+//! linearizable. Calls take effect only when needed.
 //!
-//! Additions commute. So an order that lets one addition wait for others, without need, is left out: the others can take
-//! effect later as well. That keeps a busy account's configurations few.
+//! Additions commute. So an order that needlessly puts other additions before the ending one is
+//! pruned, because they can take effect later too. That keeps the number of configurations small
+//! for a busy account.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Configurations at a time, and orders that are tried in all. Past either, there is no verdict.
+/// Limits on the live configurations and on the orders tried in total. Beyond either, the result is
+/// undecided.
 const CONFIGURATIONS_MAX: usize = 50_000;
 const TRIED_MAX: u64 = 20_000_000;
 
-/// Something done to an account, or told of it.
+/// An operation on an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Act {
-    /// The balance changes by so much; a debit needs that it suffices.
+    /// Changes the balance by this amount. A debit needs sufficient funds.
     Add(i64),
-    /// The balance is this.
+    /// Observes this balance.
     Read(i64),
-    /// So much is not there.
+    /// Observes that the balance is below this amount.
     Refuse(i64),
 }
 
-/// An act, sometime between two moments.
+/// An operation with its real-time interval.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Step {
-    /// Not before this.
+    /// The earliest time at which it can take effect.
     pub(super) began: u64,
-    /// Not after this; at the end of time: perhaps never.
+    /// The latest such time. `u64::MAX` if the outcome is unknown.
     pub(super) ended: u64,
-    /// What.
     pub(super) act: Act,
-    /// The history's line.
+    /// The line in the history.
     pub(super) index: u64,
 }
 
-/// What the search says.
+/// The result of the search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Told {
-    /// There is an order.
+    /// A linearization exists.
     Yes,
-    /// There is none: not even up to the end of this call.
+    /// No linearization exists up to the end of this call.
     No {
-        /// The history's line.
+        /// The call's line in the history.
         index: u64,
     },
-    /// Too many possibilities.
+    /// The search exceeded its limits.
     Undecided {
-        /// The history's line.
+        /// The call's line in the history.
         index: u64,
     },
 }
 
-/// What may have happened.
+/// One possible state.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Configuration {
     balance: i64,
-    /// Open calls that have taken effect, in the order of their places.
+    /// The sorted indexes of the open calls that have taken effect.
     effective: Vec<usize>,
 }
 
-/// Looks for an order of steps, which are sorted by when they began. `bounded`: a debit needs that the balance suffices.
+/// Searches for a linearization of `steps`, which must be sorted by start time. With `bounded`, a
+/// debit needs sufficient funds.
 pub(super) fn search(opening: i64, bounded: bool, steps: &[Step]) -> Told {
     let mut ends: Vec<(u64, usize)> = steps
         .iter()
@@ -103,7 +106,8 @@ struct Ending<'a> {
 }
 
 impl Ending<'_> {
-    /// What may have happened when the call has ended. `None` when that is too much.
+    /// The possible configurations after the call has ended. `None` if the search exceeds its
+    /// limits.
     fn all(
         &self,
         before: &BTreeSet<Configuration>,
@@ -127,7 +131,8 @@ impl Ending<'_> {
         after: &mut BTreeSet<Configuration>,
         tried: &mut u64,
     ) -> Option<()> {
-        // With each: whether this call could have had its effect before the additions at the end of the order.
+        // Each entry also records whether this call could have taken effect before the order's
+        // trailing additions.
         let mut next = vec![(from.clone(), false)];
         let mut seen = BTreeSet::new();
         while let Some((configuration, could_before)) = next.pop() {
@@ -160,13 +165,13 @@ impl Ending<'_> {
         Some(())
     }
 
-    /// Without the call that has ended.
+    /// Removes the ended call from a configuration.
     fn closed(&self, configuration: &Configuration) -> Configuration {
         let effective = configuration.effective.iter().filter(|place| **place != self.place);
         Configuration { balance: configuration.balance, effective: effective.copied().collect() }
     }
 
-    /// The balance after an act, when it is possible.
+    /// The balance after an operation. `None` if the operation is impossible.
     fn after(&self, balance: i64, act: Act) -> Option<i64> {
         match act {
             Act::Add(amount) => {
@@ -206,7 +211,8 @@ mod tests {
         let add = step(1, 2, Act::Add(5));
         assert_eq!(told(0, &[add, step(3, 4, Act::Read(5))]), Told::Yes);
         assert_eq!(told(0, &[add, step(3, 4, Act::Read(0))]), Told::No { index: 3 });
-        // While it is under way, either will do; but who saw it is not followed by one who does not.
+        // While the write is open, either balance is valid. But once a read has seen it, later
+        // reads must too.
         let add = step(1, 9, Act::Add(5));
         assert_eq!(told(0, &[add, step(2, 3, Act::Read(0)), step(4, 5, Act::Read(5))]), Told::Yes);
         let back = [add, step(2, 3, Act::Read(5)), step(4, 5, Act::Read(0))];
@@ -214,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_answered_happens_or_does_not() {
+    fn an_unknown_write_may_or_may_not_take_effect() {
         let add = step(1, u64::MAX, Act::Add(5));
         for (seen, then, fits) in [(0, 0, true), (0, 5, true), (5, 5, true), (5, 0, false)] {
             let reads = [add, step(2, 3, Act::Read(seen)), step(4, 5, Act::Read(then))];
@@ -223,19 +229,19 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_says_what_was_not_there() {
+    fn a_rejection_bounds_the_balance() {
         let debit = step(1, 2, Act::Add(-7));
         assert_eq!(told(9, &[debit, step(3, 4, Act::Refuse(3))]), Told::Yes);
         assert_eq!(told(9, &[debit, step(3, 4, Act::Refuse(2))]), Told::No { index: 3 });
-        assert_eq!(told(5, &[debit]), Told::No { index: 1 }, "nobody pays what he has not");
-        // A debit that needs a credit waits for it, and a refusal comes between.
+        assert_eq!(told(5, &[debit]), Told::No { index: 1 }, "an overdraft");
+        // A debit that needs a credit follows it, and a rejection comes after both.
         let credit = step(1, 10, Act::Add(5));
         let debit = step(2, 6, Act::Add(-7));
         let refused = step(3, 9, Act::Refuse(4));
         assert_eq!(told(2, &[credit, debit, refused]), Told::Yes);
     }
 
-    /// The shortcut for additions finds an order exactly when trying all orders does.
+    /// The pruned search finds an order exactly when brute force does.
     #[test]
     fn the_shortcut_changes_no_verdict() {
         let mut state = 7_u64;
@@ -263,7 +269,7 @@ mod tests {
             let naive = permuted(2, &steps, &mut Vec::new());
             assert_eq!(told(2, &steps) == Told::Yes, naive, "{steps:?}");
             fitting += u32::from(naive);
-            // A guess that fits is an order; of all guesses one fits when there is an order at all.
+            // Some guess must fit if and only if a linearization exists.
             let additions = (0..5).filter(|place| is_addition(steps[*place].act));
             let fits = guesses(&additions.collect::<Vec<_>>())
                 .iter()
@@ -274,7 +280,7 @@ mod tests {
         assert!((300..2_700).contains(&fitting), "{fitting} of 3000 fit");
     }
 
-    /// Every order of every part of these.
+    /// Every permutation of every subset.
     fn guesses(of: &[usize]) -> Vec<Vec<usize>> {
         let mut all = vec![Vec::new()];
         for place in of {

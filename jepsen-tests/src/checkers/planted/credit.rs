@@ -2,9 +2,9 @@
 
 use super::Tell;
 
-/// Sound histories.
+/// Correct histories.
 pub(super) const SOUND: &[(&str, Tell)] = &[
-    ("a credit limit, used to the last", |story| {
+    ("a fully used credit limit", |story| {
         story.buy("b1", 50);
         story.over_credit_limit("b2", 11);
         story.buy("b3", 10);
@@ -18,7 +18,7 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
     }),
 ];
 
-/// Histories with a mistake.
+/// Histories with an error.
 pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
     ("credit", "two purchases at once, and room for one", |story| {
         let process = story.begin_buy("b1", 31);

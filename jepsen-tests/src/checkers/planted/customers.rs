@@ -1,10 +1,11 @@
-//! Planted histories of cards, payment codes, passwords, and envelopes that expire. What is moved by cards is 30, and 10 its fee.
+//! Planted histories of cards, payment codes, passwords and expiring envelopes. Card operations
+//! move 30, with a fee of 10.
 
 use super::Tell;
 use crate::history::RepaymentStage::{Done, Refunded};
 use crate::history::Route::{CardToCard, TopUp, Withdrawal};
 
-/// Sound histories.
+/// Correct histories.
 pub(super) const SOUND: &[(&str, Tell)] = &[
     ("a top-up, a withdrawal, and a card that pays for another whose bank declines", |story| {
         story.move_by_card("r1", TopUp);
@@ -21,7 +22,7 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
         story.gains(40);
         story.stage("r3", Refunded);
     }),
-    ("a code that two read, and another", |story| {
+    ("a code that is collected twice, and a second code", |story| {
         story.collect(("q1", "code1"));
         story.not_collected(("q2", "code1"));
         story.collect(("q3", "code2"));
@@ -33,7 +34,7 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
         story.guessed(&[4, 3, 2, 1, 0, 0]);
         story.pay_guarded("g3", Some("password_locked"));
     }),
-    ("a right password that nobody answered, and that gave the tries back", |story| {
+    ("a right password without a response that reset the tries", |story| {
         story.begin_guess(true);
         story.guessed(&[4, 3, 4]);
         story.pay_guarded("g1", None);
@@ -46,14 +47,14 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
     }),
 ];
 
-/// Histories with a mistake.
+/// Histories with an error.
 pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
     ("cards", "topped up, and no card has paid", |story| {
         story.move_by_card("r1", TopUp);
         story.gains(30);
         story.stage("r1", Done);
     }),
-    ("cards", "a card has paid, and the account has nothing of it", |story| {
+    ("cards", "a card was debited, but the account not credited", |story| {
         story.move_by_card("r1", CardToCard);
         story.bank_moves("r1", -40);
         story.stage("r1", Refunded);
@@ -69,13 +70,13 @@ pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
         story.gains(30);
         story.stage("r1", Refunded);
     }),
-    ("cards", "the card that was to pay is repaid", |story| {
+    ("cards", "the funding card is repaid", |story| {
         story.move_by_card("r1", CardToCard);
         story.bank_moves("r1", -40);
         story.bank_moves("r1", 30);
         story.stage("r1", Done);
     }),
-    ("cards", "a top-up without an end", |story| story.move_by_card("r1", TopUp)),
+    ("cards", "a top-up that stays open", |story| story.move_by_card("r1", TopUp)),
     ("codes", "one code, two payments", |story| {
         story.collect(("q1", "code1"));
         story.collect(("q2", "code1"));
@@ -89,12 +90,12 @@ pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
         story.not_collected(("q2", "code1"));
         story.collected();
     }),
-    ("passwords", "shown once, and paid twice", |story| {
+    ("passwords", "one check, two payments", |story| {
         story.shown(true);
         story.pay_guarded("g1", None);
         story.pay_guarded("g2", None);
     }),
-    ("passwords", "a wrong one that is taken", |story| story.shown(false)),
+    ("passwords", "an accepted wrong password", |story| story.shown(false)),
     ("passwords", "a guess that does not count", |story| story.guessed(&[4, 3, 3])),
     ("passwords", "locked too soon", |story| story.guessed(&[4, 3, 0])),
     ("passwords", "the first of five at once locks it", |story| {
@@ -105,12 +106,12 @@ pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
         story.guessed(&[4, 3, 2, 1, 0]);
         story.shown(true);
     }),
-    ("envelopes", "expired, and the rest has not come back", |story| {
+    ("envelopes", "expired without a refund", |story| {
         story.brief_envelope("e1", "a", 10, 2);
         story.expire_envelope("e1");
         story.forget_last_line("a");
     }),
-    ("envelopes", "a share after somebody came too late", |story| {
+    ("envelopes", "a share after a claim was rejected as expired", |story| {
         story.brief_envelope("e1", "a", 10, 1);
         story.too_late("g1", "e1", "a");
         story.grab("g2", "e1", "b", 10);
@@ -119,7 +120,7 @@ pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
         story.envelope("e1", "a", 10, 2);
         story.expire_envelope("e1");
     }),
-    ("envelopes", "its time is over, and it is open", |story| {
+    ("envelopes", "still open after its deadline", |story| {
         story.brief_envelope("e1", "a", 10, 2);
     }),
 ];

@@ -1,13 +1,14 @@
-//! Planted histories of limits. The customer may pay 60 in a day, 40 of them by printed codes, and 90 ever.
+//! Planted histories of limits. The customer may pay 60 a day, 40 of them by static QR codes, and
+//! 90 in total.
 
 use super::Tell;
 
 const NAMED: bool = false;
 const SCANNED: bool = true;
 
-/// Sound histories.
+/// Correct histories.
 pub(super) const SOUND: &[(&str, Tell)] = &[
-    ("both limits of a day, used to the last", |story| {
+    ("both daily limits fully used", |story| {
         story.spend(("l1", 30, SCANNED));
         story.exceeded(("l2", 11, SCANNED), 10);
         story.spend(("l3", 10, SCANNED));
@@ -16,7 +17,7 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
         story.spend(("l5", 20, NAMED));
         story.exceeded(("l6", 1, NAMED), 0);
     }),
-    ("refused because of a payment whose caller has not heard yet", |story| {
+    ("refused because of a payment in flight", |story| {
         let process = story.begin_spend(("l1", 50, NAMED));
         story.read_customer();
         let transfer = story.spent(("l1", 50, NAMED));
@@ -30,7 +31,7 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
         story.end_returned(process, 30);
         story.spend(("l3", 40, SCANNED));
     }),
-    ("a day's limits begin anew at midnight", |story| {
+    ("daily limits reset at midnight", |story| {
         story.spend(("l1", 60, NAMED));
         story.exceeded(("l2", 1, NAMED), 0);
         story.next_day();
@@ -39,7 +40,7 @@ pub(super) const SOUND: &[(&str, Tell)] = &[
     }),
 ];
 
-/// Histories with a mistake.
+/// Histories with an error.
 pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
     ("limits", "two at once, and room for one", |story| {
         let process = story.begin_spend(("l1", 31, NAMED));
@@ -47,7 +48,7 @@ pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
         let transfer = story.spent(("l1", 31, NAMED));
         story.end_spend(process, &transfer);
     }),
-    ("limits", "too much by printed codes", |story| {
+    ("limits", "too much by static QR codes", |story| {
         story.spend(("l1", 30, SCANNED));
         story.spend(("l2", 11, SCANNED));
     }),
@@ -71,7 +72,7 @@ pub(super) const MISTAKES: &[(&str, &str, Tell)] = &[
         story.spend(("l1", 20, SCANNED));
         story.exceeded(("l2", 200, SCANNED), 40);
     }),
-    ("limits", "money that came back, and still counts", |story| {
+    ("limits", "a returned payment that still counts", |story| {
         let process = story.begin_spend(("l1", 30, SCANNED));
         story.end_returned(process, 30);
         story.exceeded(("l2", 20, SCANNED), 10);

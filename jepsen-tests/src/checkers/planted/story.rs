@@ -1,4 +1,5 @@
-//! A history made by hand: two accounts, `a` and `b`, with 100 each, and books that follow what is told of them.
+//! A builder of test histories, with two accounts, `a` and `b`, that open with 100 each. It keeps
+//! model books, from which reads are answered.
 
 mod charges;
 mod credit;
@@ -16,13 +17,12 @@ use crate::history::{
     HoldStage, LineKind, Meta, OfferSeen, Picture, Refusal, RepaymentSeen, StatementLine,
 };
 
-/// What each account begins with.
 const OPENING: i64 = 100;
 
-/// A transfer: its key, who pays, who is paid, how much.
+/// A transfer: key, payer, payee and amount.
 pub(super) type Pay<'a> = (&'a str, &'a str, &'a str, i64);
 
-/// A history that is being told.
+/// A history under construction.
 pub(super) struct Story {
     events: Vec<Event>,
     time: u64,
@@ -36,9 +36,9 @@ pub(super) struct Story {
     repayments: BTreeMap<String, RepaymentSeen>,
     offers: BTreeMap<String, OfferSeen>,
     bank: Vec<BankLine>,
-    /// What accounts have gained by debit cards.
+    /// The accounts' net gain from debit cards.
     from_cards: i64,
-    /// What counts against the limits of `a`, if he has any.
+    /// The limit counter of `a`, if it has limits.
     counted: Option<i64>,
     /// The principal of the credit line of `a`, if there is one.
     lent: Option<i64>,
@@ -47,7 +47,6 @@ pub(super) struct Story {
 }
 
 impl Story {
-    /// The beginning.
     pub(super) fn new() -> Self {
         let accounts = ["a", "b"].map(|account| (account.to_owned(), OPENING));
         let opening = |(account, amount): &(String, i64)| {
@@ -85,7 +84,7 @@ impl Story {
         }
     }
 
-    /// The end: every statement and every hold is read once more.
+    /// Finishes the history with the final reads.
     pub(super) fn history(mut self) -> anyhow::Result<History> {
         self.phase("liveness");
         self.read_customer();
@@ -123,23 +122,22 @@ impl Story {
         History::of(&self.events)
     }
 
-    /// Something of the run itself.
+    /// Starts a phase of the run.
     pub(super) fn phase(&mut self, name: &str) {
         let (name, time) = (name.to_owned(), self.tick());
         self.events.push(Event::Phase { name, time });
     }
 
-    /// At the end, somebody reads this too.
+    /// Adds a read to the final phase.
     pub(super) fn read_at_the_end(&mut self, seen: AccountSeen) {
         self.other = Some(seen);
     }
 
-    /// The end takes so long.
     pub(super) fn late(&mut self, nanoseconds: u64) {
         self.late = nanoseconds;
     }
 
-    /// A transfer as it should be; gives its name.
+    /// A posted and acknowledged transfer. Returns its id.
     pub(super) fn transfer(&mut self, id: &str, from: &str, to: &str, amount: i64) -> String {
         let process = self.begin_transfer(id, from, to, amount);
         let transfer = self.move_money(from, to, amount);
@@ -156,25 +154,25 @@ impl Story {
         self.ok(process, Answer::Transfer(done));
     }
 
-    /// Somebody is told of a transfer, whatever the books say.
+    /// Acknowledges a transfer without changing the books.
     pub(super) fn told(&mut self, (id, from, to, amount): Pay<'_>, name: &str, replayed: bool) {
         let process = self.begin(transfer(id, from, to, amount));
         self.ok(process, Answer::Transfer(Done { transfer: name.to_owned(), replayed }));
     }
 
-    /// The ledger says no.
+    /// A transfer that the ledger rejects.
     pub(super) fn refused(&mut self, (id, from, to, amount): Pay<'_>, code: &str) {
         let process = self.begin(transfer(id, from, to, amount));
         self.fail(process, true, code);
     }
 
-    /// Nothing was done.
+    /// A transfer that fails without effect.
     pub(super) fn not_done(&mut self, id: &str, from: &str, to: &str, amount: i64) {
         let process = self.begin(transfer(id, from, to, amount));
         self.fail(process, false, "no_leader");
     }
 
-    /// Nobody answers.
+    /// A transfer with an unknown outcome.
     pub(super) fn unanswered(&mut self, id: &str, from: &str, to: &str, amount: i64) {
         let process = self.begin(transfer(id, from, to, amount));
         let (time, index) = (self.tick(), self.index());
@@ -182,7 +180,7 @@ impl Story {
         self.events.push(Event::Info { process, time, index, f, error: "no answer".to_owned() });
     }
 
-    /// Money leaves, and comes back.
+    /// A transfer that is debited and then returned.
     pub(super) fn came_back(&mut self, id: &str, from: &str, to: &str, amount: i64) {
         let name = self.name();
         self.line((from, to), &name, amount.saturating_neg(), LineKind::Transfer);
@@ -190,24 +188,23 @@ impl Story {
         self.refused((id, from, to, amount), "returned");
     }
 
-    /// What a key became, after all.
+    /// A lookup that finds the key posted.
     pub(super) fn lookup(&mut self, id: &str, name: &str) {
         let process = self.begin(Call::Lookup { id: id.to_owned() });
         self.ok(process, Answer::Lookup(Done { transfer: name.to_owned(), replayed: true }));
     }
 
-    /// A key was refused, after all.
+    /// A lookup that finds the key rejected.
     pub(super) fn lookup_refused(&mut self, id: &str, code: &str) {
         let process = self.begin(Call::Lookup { id: id.to_owned() });
         self.fail(process, true, code);
     }
 
-    /// As if the last call had never been made.
     pub(super) fn forget_last_call(&mut self) {
         self.events.truncate(self.events.len().saturating_sub(2));
     }
 
-    /// The books show a transfer.
+    /// Posts a transfer without a call.
     pub(super) fn move_money(&mut self, from: &str, to: &str, amount: i64) -> String {
         let name = self.name();
         self.line((from, to), &name, amount.saturating_neg(), LineKind::Transfer);
@@ -215,13 +212,12 @@ impl Story {
         name
     }
 
-    /// Money is gone, and only one account knows.
+    /// Debits an account without a matching credit.
     pub(super) fn lose(&mut self, account: &str, amount: i64) {
         let name = self.name();
         self.line((account, "nobody"), &name, amount.saturating_neg(), LineKind::Transfer);
     }
 
-    /// An account as it is.
     pub(super) fn seen(&self, account: &str) -> AccountSeen {
         let lines = self.books.get(account).map(Vec::as_slice).unwrap_or_default();
         let posted = lines.last().map_or(0, |line| line.balance);
@@ -249,7 +245,6 @@ impl Story {
         self.ok(process, Answer::ReadStale(seen));
     }
 
-    /// A statement as it is.
     pub(super) fn lines(&self, account: &str) -> Vec<StatementLine> {
         self.books.get(account).cloned().unwrap_or_default()
     }
@@ -263,7 +258,7 @@ impl Story {
         self.ok(process, Answer::Statement(lines));
     }
 
-    /// Everything as it is.
+    /// The current result of a `read-all`.
     pub(super) fn everything(&self) -> Picture {
         let holds = self.holds.values().map(|(hold, _)| hold.clone());
         let open = self.envelopes.values().filter(|envelope| !envelope.is_expired);
@@ -323,7 +318,7 @@ impl Story {
         self.holds.insert(hold.to_owned(), (seen, to));
     }
 
-    /// Part of a hold is posted, and whoever asked is not told. Gives the transfer's name.
+    /// Posts part of a hold, with an unknown outcome for the caller. Returns the transfer's id.
     pub(super) fn unanswered_post(&mut self, id: &str, hold: &str, amount: i64) -> String {
         self.post(id, hold, amount, false);
         let Some(Event::Ok { process, time, index, answer }) = self.events.pop() else {
@@ -337,7 +332,7 @@ impl Story {
         }
     }
 
-    /// Somebody is told of a post, as of the first.
+    /// Acknowledges a post, not marked as replayed.
     pub(super) fn told_of_post(&mut self, (id, hold, amount): (&str, &str, i64), transfer: &str) {
         let (id, hold, transfer) = (id.to_owned(), hold.to_owned(), transfer.to_owned());
         let process = self.begin(Call::Post { id, hold, amount, release: false });
@@ -362,7 +357,7 @@ impl Story {
         }
     }
 
-    /// A hold is gone, and its account does not know.
+    /// Removes a hold without releasing its held amount.
     pub(super) fn forget_hold(&mut self, hold: &str) {
         self.holds.remove(hold);
     }
@@ -381,7 +376,7 @@ impl Story {
         self.ok(process, Answer::ReadHold(seen));
     }
 
-    /// A statement does not have its last line.
+    /// Drops the last line of a statement.
     pub(super) fn forget_last_line(&mut self, account: &str) {
         if let Some(lines) = self.books.get_mut(account) {
             lines.pop();

@@ -1,13 +1,13 @@
-//! What is told of charges.
+//! Builds histories of charges.
 
 use super::Story;
 use crate::history::{Answer, Call, ChargeSeen, ChargeStage, Done, LineKind};
 
-/// The fee of a charge that is settled.
+/// The fee of a settled charge.
 const FEE: i64 = 1;
 
 impl Story {
-    /// What charges have, and the fees that were taken.
+    /// The charges' balances, plus the fees taken.
     pub(super) fn kept_by_charges(&self) -> i64 {
         let kept = self.charges.values().map(|charge| match charge.stage {
             ChargeStage::Unpaid | ChargeStage::Closed => 0,
@@ -19,7 +19,7 @@ impl Story {
         kept.fold(0, i64::saturating_add)
     }
 
-    /// Somebody charges.
+    /// Creates a charge.
     pub(in super::super) fn charge(&mut self, id: &str, merchant: &str, amount: i64) {
         let (charge, merchant) = (id.to_owned(), merchant.to_owned());
         let call = Call::Charge { id: charge.clone(), merchant: merchant.clone(), amount };
@@ -30,7 +30,6 @@ impl Story {
         self.charges.insert(id.to_owned(), seen);
     }
 
-    /// Somebody pays it.
     pub(in super::super) fn pay(&mut self, id: &str, charge: &str, payer: &str, amount: i64) {
         let name = self.name();
         self.line((payer, "charges"), &name, amount.saturating_neg(), LineKind::Order);
@@ -40,7 +39,7 @@ impl Story {
         self.told_to_have_paid((id, charge, payer), amount);
     }
 
-    /// Somebody is told that he has paid, whatever the charge says.
+    /// Acknowledges a payment without changing the charge.
     pub(in super::super) fn told_to_have_paid(
         &mut self,
         (id, charge, payer): (&str, &str, &str),
@@ -49,7 +48,7 @@ impl Story {
         self.done(pay(id, charge, payer, amount), Answer::Pay);
     }
 
-    /// Somebody wanted to pay it, and hears a no.
+    /// A rejected payment.
     pub(in super::super) fn not_paid(
         &mut self,
         (id, charge, payer): (&str, &str, &str),
@@ -65,19 +64,18 @@ impl Story {
         self.fail(process, true, code);
     }
 
-    /// Nobody can pay it any more.
     pub(in super::super) fn close(&mut self, id: &str, charge: &str) {
         self.done(Call::Close { id: id.to_owned(), charge: charge.to_owned() }, Answer::Close);
         self.change(charge, |seen| seen.stage = ChargeStage::Closed);
     }
 
-    /// A part goes back to who has paid, from the charge or from its merchant.
+    /// Refunds the payer, from the charge or from its merchant.
     pub(in super::super) fn refund(&mut self, id: &str, charge: &str, amount: i64) {
         let Some(seen) = self.charges.get(charge).cloned() else { return };
         self.refund_to(id, charge, (seen.payer.as_deref().unwrap_or("nobody"), amount));
     }
 
-    /// A part goes back to somebody.
+    /// Refunds to any account.
     pub(in super::super) fn refund_to(
         &mut self,
         id: &str,
@@ -95,13 +93,12 @@ impl Story {
         self.done(refund(id, charge, amount), Answer::Refund);
     }
 
-    /// Whoever wants more back than there is hears a no.
+    /// A refund that is rejected as too large.
     pub(in super::super) fn not_refunded(&mut self, id: &str, charge: &str, amount: i64) {
         let process = self.begin(refund(id, charge, amount));
         self.fail(process, true, "refund_exceeded");
     }
 
-    /// Somebody else has a part.
     pub(in super::super) fn share(
         &mut self,
         id: &str,
@@ -115,7 +112,7 @@ impl Story {
         self.done(Call::Share { id, charge, partner, amount }, Answer::Share);
     }
 
-    /// He gives some of it back, and whoever was settled with has it.
+    /// Returns part of a share. After the settlement, it goes to the merchant.
     pub(in super::super) fn return_share(
         &mut self,
         id: &str,
@@ -132,7 +129,7 @@ impl Story {
         self.done(return_share(id, charge, partner, amount), Answer::ReturnShare);
     }
 
-    /// Whoever gives back more than he has hears a no.
+    /// A rejected return of a share.
     pub(in super::super) fn not_returned(
         &mut self,
         id: &str,
@@ -143,7 +140,7 @@ impl Story {
         self.fail(process, true, "order_not_payable");
     }
 
-    /// Its merchant has what is left, less the fee.
+    /// Pays the merchant the remainder, less the fee.
     pub(in super::super) fn settle(&mut self, id: &str, charge: &str) {
         let Some(seen) = self.charges.get(charge).cloned() else { return };
         let gone = seen.refunded.saturating_add(seen.shared).saturating_add(FEE);
@@ -154,7 +151,7 @@ impl Story {
         self.done(Call::Settle { id: id.to_owned(), charge: charge.to_owned() }, Answer::Settle);
     }
 
-    /// The charge is another than everybody was told.
+    /// Changes a charge without a call.
     pub(in super::super) fn change(&mut self, charge: &str, change: impl FnOnce(&mut ChargeSeen)) {
         if let Some(seen) = self.charges.get_mut(charge) {
             change(seen);

@@ -31,7 +31,7 @@ impl Story {
         self.fail(process, true, CREDIT_LIMIT_EXCEEDED);
     }
 
-    /// Changes the principal, whatever was bought.
+    /// Changes the principal without a purchase.
     pub(in super::super) fn lend(&mut self, amount: i64) {
         self.lent = Some(self.lent.unwrap_or(0).saturating_add(amount));
     }

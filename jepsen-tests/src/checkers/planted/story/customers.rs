@@ -1,18 +1,18 @@
-//! What is told of the cards, the payment codes and the password of `a`.
+//! Builds histories of the cards, payment codes and password of `a`.
 
 use super::Story;
 use crate::history::{
     Answer, BankLine, Call, Done, Event, LineKind, Refusal, RepaymentSeen, RepaymentStage, Route,
 };
 
-/// A payment by a code: its key, and the code.
+/// A collection: its key and the payment code.
 type Collect<'a> = (&'a str, &'a str);
 
-/// What every code is to pay.
+/// The amount of every collection.
 const COLLECTED: i64 = 5;
 
 impl Story {
-    /// `a` asks for 30 to be moved; the bank has not said anything.
+    /// Starts a card operation of 30 for `a`. The bank has not responded yet.
     pub(in super::super) fn move_by_card(&mut self, id: &str, route: Route) {
         let (repayment, payer, amount) = (id.to_owned(), "a".to_owned(), 30);
         let process =
@@ -25,27 +25,27 @@ impl Story {
         self.repayments.insert(id.to_owned(), seen);
     }
 
-    /// The bank has paid so much into a card; or taken it from one, when it is negative.
+    /// Adds a bank payment to a card, or from it if `amount` is negative.
     pub(in super::super) fn bank_moves(&mut self, id: &str, amount: i64) {
         let (repayment, card, is_debit) = (id.to_owned(), "tok_2".to_owned(), amount < 0);
         self.bank.push(BankLine { repayment, card, amount: amount.saturating_abs(), is_debit });
     }
 
-    /// `a` has so much more, and banks so much less.
+    /// Credits `a` from the banks.
     pub(in super::super) fn gains(&mut self, amount: i64) {
         let transfer = self.name();
         self.line(("a", "repayments"), &transfer, amount, LineKind::Order);
         self.from_cards = self.from_cards.saturating_add(amount);
     }
 
-    /// `b` collects by a code, as it should be.
+    /// A posted and acknowledged collection by `b`.
     pub(in super::super) fn collect(&mut self, collect: Collect<'_>) {
         let process = self.begin_collect(collect);
         let transfer = self.collected();
         self.ok(process, Answer::Collect(Done { transfer, replayed: false }));
     }
 
-    /// The books show a payment by a code. Gives its name.
+    /// Posts a collection without a call. Returns its id.
     pub(in super::super) fn collected(&mut self) -> String {
         let name = self.name();
         self.line(("a", "charges"), &name, COLLECTED.saturating_neg(), LineKind::Order);
@@ -63,14 +63,14 @@ impl Story {
         self.begin(Call::Collect { id, code, payer, merchant, amount: COLLECTED })
     }
 
-    /// A password is shown, and taken.
+    /// An accepted password check.
     pub(in super::super) fn shown(&mut self, is_right: bool) {
         let process = self.begin_guess(is_right);
         let done = Done { transfer: self.name(), replayed: false };
         self.ok(process, Answer::Guess(done));
     }
 
-    /// Wrong guesses, one after the other, each of which hears that so many tries are left: locked, when none is.
+    /// Sequential wrong guesses, which report these remaining tries. 0 means locked.
     pub(in super::super) fn guessed(&mut self, lefts: &[i64]) {
         for left in lefts {
             let process = self.begin_guess(false);
@@ -88,7 +88,7 @@ impl Story {
         }
     }
 
-    /// `a` pays `b`, or hears this code.
+    /// `a` pays `b`, or is rejected with the code `refused`.
     pub(in super::super) fn pay_guarded(&mut self, id: &str, refused: Option<&str>) {
         let [id, from, to] = [id, "a", "b"].map(str::to_owned);
         let process = self.begin(Call::Spend { id, from, to, amount: 1, is_scanned: false });
@@ -99,7 +99,7 @@ impl Story {
         self.end_spend(process, &transfer);
     }
 
-    /// From the first look on, `a` has a password.
+    /// Starts a password check, and marks `a` as having a password.
     pub(in super::super) fn begin_guess(&mut self, is_right: bool) -> u64 {
         if let Some(Event::Meta(meta)) = self.events.first_mut() {
             meta.guarded.insert("a".to_owned());

@@ -1,15 +1,15 @@
-//! What is told of envelopes.
+//! Builds histories of envelopes.
 
 use super::Story;
 use crate::history::{Answer, Call, Done, EnvelopeSeen, LineKind, Share};
 
 impl Story {
-    /// An envelope is sent.
+    /// Sends an envelope.
     pub(in super::super) fn envelope(&mut self, id: &str, from: &str, total: i64, count: u32) {
         self.send_envelope((id, from, total, count), None);
     }
 
-    /// The same with a second to be claimed in.
+    /// Sends an envelope that expires after one second.
     pub(in super::super) fn brief_envelope(
         &mut self,
         id: &str,
@@ -42,7 +42,7 @@ impl Story {
         self.envelopes.insert(id.to_owned(), seen);
     }
 
-    /// Somebody gets a share, and is told so.
+    /// A posted and acknowledged claim.
     pub(in super::super) fn grab(&mut self, id: &str, env: &str, user: &str, amount: i64) {
         if let Some(envelope) = self.envelopes.get_mut(env) {
             envelope.remaining = envelope.remaining.saturating_sub(amount);
@@ -53,7 +53,7 @@ impl Story {
         self.told_of_share((id, env, user), amount);
     }
 
-    /// Somebody is told of a share, whatever the envelope says.
+    /// Acknowledges a claim without changing the envelope.
     pub(in super::super) fn told_of_share(
         &mut self,
         (id, env, user): (&str, &str, &str),
@@ -64,7 +64,7 @@ impl Story {
         self.ok(process, Answer::Grab(Share { done, amount }));
     }
 
-    /// Somebody hears that an envelope is empty.
+    /// A claim that is rejected as empty.
     pub(in super::super) fn empty(&mut self, id: &str, env: &str, user: &str) {
         let process = self.begin(grab(id, env, user));
         self.fail(process, true, "envelope_empty");
@@ -76,7 +76,7 @@ impl Story {
         self.ok(process, Answer::ReadEnvelope(seen));
     }
 
-    /// What is left goes back.
+    /// Expires an envelope, and refunds its remainder.
     pub(in super::super) fn expire_envelope(&mut self, env: &str) {
         let Some(envelope) = self.envelopes.get_mut(env) else { return };
         envelope.is_expired = true;
@@ -85,7 +85,7 @@ impl Story {
         self.line((&from, "envelopes"), &transfer, rest, LineKind::Order);
     }
 
-    /// Somebody hears that it has expired.
+    /// A claim that is rejected as expired.
     pub(in super::super) fn too_late(&mut self, id: &str, env: &str, user: &str) {
         let process = self.begin(grab(id, env, user));
         self.fail(process, true, "envelope_expired");

@@ -1,4 +1,5 @@
-//! What is told of limits: `a` pays `b`, and may pay 60 in a day, 40 of them by printed codes, and 90 ever.
+//! Builds histories of limits. `a` pays `b`, and may pay 60 a day, 40 of them by static QR codes,
+//! and 90 in total.
 
 use super::Story;
 use crate::history::{
@@ -9,18 +10,18 @@ const LIMITS: Limits = Limits { own_day: 60, static_code_day: 40, ever: 90 };
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// A payment: its key, how much, and whether by a printed code.
+/// A payment: its key, its amount, and whether it uses a static QR code.
 type Spend<'a> = (&'a str, i64, bool);
 
 impl Story {
-    /// A payment as it should be.
+    /// A posted and acknowledged payment.
     pub(in super::super) fn spend(&mut self, spend: Spend<'_>) {
         let process = self.begin_spend(spend);
         let transfer = self.spent(spend);
         self.end_spend(process, &transfer);
     }
 
-    /// Somebody asks for a payment. From the first on, `a` has his limits.
+    /// Starts a payment, and gives `a` its limits.
     pub(in super::super) fn begin_spend(&mut self, (id, amount, is_scanned): Spend<'_>) -> u64 {
         if let Some(Event::Meta(meta)) = self.events.first_mut() {
             meta.limits.insert("a".to_owned(), LIMITS);
@@ -30,7 +31,7 @@ impl Story {
         self.begin(Call::Spend { id, from, to, amount, is_scanned })
     }
 
-    /// The books show a payment, and it counts. Gives its name.
+    /// Posts and counts a payment without a call. Returns its id.
     pub(in super::super) fn spent(&mut self, (_, amount, is_scanned): Spend<'_>) -> String {
         self.count(amount);
         if !is_scanned {
@@ -46,7 +47,7 @@ impl Story {
         self.ok(process, Answer::Spend(Done { transfer: transfer.to_owned(), replayed: false }));
     }
 
-    /// The money of a payment by a printed code has left, and is back.
+    /// Ends a QR code payment as debited and returned.
     pub(in super::super) fn end_returned(&mut self, process: u64, amount: i64) {
         let name = self.name();
         self.line(("a", "charges"), &name, amount.saturating_neg(), LineKind::Order);
@@ -54,7 +55,7 @@ impl Story {
         self.fail(process, true, "returned");
     }
 
-    /// A limit says no, and that so much is left.
+    /// A payment that a limit rejects, reporting `left` as the allowance.
     pub(in super::super) fn exceeded(&mut self, spend: Spend<'_>, left: i64) {
         let process = self.begin_spend(spend);
         let (time, index) = (self.tick(), self.index());
@@ -63,7 +64,7 @@ impl Story {
         self.events.push(Event::Fail { process, time, index, f, value, error });
     }
 
-    /// So much more counts, whatever was paid.
+    /// Changes the counter without a payment.
     pub(in super::super) fn count(&mut self, amount: i64) {
         self.counted = Some(self.counted.unwrap_or(0).saturating_add(amount));
     }
@@ -72,7 +73,7 @@ impl Story {
         self.log = self.log.saturating_add(DAY_MS);
     }
 
-    /// `a` is read, if he has limits.
+    /// Reads the counter of `a`, if it has limits.
     pub(in super::super) fn read_customer(&mut self) {
         let Some(paid) = self.counted else { return };
         let process = self.begin(Call::ReadCustomer { account: "a".to_owned() });

@@ -1,16 +1,15 @@
-//! What is told of offers.
+//! Builds histories of offers.
 
 use super::Story;
 use crate::history::{Answer, Call, Done, LineKind, OfferSeen, OfferStage};
 
 impl Story {
-    /// What waits for its receivers.
+    /// The total of the open offers.
     pub(super) fn offered(&self) -> i64 {
         let open = self.offers.values().filter(|seen| seen.stage == OfferStage::Open);
         open.map(|seen| seen.amount).fold(0, i64::saturating_add)
     }
 
-    /// Somebody offers another money.
     pub(in super::super) fn offer(&mut self, id: &str, from: &str, to: &str, amount: i64) {
         let (offer, from, to) = (id.to_owned(), from.to_owned(), to.to_owned());
         let name = self.name();
@@ -21,7 +20,6 @@ impl Story {
         self.offers.insert(id.to_owned(), seen);
     }
 
-    /// Its receiver has it.
     pub(in super::super) fn accept(&mut self, id: &str, offer: &str) {
         let Some(OfferSeen { to, amount, .. }) = self.offers.get(offer).cloned() else { return };
         let name = self.name();
@@ -31,7 +29,6 @@ impl Story {
         self.done_of_offers(Call::Accept { id, offer, user: to }, Answer::Accept);
     }
 
-    /// Its sender has it back.
     pub(in super::super) fn return_offer(&mut self, id: &str, offer: &str) {
         let Some(OfferSeen { from, amount, .. }) = self.offers.get(offer).cloned() else { return };
         let name = self.name();
@@ -41,14 +38,14 @@ impl Story {
         self.done_of_offers(Call::ReturnOffer { id, offer }, Answer::ReturnOffer);
     }
 
-    /// Somebody wants to accept it, and hears a no.
+    /// A rejected attempt to accept an offer.
     pub(in super::super) fn not_accepted(&mut self, id: &str, offer: &str, user: &str, code: &str) {
         let (id, offer, user) = (id.to_owned(), offer.to_owned(), user.to_owned());
         let process = self.begin(Call::Accept { id, offer, user });
         self.fail(process, true, code);
     }
 
-    /// The offer is another than everybody was told.
+    /// Changes an offer's state without a call.
     pub(in super::super) fn offer_is(&mut self, offer: &str, stage: OfferStage) {
         if let Some(seen) = self.offers.get_mut(offer) {
             seen.stage = stage;

@@ -1,4 +1,4 @@
-//! What is told of repayments.
+//! Builds histories of repayments.
 
 use super::Story;
 use crate::history::{Answer, BankLine, Call, Done, LineKind, RepaymentSeen, RepaymentStage};
@@ -7,7 +7,7 @@ use crate::history::{Answer, BankLine, Call, Done, LineKind, RepaymentSeen, Repa
 const CARD: &str = "tok_1";
 
 impl Story {
-    /// What waits for a bank, or is the bank's.
+    /// The money that is in transit to banks, or with them.
     pub(super) fn kept_for_banks(&self) -> i64 {
         let kept = self
             .repayments
@@ -16,7 +16,7 @@ impl Story {
         kept.map(|seen| seen.amount).fold(self.from_cards.saturating_neg(), i64::saturating_add)
     }
 
-    /// Somebody repays his card; the bank has not said anything.
+    /// Starts a repayment. The bank has not responded yet.
     pub(in super::super) fn repay(&mut self, id: &str, payer: &str, amount: i64) {
         let (repayment, payer, card) = (id.to_owned(), payer.to_owned(), CARD.to_owned());
         let call =
@@ -30,20 +30,20 @@ impl Story {
         self.repayments.insert(id.to_owned(), seen);
     }
 
-    /// The bank has paid, and the ledger has heard it.
+    /// The bank pays, and the repayment completes.
     pub(in super::super) fn bank_pays(&mut self, id: &str) {
         self.bank_lists(id);
         self.stage(id, RepaymentStage::Done);
     }
 
-    /// The bank has paid, whatever the ledger says.
+    /// Adds the payment to the bank's list without changing the ledger.
     pub(in super::super) fn bank_lists(&mut self, id: &str) {
         let Some(seen) = self.repayments.get(id) else { return };
         let RepaymentSeen { repayment, card, amount, .. } = seen.clone();
         self.bank.push(BankLine { repayment, card, amount, is_debit: false });
     }
 
-    /// The payer has his money back.
+    /// The bank declines, and the payer is refunded.
     pub(in super::super) fn bank_declines(&mut self, id: &str) {
         let Some(RepaymentSeen { payer, amount, .. }) = self.repayments.get(id).cloned() else {
             return;
@@ -53,7 +53,7 @@ impl Story {
         self.stage(id, RepaymentStage::Refunded);
     }
 
-    /// The ledger says that it is there, whatever the bank and the payer have.
+    /// Changes a repayment's state without moving money.
     pub(in super::super) fn stage(&mut self, id: &str, stage: RepaymentStage) {
         if let Some(seen) = self.repayments.get_mut(id) {
             seen.stage = stage;
@@ -66,7 +66,7 @@ impl Story {
         self.ok(process, Answer::ReadRepayment(seen));
     }
 
-    /// Every repayment is read once more, and so is what the bank has paid.
+    /// The final reads of all repayments and of the bank's list.
     pub(super) fn end_of_repayments(&mut self) {
         for repayment in self.repayments.keys().cloned().collect::<Vec<_>>() {
             self.read_repayment(&repayment);

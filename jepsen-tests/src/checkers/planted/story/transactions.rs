@@ -10,7 +10,7 @@ const TRADERS: [(&str, TraderKind, i64); 3] =
 const LEGS: [(&str, &str, i64); 2] = [("x", "w", 30), ("x", "z", 5)];
 
 impl Story {
-    /// A transaction that is acknowledged, and has no postings yet. Returns its name.
+    /// An acknowledged transaction without postings yet. Returns its id.
     pub(in super::super) fn transaction(&mut self, id: &str, ttl_ms: Option<u64>) -> String {
         let process = self.begin_transaction(id, ttl_ms);
         self.acknowledge(process, Answer::Transaction)
@@ -26,7 +26,7 @@ impl Story {
         self.fail(process, true, "leg_rejected");
     }
 
-    /// The books show the first legs of a transaction.
+    /// Posts the first `count` legs of a transaction.
     pub(in super::super) fn post_legs(&mut self, name: &str, count: usize) {
         LEGS.into_iter().take(count).for_each(|leg| self.post_leg(name, leg));
     }
@@ -49,7 +49,7 @@ impl Story {
         self.post_leg(&name, ("w", "x", amount));
     }
 
-    /// Freezes the payer, or thaws it.
+    /// Freezes or unfreezes the payer.
     pub(in super::super) fn set_frozen(&mut self, id: &str, is_frozen: bool) {
         let (id, account) = (id.to_owned(), "x".to_owned());
         let call =
@@ -64,12 +64,12 @@ impl Story {
         self.acknowledge(process, Answer::CloseAccount);
     }
 
-    /// So much of the payer's money is held.
+    /// Sets the payer's held amount.
     pub(in super::super) fn prepare(&mut self, amount: i64) {
         self.held.insert("x".to_owned(), amount);
     }
 
-    /// A picture in which so many dollars are on their way.
+    /// A `read-all` with this many dollars in transit.
     pub(in super::super) fn picture_with_dollars(&mut self, under_way: i64) {
         let mut picture = self.everything();
         picture.traded_under_way.insert("USD".to_owned(), under_way);
