@@ -1,6 +1,7 @@
-//! The steps of a batch's way on a shard's leader, by the clock. `cargo bench -p micro`
+//! Wall-clock benchmarks of each step that a batch takes on a shard's leader. Run with
+//! `cargo bench -p micro`.
 
-#![allow(missing_docs, reason = "criterion's macros write functions without")]
+#![allow(missing_docs, reason = "criterion's macros generate undocumented functions")]
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -36,7 +37,7 @@ fn apply(ledger: &mut Ledger, index: u64, batch: &Batch) -> Decided {
     ledger.apply(index, batch, &ledger.begin_fetch())
 }
 
-/// Records of requests, and batches of records.
+/// Encoding records and decoding a batch.
 fn codec(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("codec");
     group.throughput(Throughput::Elements(TRANSFERS_PER_BATCH));
@@ -55,7 +56,7 @@ fn codec(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// The ledger alone, each time in its next batch.
+/// `Ledger::apply` alone, with a new batch in each iteration.
 fn ledger(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("ledger");
     group.throughput(Throughput::Elements(TRANSFERS_PER_BATCH));
@@ -63,7 +64,7 @@ fn ledger(criterion: &mut Criterion) {
     let mut batches = (0..).map(|batch| Batch::new(NOW, transfers(batch).collect()));
     group.bench_function("apply", |bencher| {
         bencher.iter_batched(
-            || batches.next().expect("they never end").expect("a batch"),
+            || batches.next().expect("the iterator is infinite").expect("a batch"),
             |batch| {
                 index = index.wrapping_add(1);
                 apply(&mut ledger, index, &batch)
@@ -74,7 +75,7 @@ fn ledger(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// Who joins, drives, seals and lands: one caller after the other.
+/// One uncontended cycle of the group commit: join, seal and land.
 fn gather(criterion: &mut Criterion) {
     let weight = |items| Weight { items, bytes: items.saturating_mul(100) };
     let group = GroupCommit::new(Limits {
@@ -85,15 +86,15 @@ fn gather(criterion: &mut Criterion) {
     criterion.bench_function("group commit", |bencher| {
         bencher.iter(|| {
             let joined = group.join((), weight(1)).expect("it is empty");
-            let mut driver = joined.driver.expect("nobody drives");
-            let batch = driver.seal().expect("one waits");
-            assert!(driver.seal().is_none(), "one alone");
+            let mut driver = joined.driver.expect("there is no other driver");
+            let batch = driver.seal().expect("one item is queued");
+            assert!(driver.seal().is_none(), "only one item was queued");
             batch.flight.land()
         });
     });
 }
 
-/// A frame through a shard's desk: sorted, sealed into an entry, landed, answered.
+/// A frame's path through the leader state: admission, sealing into an entry, and the replies.
 fn leader_state(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("desk");
     group.throughput(Throughput::Elements(TRANSFERS_PER_BATCH));
@@ -114,7 +115,7 @@ fn leader_state(criterion: &mut Criterion) {
     group.bench_function("a frame there and back", |bencher| {
         bencher.iter(|| {
             assert!(leader_state.take(&frame, NOW, &books).is_empty(), "nothing is refused");
-            let entry = leader_state.seal(NOW).expect("the frame waits");
+            let entry = leader_state.seal(NOW).expect("the frame is queued");
             let told = leader_state.landed(entry, Ok(&decided));
             assert!(matches!(told.as_slice(), [Effect::Answer { .. }]), "one answer");
         });
@@ -122,10 +123,10 @@ fn leader_state(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// An entry in the log, synced.
+/// Appending and syncing one log entry.
 fn log(criterion: &mut Criterion) {
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
-    let disk = RealDisk::new(dir.path()).expect("nobody has it");
+    let disk = RealDisk::new(dir.path()).expect("the directory is not locked");
     let (wal, _) = Wal::open(disk, Options::default(), [7; 16]).expect("a new log");
     let log = LogWriter::start(wal, WriterOptions::default());
     let group = log.group(1);
@@ -137,14 +138,14 @@ fn log(criterion: &mut Criterion) {
             let done = move |result| drop(tell.send(result));
             group.append(vec![(index, body.clone())], Box::new(done));
             index = index.wrapping_add(1);
-            told.recv().expect("it is told").expect("the disk works");
+            told.recv().expect("the callback runs").expect("the disk works");
         });
     });
 }
 
 const BATCHES_PER_CHECKPOINT: usize = 200;
 
-/// One shard's directory and a ledger that fills it.
+/// A shard's checkpoint directory, and the ledger that writes to it.
 struct Kept {
     checkpoints: Checkpoints,
     ledger: Ledger,
@@ -184,7 +185,7 @@ impl Kept {
         };
         let history = image.history();
         write_volume(&self.checkpoints, interval, history);
-        let mut writer = self.checkpoints.begin().expect("nobody else writes");
+        let mut writer = self.checkpoints.begin().expect("there is no other writer");
         for (name, value) in image.pages() {
             writer.page(name, value).expect("the disk works");
         }
@@ -200,7 +201,8 @@ impl Kept {
     }
 }
 
-/// What is written behind the log's back, on the same processors: a checkpoint, and eight volumes merged into one.
+/// Background work that competes with the log for CPU: writing a checkpoint, and merging eight
+/// volumes into one.
 fn volumes(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("volumes");
     group.sample_size(10);
@@ -229,7 +231,7 @@ fn volumes(criterion: &mut Criterion) {
                 }
                 let begun = Instant::now();
                 let merged = kept.checkpoints.merge_once(&mut |_| true);
-                merged.expect("the disk works").expect("eight are a run");
+                merged.expect("the disk works").expect("eight volumes trigger a merge");
                 begun.elapsed()
             };
             (0..times).map(one).sum()
@@ -245,7 +247,6 @@ impl Actor for Idle {
     type Context = Context<Self>;
 }
 
-/// A frame for it.
 #[derive(Message)]
 #[rtype(result = "usize")]
 struct Hop(Bytes);
@@ -258,7 +259,8 @@ impl Handler<Hop> for Idle {
     }
 }
 
-/// A message to an actor and its answer, on one thread, as a shard has its frames.
+/// The round trip of a message to an actor on the same thread, which is how a shard receives
+/// frames.
 fn hop(criterion: &mut Criterion) {
     let system = System::new();
     let actor = system.block_on(async { Idle.start() });
@@ -269,7 +271,7 @@ fn hop(criterion: &mut Criterion) {
                 let begun = Instant::now();
                 for _ in 0..times {
                     let heard = actor.send(Hop(frame.clone())).await;
-                    assert_eq!(heard.expect("it lives"), frame.len());
+                    assert_eq!(heard.expect("the actor is running"), frame.len());
                 }
                 begun.elapsed()
             })

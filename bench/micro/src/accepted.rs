@@ -35,10 +35,7 @@ pub fn compare(file: &str, counts: &Counts, out: &mut dyn Write) -> Result<(), B
         .into())
 }
 
-/// The text of `file` with new counts. Parts that were not counted keep theirs.
-///
-/// # Errors
-/// When the file is malformed.
+/// Returns the text of `file` with new counts. Parts that were not counted keep their old ones.
 pub fn accept(file: &str, counts: Counts) -> Result<String, String> {
     let mut accepted = parse(file)?;
     accepted.extend(counts);

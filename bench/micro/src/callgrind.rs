@@ -11,7 +11,7 @@ use std::{env, fs, hint, io};
 
 use crate::workloads::{OPERATIONS, WORKLOADS};
 
-/// Instructions an operation, by part.
+/// Instructions per operation, by part.
 pub type Counts = BTreeMap<String, u64>;
 
 /// Adds the instructions of `work` to the current part. Calls must not nest.
@@ -48,7 +48,7 @@ pub fn count_all() -> Result<Counts, Box<dyn Error>> {
             .arg(concat!("--dump-before=", module_path!(), "::end_part"))
             .arg(env::current_exe()?)
             .args(["run", workload])
-            // Otherwise the allocator returns memory by the clock.
+            // Otherwise the allocator frees memory on a timer, which makes the counts vary.
             .env("MIMALLOC_PURGE_DELAY", "-1")
             .current_dir(&dir)
             .output()

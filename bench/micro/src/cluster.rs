@@ -12,14 +12,14 @@ use products::Business;
 use crate::callgrind::count;
 use crate::work::{ACCOUNTS, NOW, TRANSFERS_PER_BATCH, opening};
 
-/// What has succeeded since counting began.
+/// Successful operations since counting began.
 #[derive(Debug, Default)]
 pub(crate) struct Tally {
     /// Requests that were posted in their own entry.
     pub(crate) local: u64,
     /// Requests that were posted when another shard answered.
     pub(crate) remote: u64,
-    /// Shares that envelopes gave.
+    /// Envelope shares that were claimed.
     pub(crate) shares: u64,
 }
 
@@ -155,7 +155,7 @@ impl Cluster {
     }
 }
 
-/// What a replica does with a committed entry.
+/// Decodes and applies a committed entry, as a replica does.
 fn apply_entry(ledger: &mut Ledger, entry: &[u8]) -> Decided {
     let batch = Batch::decode(entry).expect("it was encoded just now");
     ledger.apply(ledger.index().saturating_add(1), &batch, &fetch(ledger, &batch))

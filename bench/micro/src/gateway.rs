@@ -56,7 +56,7 @@ fn frame(batch: u64) -> Vec<u8> {
         .encode_to_vec()
 }
 
-/// A shard's replies to them.
+/// A shard's replies to a batch's transfers.
 fn replies(batch: u64) -> Vec<u8> {
     let index = batch.wrapping_add(1_000_000);
     let replies: Vec<Reply> = (0_u16..)

@@ -7,7 +7,7 @@ use std::{env, fs, io};
 
 use micro::{WORKLOADS, accept, compare, count_all};
 
-/// As in the binary that is measured.
+/// The same allocator as in the `paycore` binary.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -1,11 +1,11 @@
-//! Transfers between accounts: the same ones in every process.
+//! Deterministic transfers between accounts, identical in every process.
 
 use ledger::batch::put_record;
 use ledger::{
     AccountId, AccountKind, Amount, Command, Currency, Key, Request, Slot, TenantId, Time,
 };
 
-/// Requests in a batch and in a frame: what a busy shard's entry carries.
+/// Requests per batch and per frame, typical of a busy shard's entry.
 pub const TRANSFERS_PER_BATCH: u64 = 500;
 
 /// Log time: 2026-01-01T00:00:00Z.
@@ -15,13 +15,13 @@ pub(crate) const ACCOUNTS: u64 = 10_000;
 pub(crate) const TENANT: TenantId = TenantId(1);
 const SLOTS: u64 = 4_096;
 
-/// The transfers of a batch, from its number.
+/// The transfers of batch number `batch`.
 pub fn transfers(batch: u64) -> impl Iterator<Item = Request> {
     let first = batch.wrapping_mul(TRANSFERS_PER_BATCH);
     (first..first.wrapping_add(TRANSFERS_PER_BATCH)).map(transfer)
 }
 
-/// The same as a gateway hands them to a shard.
+/// A batch's transfers, encoded as a gateway sends them to a shard.
 #[must_use]
 pub fn records(batch: u64) -> Vec<u8> {
     let mut records = Vec::new();
@@ -68,7 +68,7 @@ pub(crate) fn key(number: u64) -> Key {
     Key::from_uuid_v7(uuid_v7(number)).expect("it has its version")
 }
 
-/// A UUIDv7 of now, whose random part is a number's own.
+/// A UUIDv7 with the timestamp [`NOW`], and random bits derived from `number`.
 pub(crate) fn uuid_v7(number: u64) -> u128 {
     let random = u128::from(mixed(number)) | u128::from(mixed(!number)) << 64;
     let masked = random & !(0xf << 76) & !(0b11 << 62) & ((1 << 80) - 1);
