@@ -1,4 +1,4 @@
-//! Opening the accounts of a run, before its clock starts.
+//! Opens a run's accounts before the measurement starts.
 
 use std::time::Instant;
 
@@ -18,16 +18,15 @@ use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::LIVENESS;
 use super::template::CURRENCY;
 
-/// The door for many requests at once.
 pub(super) const BATCH_PATH: &str = "/paycore.v1.Payments/SubmitBatch";
 
-/// Batches that are open at a time: one is made while others are carried out.
+/// Batches in flight, so that one is built while others are processed.
 const CONCURRENT: usize = 4;
 
 /// Opens every account with the same balance.
 ///
 /// # Errors
-/// When one cannot be opened: the run would not mean anything.
+/// When an account cannot be opened, which would invalidate the run.
 pub(super) async fn open(lane: &Lane, intents: Intents) -> anyhow::Result<()> {
     let opener = Opener {
         lane,
@@ -56,7 +55,7 @@ struct Opener<'a> {
 }
 
 impl Opener<'_> {
-    /// Opens these accounts, however often it takes.
+    /// Opens these accounts, and retries for as long as there is progress.
     async fn open(&self, mut accounts: Vec<u32>) -> anyhow::Result<()> {
         let mut progress = Instant::now();
         while !accounts.is_empty() {
@@ -66,13 +65,13 @@ impl Opener<'_> {
                 progress = Instant::now();
                 continue;
             }
-            ensure!(progress.elapsed() < LIVENESS, "no account can be opened: nobody answers");
+            ensure!(progress.elapsed() < LIVENESS, "no account can be opened: the cluster does not respond");
             tokio::time::sleep(RECONNECT_AFTER).await;
         }
         Ok(())
     }
 
-    /// Tries once; gives those that have to be tried again.
+    /// Makes one attempt. Returns the accounts that must be retried.
     async fn attempt(&self, accounts: Vec<u32>) -> anyhow::Result<Vec<u32>> {
         let requests = accounts.iter().map(|account| self.request(*account)).collect();
         let batch = v1::SubmitBatchRequest { requests };
@@ -80,7 +79,7 @@ impl Opener<'_> {
             return Ok(accounts);
         };
         let answer = BatchAnswer::decode(answer).context("the answer to a batch")?;
-        ensure!(answer.outcomes.len() == accounts.len(), "not one outcome for each request");
+        ensure!(answer.outcomes.len() == accounts.len(), "the batch has the wrong number of outcomes");
         let mut again = Vec::new();
         for (account, outcome) in accounts.into_iter().zip(answer.outcomes) {
             match Heard::from(outcome) {

@@ -1,7 +1,7 @@
-//! What the loader reads out of answers: of each outcome only what the verdict needs.
+//! Decodes responses, keeping only the fields that the verdict needs.
 //!
-//! These are the public messages with fewer fields. Whatever else an answer says is skipped unread: reading it all
-//! would cost the loader more than the request cost the gateway.
+//! These are the public messages with fewer fields. Decoding all fields would cost the load
+//! generator more than the request cost the gateway.
 
 use bytes::Bytes;
 use ledger::TransferId;
@@ -13,10 +13,9 @@ use wire::status::Said as StatusSaid;
 use super::grpc::CallError;
 use crate::verify::TransferNumber;
 
-/// As `SessionResponse` and, without an id, `SubmitBatchResponse`.
+/// A subset of `SessionResponse`. Without the id, it also decodes `SubmitBatchResponse`.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct FrameAnswer {
-    /// The frame's number.
     #[prost(uint64, tag = "1")]
     pub(super) id: u64,
     /// One for each request, for [`Heard::outcome`].
@@ -24,15 +23,14 @@ pub(super) struct FrameAnswer {
     pub(super) outcomes: Vec<Bytes>,
 }
 
-/// As `SubmitBatchResponse`.
+/// A subset of `SubmitBatchResponse`.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct BatchAnswer {
-    /// One for each request.
     #[prost(message, repeated, tag = "1")]
     pub(super) outcomes: Vec<OutcomeAnswer>,
 }
 
-/// As `Outcome`.
+/// A subset of `Outcome`.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct OutcomeAnswer {
     #[prost(oneof = "Said", tags = "1, 2, 3")]
@@ -49,7 +47,7 @@ enum Said {
     Failed(FailedAnswer),
 }
 
-/// As `Posted`.
+/// A subset of `Posted`.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct PostedAnswer {
     #[prost(string, tag = "1")]
@@ -60,7 +58,7 @@ pub(super) struct PostedAnswer {
     share_minor: i64,
 }
 
-/// As `Rejected`.
+/// A subset of `Rejected`.
 #[derive(Clone, PartialEq, Message)]
 struct RejectedAnswer {
     #[prost(string, tag = "1")]
@@ -69,7 +67,7 @@ struct RejectedAnswer {
     replayed: bool,
 }
 
-/// As `Failed`.
+/// A subset of `Failed`.
 #[derive(Clone, PartialEq, Message)]
 struct FailedAnswer {
     #[prost(string, tag = "1")]
@@ -80,65 +78,61 @@ struct FailedAnswer {
     retryable: bool,
 }
 
-/// What a caller heard.
+/// The result of one attempt, as the caller sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Heard {
-    /// The ledger did it.
+    /// The ledger posted the request.
     Posted {
-        /// Under this name.
         transfer: TransferNumber,
-        /// Whether it had said so before.
+        /// Whether this is a replay of a stored outcome.
         replayed: bool,
-        /// What an envelope gave, in minor units; else 0.
+        /// The claimed envelope share in minor units, or 0.
         share: u16,
     },
-    /// The ledger said no.
+    /// The ledger rejected the request.
     Rejected {
-        /// Why.
         code: String,
-        /// Whether it had said so before.
+        /// Whether this is a replay of a stored outcome.
         replayed: bool,
     },
-    /// Nobody answered for the ledger.
+    /// No outcome was received from the ledger.
     Failed {
-        /// Why.
         code: String,
-        /// Whether it may have been done.
+        /// Whether the request may have taken effect.
         unknown: bool,
-        /// Whether to send it again.
         retryable: bool,
     },
 }
 
-/// An answer that is none of the documented ones, or names a transfer in no documented way.
+/// The code for a malformed response or transfer id.
 const NOT_UNDERSTOOD: &str = "ANSWER_NOT_UNDERSTOOD";
 
-/// What came instead of an answer when a connection broke, or nothing came for too long.
+/// The code for a broken connection or a timeout.
 const CONNECTION_LOST: &str = "CONNECTION_LOST";
 
-/// No connection could be made.
+/// The code for a failure to connect.
 const NOT_CONNECTED: &str = "NOT_CONNECTED";
 
-/// A status that is none of the catalogue's.
+/// The code for a status that is not in the error catalogue.
 const FOREIGN_STATUS: &str = "FOREIGN_STATUS";
 
 impl Heard {
-    /// Nothing came: it may have been done.
+    /// No response arrived, so the outcome is unknown.
     pub(super) fn nothing() -> Self {
         Self::Failed { code: CONNECTION_LOST.to_owned(), unknown: true, retryable: true }
     }
 
-    /// There was no connection: it was not done.
+    /// There was no connection, so the request had no effect.
     pub(super) fn not_connected() -> Self {
         Self::Failed { code: NOT_CONNECTED.to_owned(), unknown: false, retryable: true }
     }
 
-    /// Something came that nobody can read: it may have been done.
+    /// The response is malformed, so the outcome is unknown.
     pub(super) fn nonsense() -> Self {
         Self::Failed { code: NOT_UNDERSTOOD.to_owned(), unknown: true, retryable: true }
     }
 
-    /// What a call says that was not answered.
+    /// Converts the error of a failed call.
     pub(super) fn no_answer(why: &CallError) -> Self {
         match why {
             CallError::Status(status) => Self::status(status),
@@ -147,12 +141,12 @@ impl Heard {
         }
     }
 
-    /// What an encoded `Outcome` says.
+    /// Decodes an `Outcome`.
     pub(super) fn outcome(bytes: &[u8]) -> Self {
         OutcomeAnswer::decode(bytes).map_or_else(|_| Self::nonsense(), Self::from)
     }
 
-    /// A transfer was made, under this name.
+    /// A posted transfer. A malformed id or share counts as a malformed response.
     pub(super) fn posted(transfer: &str, replayed: bool, share_minor: i64) -> Self {
         let (transfer, share) = (read_transfer(transfer), u16::try_from(share_minor).ok());
         transfer.zip(share).map_or_else(Self::nonsense, |(transfer, share)| Self::Posted {
@@ -162,7 +156,7 @@ impl Heard {
         })
     }
 
-    /// What a code of the catalogue says.
+    /// Converts an entry of the error catalogue.
     pub(super) fn of(entry: &Entry, replayed: bool) -> Self {
         let code = entry.code.to_owned();
         match entry.kind {
@@ -174,7 +168,7 @@ impl Heard {
         }
     }
 
-    /// What a single call that failed says.
+    /// Converts the status of a failed unary call.
     pub(super) fn status(status: &Status) -> Self {
         let said = StatusSaid::read(status);
         let unknown = said.is_unknown();
@@ -212,7 +206,7 @@ impl From<OutcomeAnswer> for Heard {
     }
 }
 
-/// Reads `transfers/tr_…`.
+/// Parses `transfers/tr_…`.
 pub(super) fn read_transfer(name: &str) -> Option<TransferNumber> {
     let id: TransferId = name.strip_prefix("transfers/").unwrap_or(name).parse().ok()?;
     TransferNumber::pack(id)
@@ -262,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_may_have_been_done() {
+    fn a_malformed_response_is_an_unknown_outcome() {
         let nothing: Heard = OutcomeAnswer::default().into();
         let nameless: Heard = PostedAnswer::default().into();
         let foreign = Heard::status(&Status::internal("a proxy's"));

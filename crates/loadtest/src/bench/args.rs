@@ -145,7 +145,7 @@ impl Args {
         self.cluster.is_some() && self.shards == 1
     }
 
-    /// The flags that are settings too, of a run that speaks to a cluster for a person.
+    /// The flags that override settings. `None` unless the run uses an existing cluster.
     pub fn flags(&self) -> Option<Vec<Flag>> {
         let endpoint = self.cluster.as_ref()?;
         Some(
@@ -192,12 +192,13 @@ pub enum Workload {
 }
 
 impl Workload {
-    /// As the command line has it.
+    /// The workload's name on the command line.
     pub fn name(self) -> String {
         flag(&self)
     }
 
-    /// Whether it takes a cluster that the run starts: to kill a leader, or to read what only that and its bank write down.
+    /// Whether the workload needs a cluster that the run starts itself, to kill a leader or to read
+    /// the files of that cluster and its bank.
     pub const fn wants_own_cluster(self) -> bool {
         match self {
             Self::TransferUniform
@@ -252,12 +253,12 @@ pub(super) enum KeyOrder {
     Random,
 }
 
-/// Names a value as its flag does.
+/// A value's name on the command line.
 pub(super) fn flag(value: &impl ValueEnum) -> String {
     value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
 }
 
-/// Reads `80%` or `80`.
+/// Parses `80%` or `80`.
 fn percent(text: &str) -> Result<u8, String> {
     let digits = text.strip_suffix('%').unwrap_or(text);
     let percent = digits.parse().ok().filter(|percent| *percent <= 100);
@@ -279,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_is_refused_or_kills_nobody_on_another_cluster_wants_its_own() {
+    fn workloads_that_are_limited_on_an_existing_cluster_want_their_own() {
         for workload in Workload::value_variants() {
             let name = workload.name();
             let faults = |more: &[&str]| {

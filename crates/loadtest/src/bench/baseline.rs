@@ -1,6 +1,7 @@
-//! `--baseline`: a run beside an earlier one.
+//! `--baseline`: compares a run with an earlier one.
 //!
-//! Both are read as `summary.json` has them, so a baseline of an earlier release will do: what it does not have is left out.
+//! Both are read as the JSON of `summary.json`, so a baseline from an earlier release works too.
+//! Measures that it lacks are skipped.
 
 use std::path::Path;
 
@@ -10,7 +11,7 @@ use serde_json::Value;
 use super::files::Files;
 use app::exit::Failure;
 
-/// What is compared, as paths in a summary.
+/// The compared measures, as paths in a summary.
 const MEASURES: [&str; 9] = [
     "posted_per_s",
     "attempts_per_s",
@@ -23,7 +24,7 @@ const MEASURES: [&str; 9] = [
     "pause_max_us",
 ];
 
-/// What has to be the same for a comparison to mean much.
+/// Settings that must be equal for a fair comparison.
 const SETTINGS: [&str; 14] = [
     "workload",
     "nodes",
@@ -48,10 +49,10 @@ pub(super) struct Baseline {
     summary: Value,
 }
 
-/// A run beside an earlier one.
+/// The comparison of a run with its baseline.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Comparison {
-    /// The earlier run's folder.
+    /// The baseline's run directory.
     dir: String,
     measures: Vec<Measure>,
     /// This run's `posted_per_s` divided by the earlier one's, rounded down, such as `0.43`.
@@ -65,15 +66,12 @@ struct Measure {
     name: &'static str,
     before: u64,
     now: u64,
-    /// Such as `+2.5 %`; nothing where there was nothing before.
+    /// Such as `+2.5 %`. Empty if the baseline's value is 0.
     change: String,
 }
 
 impl Baseline {
-    /// Reads the summary in a run's folder.
-    ///
-    /// # Errors
-    /// When there is none.
+    /// Reads the summary in a run directory.
     pub(super) fn read(dir: &Path) -> Result<Self, Failure> {
         let files = Files::open(dir)?;
         let path = files.dir().join("summary.json");
@@ -91,7 +89,6 @@ impl Baseline {
         Ok(Self { dir: files.dir().display().to_string(), summary })
     }
 
-    /// Compares a later run's summary with it.
     pub(super) fn compare(&self, later: &Value) -> Comparison {
         let measures = MEASURES.into_iter().filter_map(|name| {
             let (before, now) = (at(&self.summary, name)?.as_u64()?, at(later, name)?.as_u64()?);
@@ -99,22 +96,22 @@ impl Baseline {
         });
         let differences = SETTINGS.into_iter().filter_map(|name| {
             let (before, now) = (at(&self.summary, name)?, at(later, name)?);
-            (before != now).then(|| format!("{name} was {before}, and is {now}"))
+            (before != now).then(|| format!("{name} changed from {before} to {now}"))
         });
         let mut caveats: Vec<String> = differences.collect();
         let faults =
             |summary: &Value| at(summary, "faults").and_then(Value::as_array).map_or(0, Vec::len);
         let (before, now) = (faults(&self.summary), faults(later));
         if before != now {
-            caveats.push(format!("faults were {before}, and are {now}"));
+            caveats.push(format!("the number of faults changed from {before} to {now}"));
         }
-        for (which, summary) in [("it", &self.summary), ("this run", later)] {
+        for (which, summary) in [("the baseline", &self.summary), ("this run", later)] {
             if at(summary, "steered").is_some() {
                 caveats.push(format!("{which} was steered by hand"));
             }
         }
         if at(&self.summary, "verdict/ok").and_then(Value::as_bool) != Some(true) {
-            caveats.push("its verdict was not OK".to_owned());
+            caveats.push("the baseline's verdict was not OK".to_owned());
         }
         let rate = |summary| at(summary, "posted_per_s").and_then(Value::as_u64);
         let rates = rate(later).zip(rate(&self.summary));
@@ -125,7 +122,7 @@ impl Baseline {
 }
 
 impl Comparison {
-    /// For a person.
+    /// The comparison as lines of text.
     pub(super) fn lines(&self) -> Vec<String> {
         let mut lines = vec![format!("baseline   {}", self.dir)];
         for Measure { name, before, now, change } in &self.measures {
@@ -143,7 +140,7 @@ fn at<'a>(summary: &'a Value, path: &str) -> Option<&'a Value> {
     summary.pointer(&format!("/{path}"))
 }
 
-/// By how much of what it was a number has changed, in whole tenths of a percent.
+/// The relative change in percent, truncated to one decimal.
 fn change(before: u64, now: u64) -> String {
     let Some(tenths) = before.abs_diff(now).saturating_mul(1_000).checked_div(before) else {
         return String::new();
@@ -159,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_both_runs_have_is_compared_and_what_differs_is_said() {
+    fn common_measures_are_compared_and_changed_settings_are_listed() {
         let dir = tempfile::tempdir().unwrap();
         assert!(Baseline::read(dir.path()).is_err());
         let before = json!({
@@ -176,7 +173,7 @@ mod tests {
             changes,
             [("posted_per_s", "+2.5 %"), ("attempts_per_s", ""), ("latency_us/p99", "-25.0 %")]
         );
-        assert_eq!(compared.caveats, ["shards was 1, and is 4", "its verdict was not OK"]);
+        assert_eq!(compared.caveats, ["shards changed from 1 to 4", "the baseline's verdict was not OK"]);
         assert_eq!(compared.rate_ratio.as_deref(), Some("1.02"));
         assert_eq!(compared.lines().len(), 7);
         let steered = Baseline::read(dir.path()).unwrap().compare(&json!({ "steered": [{}] }));

@@ -1,31 +1,35 @@
-//! Which accounts' statements are asked for together.
+//! Groups accounts into batches for reading their statements.
 //!
-//! Volumes are sorted by account, so neighbours in the order of ids share their blocks: asked for together, they have each
-//! read once. The checkers take accounts in any order.
+//! Volumes are sorted by account, so accounts with adjacent ids share blocks. Reading them together
+//! loads each block once. The checkers accept accounts in any order.
 
 use wire::limits::{BATCH_ACCOUNTS_MAX, BATCH_POSTINGS_MAX, PAGE_SIZE_MAX};
 
 use super::intents::{Intents, MERCHANT};
 
-/// Batches that are read at a time, at least: one for each of loader, gateway and node to work on, and one for the disk.
+/// Minimum batches in flight: one each for the load generator, the gateway, the node and the disk.
 pub(super) const CONCURRENT: usize = 4;
 
-/// Lines that a first page has room for beyond twice the mean: where statements are short, chance counts for more.
+/// Extra lines on a first page beyond twice the mean, because short statements vary relatively
+/// more.
 const LINES_SPARE: u64 = 8;
 
-/// Every account of a run of so many requests, once. A batch is neighbours on one shard, and the shards take turns.
+/// Batches that cover every account once. A batch holds adjacent accounts of one shard, and the
+/// shards alternate.
 pub(super) fn of(intents: Intents, requests: u64) -> Vec<Vec<u32>> {
     let len = len(intents.accounts, requests);
     let mut batches: Vec<(usize, Vec<u32>)> = Vec::new();
     for shard in 0..intents.shards {
         batches.extend(intents.in_order(shard).chunks(len).map(<[u32]>::to_vec).enumerate());
     }
-    // The merchant's statement may be longer than all others together, and is read page after page: it begins first.
+    // The merchant's statement may be longer than all others together, and its pages are read
+    // sequentially, so it starts first.
     batches.sort_by_cached_key(|(turn, batch)| (!batch.contains(&MERCHANT), *turn));
     batches.into_iter().map(|(_, batch)| batch).collect()
 }
 
-/// As many accounts as leave nearly every statement room to end on its first page, or else a whole page.
+/// Accounts per batch, chosen so that nearly every statement fits its first page. For longer
+/// statements, each account gets a full page.
 fn len(accounts: u32, requests: u64) -> usize {
     // A transfer has two lines.
     let twice_mean = requests.saturating_mul(4).checked_div(accounts.into()).unwrap_or(0);

@@ -1,4 +1,4 @@
-//! The ledger's own books, by the live audit: whether they add up, and where the money is.
+//! Checks the ledger's books with the live audit, and reports where the money is.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -11,10 +11,11 @@ use super::statements::Reader;
 use super::watch::Seen;
 use crate::verify::{Check, Verdict};
 
-/// How long after one audit the next is made while a run goes on: seldom enough to be no part of its load.
+/// The pause between audits during a run. It is long enough that they add no noticeable load.
 const AUDIT_AFTER: Duration = Duration::from_secs(2);
 
-/// Where the money of one currency is in the whole cluster, in minor units. All but the opening make the opening.
+/// Where one currency's money is across the cluster, in minor units. The other amounts add up to
+/// `opening`.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Conserved {
     currency: String,
@@ -44,11 +45,11 @@ impl Conserved {
     }
 }
 
-/// Has the books compared again and again while money moves, if there is somebody to ask, until dropped.
+/// Audits repeatedly during the load, until it is dropped. Does nothing without a reader.
 pub(super) async fn watch(reader: Option<Reader>, seen: &RefCell<Seen>) {
     let Some(reader) = reader else { return std::future::pending().await };
     loop {
-        // One that cannot be made says nothing of the books; the one at the end has to be made.
+        // A failed audit is ignored here. Only the final audit must succeed.
         if let Ok(found) = reader.audit().await {
             seen.borrow_mut().audited(&found);
         }
@@ -56,16 +57,16 @@ pub(super) async fn watch(reader: Option<Reader>, seen: &RefCell<Seen>) {
     }
 }
 
-/// Has the books compared, and adds to the verdict what is wrong with them. Says where the money is, if it could be asked.
-/// `gap` is how much of what customers are owed must be without cover, where that is known.
+/// Runs the final audit, and adds its findings to the verdict. Returns where the money is, or
+/// nothing if the audit failed. `gap` is the expected coverage gap, if it is known.
 pub(super) async fn audit(
     reader: &Reader,
     gap: Option<i64>,
     verdict: &mut Verdict,
 ) -> Vec<Conserved> {
-    let mut audited = Check::of("the live audit could be made");
+    let mut audited = Check::of("the live audit completed");
     audited.looked_at(1);
-    let mut sums = Check::of("by the live audit, the books of all shards add up");
+    let mut sums = Check::of("the live audit finds the books of all shards balanced");
     let mut conserved = Vec::new();
     match reader.audit().await {
         Ok(found) => {

@@ -1,4 +1,4 @@
-//! `--open`: a run's report in the browser, where there is one.
+//! `--open`: opens a run's report in a browser.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -6,12 +6,13 @@ use std::process::{Command, Stdio};
 
 use app::output::Screen;
 
-/// Has a browser show a page, or says where the page is. It is not waited for: a browser may run until somebody closes it.
+/// Opens a page, or prints its path if that fails. It does not wait, because a browser may keep
+/// running.
 pub(super) fn open(page: &Path, screen: Screen) {
     let page = std::path::absolute(page).unwrap_or_else(|_| page.to_owned());
     let path = page.display();
     let Some(program) = program(|name| std::env::var_os(name)) else {
-        screen.warn(format_args!("there is no browser here; the report is {path}"));
+        screen.warn(format_args!("no browser found; the report is {path}"));
         return;
     };
     let mut command = Command::new(&program);
@@ -21,7 +22,7 @@ pub(super) fn open(page: &Path, screen: Screen) {
     }
 }
 
-/// What opens pages, by the environment's variables: the program that `BROWSER` names, or else the desktop's, if there is a desktop.
+/// The program in `BROWSER`, or else the desktop's default opener if there is a desktop.
 fn program(variable: impl Fn(&str) -> Option<OsString>) -> Option<OsString> {
     let set = |name: &str| variable(name).filter(|value| !value.is_empty());
     if cfg!(target_os = "macos") {

@@ -1,4 +1,4 @@
-//! What goes wrong on purpose during a run, and when.
+//! `--chaos`: injects faults during a run, on a schedule.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -22,27 +22,24 @@ use super::steering::Press;
 use super::watch::Seen;
 use app::output::duration;
 
-/// How long what was killed stays dead.
+/// How long a killed process stays down.
 const DEAD_FOR: Duration = Duration::from_secs(2);
 
-/// What goes wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
     /// The node that leads shard 0 is killed.
     LeaderKill,
-    /// Some node is killed.
+    /// A random node is killed.
     NodeKill,
-    /// The gateway is killed.
     GatewayKill,
-    /// Every process is killed but the bank's.
+    /// Every process except the bank is killed.
     AllKill,
-    /// The bank is killed.
     BankKill,
-    /// Groups are split or merged until there are so many.
+    /// Groups are split or merged until there are this many.
     Scale(u16),
 }
 
-/// Its name on the command line.
+/// The fault's name on the command line.
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -81,28 +78,26 @@ impl FromStr for Fault {
     }
 }
 
-/// A fault, and when it strikes.
+/// A fault with its scheduled time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ScheduledFault {
-    /// What.
     pub(super) fault: Fault,
-    /// When, after the beginning.
+    /// Measured from the start of the run.
     pub(super) at: Duration,
-    /// Whether it first waits for the cluster to recover from the fault before.
+    /// Whether to wait first until the cluster has recovered from the previous fault.
     pub(super) awaits_recovery: bool,
 }
 
 /// One term of `--chaos`: `leader-kill@10s`, or `leader-kill@4sx50` for one every 4 seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct FaultSeries {
-    /// What.
     pub(super) fault: Fault,
     every: Duration,
     times: NonZeroU16,
 }
 
 impl FaultSeries {
-    /// Its faults, in order.
+    /// The series' faults, in order.
     pub(super) fn faults(&self) -> impl Iterator<Item = ScheduledFault> {
         (1..=self.times.get()).map(|nth| ScheduledFault {
             fault: self.fault,
@@ -126,19 +121,18 @@ impl FromStr for FaultSeries {
     }
 }
 
-/// A fault that struck, with the proof.
+/// The record of an injected fault.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct InjectedFault {
-    /// What.
     pub(super) fault: Fault,
-    /// When, in milliseconds after the beginning.
+    /// Milliseconds after the start of the run.
     pub(super) at_ms: u64,
-    /// When everything ran again.
+    /// When all processes were running again.
     pub(super) healed_ms: u64,
     /// For a leader kill, the microseconds until the next success on its shard, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) failover_us: Option<u64>,
-    /// Whom it struck.
+    /// The processes that were killed.
     pub(super) victims: Vec<Victim>,
     /// Why a scaling failed.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -148,17 +142,16 @@ pub(super) struct InjectedFault {
 /// A process that was killed.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Victim {
-    /// Which.
     pub(super) process: String,
-    /// Its process id before.
+    /// The process id before the kill.
     pub(super) pid: u32,
-    /// Its process id after.
+    /// The process id after the restart.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) new_pid: Option<u32>,
 }
 
-/// Strikes a cluster of the run's own when it is time, and its leader when asked to; heals after a while; until there are no more requests
-/// to trouble.
+/// Injects the scheduled faults into the run's own cluster, and kills the leader whenever `asked`
+/// is notified. Killed processes are restarted after a delay. Returns once `over` is notified.
 pub(super) async fn strike(
     plan: &Plan,
     cluster: Option<&Cluster>,
@@ -188,7 +181,7 @@ pub(super) async fn strike(
             struck.push(scale(cluster, groups, load, seen).await);
             continue;
         }
-        // What the victims have measured dies with them.
+        // Read the metrics first, because they are lost with the killed processes.
         stages::read(Some(cluster), seen).await;
         let roles = victims(fault, cluster, &mut rng).await;
         load.borrow_mut().trouble(true);
@@ -243,7 +236,7 @@ async fn scale(
     InjectedFault { fault, at_ms, healed_ms, failover_us: None, victims: Vec::new(), error }
 }
 
-/// Waits for a blow's time; for ever, where none is left.
+/// Waits until a fault is due. Never completes if there is none.
 async fn due(blow: Option<ScheduledFault>, cluster: &Cluster, clock: Clock) -> Fault {
     let Some(blow) = blow else { return std::future::pending().await };
     clock.sleep_until(u64::try_from(blow.at.as_nanos()).unwrap_or(u64::MAX)).await;
@@ -257,7 +250,7 @@ async fn victims(fault: Fault, cluster: &Cluster, rng: &mut impl Rng) -> Vec<Rol
     let nodes: Vec<Role> = cluster.nodes().map(Role::Node).collect();
     match fault {
         Fault::LeaderKill => {
-            // Between two leaders there is none; then any node will do.
+            // During an election there is no leader, so any node is killed.
             let leader = cluster.leader().await.map(Role::Node);
             leader.or_else(|| nodes.choose(rng).copied()).into_iter().collect()
         }

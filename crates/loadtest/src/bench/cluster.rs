@@ -1,4 +1,5 @@
-//! A cluster of the run's own: real node processes and a gateway on this machine, with their data in the run's folder.
+//! The cluster that a run starts itself: real node processes and a gateway on this machine, with
+//! their data in the run directory.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,39 +20,39 @@ use super::process::{Env, Process, Usage};
 use super::status;
 use super::threads::Threads;
 
-/// How long a cluster may take to be ready: an election, and no data to read.
+/// The startup timeout. A new cluster has no data to load, and needs only an election.
 const READY_MAX: Duration = Duration::from_secs(60);
 
-/// What its bank keeps, what that signs with, how long it may take to pay, and what it does wrong.
+/// The simulated bank's data file, secret file and payment window.
 pub(super) const BANK_DATA: &str = "bank.jsonl";
 const BANK_SECRET: &str = "bank.secret";
 const BANK_WINDOW_S: u32 = 60;
 
-/// The same of one that errs in nothing: whoever has very much to pay takes his time.
+/// The payment window of a bank without faults. It is longer, because that bank may get a large
+/// backlog.
 const PATIENT_WINDOW_S: u32 = 3_600;
 const BANK_ERRORS: [&str; 6] =
     ["--drop", "--slow", "--later", "--decline", "--contradict", "--call-back"];
 
-/// What its gateway seals payment codes with.
+/// The file with the secret that encrypts payment codes.
 const CODE_SECRET: &str = "passwords.secret";
 
-/// Where a run's processes listen.
+/// The port range for a run's processes.
 const PORTS: std::ops::Range<u16> = 2_048..7_040;
 
-/// A run has one or more whole blocks of them. While any of its processes lives no other run takes the port of one that was killed.
+/// A run takes whole blocks of ports. While any of its processes is alive, no other run takes the
+/// port of one that was killed.
 const PORTS_A_BLOCK: usize = 32;
 
-/// How often it is asked.
+/// The polling interval for readiness.
 const READY_LOOK: Duration = Duration::from_millis(50);
 
-/// Which process.
+/// Identifies a process of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Role {
-    /// A node, by its id.
     Node(u64),
-    /// The gateway.
     Gateway,
-    /// The bank whose cards are repaid, if the run has one.
+    /// The simulated bank, if the run has one.
     Bank,
 }
 
@@ -65,28 +66,25 @@ impl fmt::Display for Role {
     }
 }
 
-/// What a cluster is made of.
+/// The parameters of a new cluster.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Layout {
-    /// How many nodes.
     pub(super) nodes: u8,
-    /// How many shards.
     pub(super) shards: u16,
-    /// How many groups carry them.
+    /// The number of Raft groups.
     pub(super) groups: u16,
     /// The worker threads of each process.
     pub(super) threads: Threads,
-    /// What nodes keep their checkpoints in.
     pub(super) store: Store,
-    /// How many of a hundred things its bank does wrong in each way, if it has one.
+    /// The percentage for each of the bank's faults. `None` for no bank.
     pub(super) bank_errors: Option<u8>,
     /// Whether merchants are charged a fee, and customers can show payment codes.
     pub(super) is_retail: bool,
-    /// Where its test clock starts, if it has one.
+    /// The start time of the test clock, if there is one.
     pub(super) clock_start: Option<&'static str>,
 }
 
-/// The processes of a cluster. Dropped, it kills them.
+/// The processes of a cluster. They are killed when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     program: PathBuf,
@@ -97,12 +95,12 @@ pub(crate) struct Cluster {
     gateway: String,
     http: String,
     nodes: BTreeMap<u64, String>,
-    /// Where nodes and gateway show their metrics.
+    /// The admin addresses of the nodes and the gateway.
     admins: BTreeMap<Role, String>,
     processes: RefCell<BTreeMap<Role, Process>>,
 }
 
-/// As `cluster-config/*.toml`.
+/// The format of `cluster-config/*.toml`.
 #[derive(Serialize)]
 struct Topology<'a> {
     name: &'a str,
@@ -149,7 +147,7 @@ struct Passwords {
     secret: &'static str,
 }
 
-/// Without a fee a merchant has all that his customer pays: so a checkout moves money as a transfer does.
+/// With no fee, the merchant receives the full amount, so a checkout moves money like a transfer.
 #[derive(Serialize)]
 struct Charges {
     fee_ppm: u32,
@@ -172,7 +170,8 @@ struct StoreKind {
 }
 
 impl Cluster {
-    /// Writes down a cluster on free ports; nothing runs yet. `program` is `paycore` itself.
+    /// Writes the topology of a cluster on free ports, without starting it. `program` is the
+    /// `paycore` binary.
     pub(super) fn lay_out(
         program: &Path,
         dir: &Path,
@@ -287,7 +286,8 @@ impl Cluster {
         Ok(words)
     }
 
-    /// The bank errs in each way as often as is said here, or as it was told to, and shows its files at once.
+    /// `errors` overrides the configured fault percentage. The bank serves its daily files
+    /// immediately.
     fn bank_command_line(&self, errors: Option<u8>) -> anyhow::Result<Vec<String>> {
         let (address, usual) = self.bank.as_ref().context("there is no bank")?;
         let errors = errors.unwrap_or(*usual);
@@ -311,7 +311,6 @@ impl Cluster {
         Ok(Process::new(self.program.clone(), words.map(str::to_owned).to_vec(), log))
     }
 
-    /// Starts everything.
     pub(super) fn start_all(&self) -> anyhow::Result<()> {
         for process in self.processes.borrow_mut().values_mut() {
             process.start()?;
@@ -356,7 +355,7 @@ impl Cluster {
             .map(|why| format!("the gateway: {why:#}"))
     }
 
-    /// Starts the bank anew, which errs no more.
+    /// Restarts the bank without faults.
     pub(super) fn calm_bank(&self) -> anyhow::Result<()> {
         let args = self.bank_command_line(Some(0))?;
         self.process(Role::Bank, |bank| bank.start_anew(args))?.map(drop)
@@ -371,7 +370,6 @@ impl Cluster {
         })?
     }
 
-    /// How many shards it has.
     pub(super) const fn shards(&self) -> u16 {
         self.shards
     }
@@ -396,12 +394,12 @@ impl Cluster {
         None
     }
 
-    /// Kills a process. Gives the id that it had; `None` when it did not run.
+    /// Kills a process, and returns its id. `None` if it was not running.
     pub(super) fn kill(&self, role: Role) -> anyhow::Result<Option<u32>> {
         self.process(role, Process::kill)?
     }
 
-    /// Starts a process that does not run. Gives its id.
+    /// Starts a stopped process, and returns its id.
     pub(super) fn start(&self, role: Role) -> anyhow::Result<u32> {
         self.process(role, Process::start)?
     }
@@ -411,7 +409,7 @@ impl Cluster {
         Ok(change(processes.get_mut(&role).with_context(|| format!("there is no {role}"))?))
     }
 
-    /// Processes that ended without being told to, and how.
+    /// Processes that exited unexpectedly, with their exit status.
     pub(super) fn died(&self) -> Vec<(Role, String)> {
         let mut processes = self.processes.borrow_mut();
         let died = processes.iter_mut().flat_map(|(role, process)| {
@@ -420,9 +418,9 @@ impl Cluster {
         died.collect()
     }
 
-    /// Stops everything: the gateway first, so that nothing new comes in.
+    /// Stops all processes. The gateway goes first, so that no new requests arrive.
     pub(super) async fn stop_all(&self) -> anyhow::Result<()> {
-        // Taken out, because waiting must not hold them: nobody else touches them any more.
+        // Moved out of the `RefCell`, so that no borrow is held across an await.
         let mut processes = std::mem::take(&mut *self.processes.borrow_mut());
         for roles in [vec![Role::Gateway], self.nodes().map(Role::Node).collect(), vec![Role::Bank]]
         {
@@ -440,18 +438,18 @@ impl Cluster {
         Ok(())
     }
 
-    /// What each process used.
+    /// The resource usage of each process.
     pub(super) fn usage(&self) -> BTreeMap<String, Usage> {
         let processes = self.processes.borrow();
         processes.iter().map(|(role, process)| (role.to_string(), process.usage())).collect()
     }
 
-    /// Bytes on disk that each node takes.
+    /// The disk usage of each node.
     pub(super) fn disk_bytes(&self) -> BTreeMap<String, u64> {
         self.nodes().map(|id| (Role::Node(id).to_string(), bytes_below(&self.data(id)))).collect()
     }
 
-    /// Removes what the nodes kept. They have stopped.
+    /// Deletes the nodes' data. They must have stopped.
     pub(super) fn remove_data(&self) -> anyhow::Result<()> {
         if self.bank.is_some() {
             for file in [BANK_DATA, BANK_SECRET] {
@@ -463,7 +461,6 @@ impl Cluster {
         std::fs::remove_dir_all(&data).with_context(|| format!("removing {}", data.display()))
     }
 
-    /// The nodes' ids.
     pub(super) fn nodes(&self) -> impl Iterator<Item = u64> + '_ {
         self.nodes.keys().copied()
     }
@@ -473,7 +470,7 @@ impl Cluster {
         &self.nodes
     }
 
-    /// The process id and the admin port of each node and gateway that runs.
+    /// The process id and the admin address of each running node and gateway.
     pub(super) fn admin_ports(&self) -> Vec<(u32, &str)> {
         let processes = self.processes.borrow();
         let running = self.admins.iter().filter_map(|(role, address)| {
@@ -493,7 +490,6 @@ impl Cluster {
         &self.http
     }
 
-    /// Its topology file.
     pub(super) fn topology(&self) -> PathBuf {
         self.dir.join("cluster.toml")
     }
@@ -508,11 +504,12 @@ impl Cluster {
 }
 
 fn text(path: &Path) -> anyhow::Result<String> {
-    path.to_str().map(str::to_owned).with_context(|| format!("{} is no UTF-8", path.display()))
+    path.to_str().map(str::to_owned).with_context(|| format!("{} is not valid UTF-8", path.display()))
 }
 
-/// Ports that nobody has, below those that systems give to whoever connects: on a busy machine one of these is taken before its process
-/// listens, or while that is dead. Another server may still take one before we do; then the process that was to have it says so.
+/// Finds free ports below the ephemeral range. On a busy machine, an ephemeral port could be taken
+/// before its process listens, or while that process is down. Another server can still take a port
+/// first. The process then fails to start, and reports that.
 pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
     let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
     let mut blocks: Vec<u16> = PORTS.step_by(PORTS_A_BLOCK).collect();
@@ -522,7 +519,7 @@ pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
     blocks.find(|ports| ports.iter().all(is_free)).context("no ports are free")
 }
 
-/// What a directory takes on disk. Files may come and go meanwhile; what cannot be read counts nothing.
+/// A directory's disk usage. Files may change meanwhile, and unreadable ones count as 0.
 fn bytes_below(dir: &Path) -> u64 {
     let Ok(entries) = std::fs::read_dir(dir) else { return 0 };
     let bytes = entries.flatten().map(|entry| match entry.metadata() {
@@ -538,7 +535,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_laid_out_is_a_topology() {
+    fn the_written_topology_is_valid() {
         let dir = tempfile::tempdir().unwrap();
         let layout = Layout {
             nodes: 3,

@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The same stream, without vectored writes.
+/// Wraps a stream, and disables its vectored writes.
 pub(super) struct Coalescing<S>(pub(super) S);
 
 impl<S: AsyncRead + Unpin> AsyncRead for Coalescing<S> {

@@ -1,8 +1,8 @@
-//! The codes that a run hears, each with a number: a million requests remember two bytes instead of a text.
+//! Interns the error codes of a run, so that each request stores two bytes instead of a string.
 
 use serde::{Deserialize, Serialize};
 
-/// Codes in the order in which they were first heard.
+/// Codes in the order of their first occurrence.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct Codes(Vec<String>);

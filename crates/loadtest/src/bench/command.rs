@@ -1,4 +1,4 @@
-//! The command: makes a plan, runs it, and says how it ended.
+//! `paycore bench`: makes a plan, runs it, and reports the result.
 
 use anyhow::Context;
 use tokio::task::LocalSet;
@@ -15,20 +15,20 @@ use super::summary::Summary;
 use app::exit;
 use app::{Invocation, block_on};
 
-/// Exit code of a run that was interrupted, as shells give it.
+/// The shell's conventional exit code for SIGINT.
 const INTERRUPTED: u8 = 130;
 
 /// Runs the bench.
 ///
 /// # Errors
-/// When the run could not be made, broke a claim, could not be judged, or missed an objective.
+/// When the run fails, violates a check, is inconclusive, or misses an objective.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure> {
     app::logging::silence();
     let mut plan = Plan::of(args, &around.settings.client)?;
     // Read before this run becomes the `last` one.
     let baseline = args.baseline.as_deref().map(Baseline::read).transpose()?;
     let files = Files::create(args.out.as_deref(), &flag(&plan.workload))?;
-    let program = std::env::current_exe().context("where this program is")?;
+    let program = std::env::current_exe().context("cannot locate the paycore binary")?;
     let (screen, baseline) = (around.screen.with_transcript(files.console()?), baseline.as_ref());
     let record = |failure: &exit::Failure| screen.record(format_args!("error: {failure}"));
     plan.shards = shard_count(args, &plan.target).inspect_err(record)?;
@@ -77,7 +77,7 @@ fn perform(args: &Args, stage: &Stage<'_>) -> Result<(), exit::Failure> {
     conclude(args, &summary)
 }
 
-/// What must not have happened weighs more than what was not reached.
+/// A failed verdict takes precedence over a missed objective.
 fn conclude(args: &Args, summary: &Summary) -> Result<(), exit::Failure> {
     crate::verify::conclude(&summary.verdict)?;
     let missed: Vec<String> =

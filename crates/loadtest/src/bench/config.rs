@@ -1,4 +1,5 @@
-//! `config.toml`: what a run was to do, with all that its flags left open filled in. Names are the flags'.
+//! `config.toml`: a run's settings, with all defaults filled in. The keys are named after the
+//! flags.
 
 use serde::Serialize;
 
@@ -6,11 +7,11 @@ use super::args::{Api, KeyOrder, Store, Workload};
 use super::chaos::Fault;
 use super::plan::{Plan, Target, Until};
 
-/// Certificates and keys are no part of it: a run's folder is passed around.
+/// Excludes certificates and keys, because run directories get shared.
 #[derive(Serialize)]
 struct Config<'a> {
     workload: Workload,
-    /// As text: TOML's integers end at 2^63.
+    /// A string, because TOML integers end at 2^63.
     seed: String,
     spawn: Option<u8>,
     store: Option<Store>,
@@ -47,7 +48,7 @@ struct Chaos {
     at_s: f64,
 }
 
-/// Writes a plan down.
+/// Formats a plan as TOML.
 pub(super) fn write(plan: &Plan) -> anyhow::Result<String> {
     let (spawn, store, bank_errors_percent, cluster, alone) = match &plan.target {
         Target::Spawn { nodes, store, bank_errors, .. } => {

@@ -1,7 +1,8 @@
-//! What counts against a customer's limits is what his open and done repayments of the day have asked for (I8).
+//! Checks that a customer's daily limit counter equals the sum of that day's open and completed
+//! repayments (I8).
 //!
-//! His record says the one, and his events say the other. The day is that of the log time at which the record was read: a repayment of
-//! the day before counts no longer, so a run may cross midnight.
+//! The counter comes from the customer's record, and the repayments from the customer's events. The
+//! day is that of the log time at which the record was read, so a run may cross midnight.
 
 use client::{AccountId, Client, Event, Freshness};
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -12,19 +13,16 @@ use wire::limits::PAGE_SIZE_MAX;
 use super::statements::CONCURRENT;
 use crate::verify::Check;
 
-/// Customers who are read, with two calls each; of more, evenly spread, as many.
+/// Maximum customers to check, at two calls each. A larger set is sampled evenly.
 const CUSTOMERS_MAX: usize = 10_000;
 
-/// What is reported in the entry that counts a repayment, and in the one that takes it back.
+/// The events of the entries that add a repayment to the counter, and that remove it.
 const UNDER_WAY: &str = "paycore.repayment.under_way.v1";
 const REFUNDED: &str = "paycore.repayment.refunded.v1";
 
-/// Reads customers whose repayments have ended, and whose events fit one page.
-///
-/// # Errors
-/// When the cluster cannot be asked.
+/// Checks the customers. Their repayments must have ended, and their events must fit one page.
 pub(super) async fn check(client: &Client, customers: &[AccountId]) -> anyhow::Result<Check> {
-    let mut check = Check::of("what counts against a customer's day is what he has repaid in it");
+    let mut check = Check::of("each customer's daily counter equals that day's repayments");
     let step = customers.len().div_ceil(CUSTOMERS_MAX).max(1);
     let read = |account: AccountId| async move {
         let customer = client.customer(account, Freshness::Linearizable).await?;
@@ -40,7 +38,7 @@ pub(super) async fn check(client: &Client, customers: &[AccountId]) -> anyhow::R
     Ok(check)
 }
 
-/// Compares what was counted at a log time with the repayments of that day.
+/// Compares the counter at a log time with the repayments of that day.
 fn compare(account: AccountId, (counted, now): (i64, Time), events: &[Event], check: &mut Check) {
     let today = BusinessDate::at(now);
     let is_back = |made: &Event| {
@@ -55,7 +53,7 @@ fn compare(account: AccountId, (counted, now): (i64, Time), events: &[Event], ch
     check.looked_at(1);
     if counted != repaid {
         check.broken(|| {
-            format!("{account} has repaid {repaid} fen on {today}, and {counted} count")
+            format!("{account} repaid {repaid} fen on {today}, but the counter is {counted}")
         });
     }
 }

@@ -1,15 +1,18 @@
-//! What customers are owed is there for them (I11): from opening balances, in the reserve, and at banks that have not settled.
+//! Checks that customers' money is covered (I11) by opening balances, the reserve and unsettled
+//! amounts at banks.
 //!
-//! A bank that pays what it has declined leaves a gap, of exactly that much, and fees are there beside what is owed. Settling a bank's day moves money
-//! between its accounts and the reserve, and so changes nothing here.
+//! A bank that pays after declining leaves a gap of exactly that amount, and fees add a surplus.
+//! Settling a bank's day only moves money between its accounts and the reserve, so it does not
+//! change the gap.
 
 use wire::proto::v1;
 
 use super::template::CURRENCY;
 use crate::verify::Check;
 
-/// By how much customers are owed more than there is for them, in minor units of the run's currency; below zero when they are owed less.
-/// The part that credit explains is left out: loans that await the day's funding, write-offs and collected income.
+/// What customers are owed less its cover, in minor units of the run's currency. Negative for a
+/// surplus. The part that credit explains is left out: loans that await the day's funding,
+/// write-offs and collected income.
 pub(super) fn gap(audit: &v1::AuditResponse) -> i64 {
     audit.sums.iter().find(|sum| sum.currency_code == CURRENCY).map_or(0, |sum| {
         let owed = sum.customers_minor.saturating_add(sum.under_way_minor);
@@ -19,14 +22,15 @@ pub(super) fn gap(audit: &v1::AuditResponse) -> i64 {
     })
 }
 
-/// Compares the gap with what is explained: by the one that was there before the run, or by its bank's errors and its fees.
+/// Compares the gap with the expected one: the gap before the run, or that caused by the bank's
+/// faults and the fees.
 pub(super) fn check(audit: &v1::AuditResponse, explained: i64) -> Check {
     let mut check =
-        Check::of("what customers are owed is covered, but for what banks have paid in error");
+        Check::of("customer funds are covered, except for what banks paid in error");
     check.looked_at(1);
     let found = gap(audit);
     if found != explained {
-        check.broken(|| format!("{found} fen are not covered, and {explained} are explained"));
+        check.broken(|| format!("the coverage gap is {found} fen, expected {explained}"));
     }
     check
 }
@@ -35,7 +39,8 @@ pub(super) fn check(audit: &v1::AuditResponse, explained: i64) -> Check {
 mod tests {
     use super::*;
 
-    /// Of 1,000, 10 are between shards and 90 in orders; the bank has paid 300, and settled 200 of that.
+    /// Of 1,000, 10 are between shards and 90 in orders. The bank has paid 300, and settled 200 of
+    /// that.
     fn is_sound(customers_minor: i64, explained: i64) -> bool {
         let sum = v1::AuditSum {
             currency_code: CURRENCY.to_owned(),
@@ -54,10 +59,10 @@ mod tests {
     #[test]
     fn the_gap_is_what_the_bank_has_paid_in_error_and_nothing_else() {
         assert!(is_sound(600, 0));
-        assert!(is_sound(640, 40), "a payer has 40 back, and the bank has paid them");
+        assert!(is_sound(640, 40), "the bank paid 40 that were refunded");
         assert!(!is_sound(640, 0), "nothing explains it");
-        assert!(!is_sound(680, 40), "he has them back twice");
-        assert!(!is_sound(600, 40), "they were taken from him again");
+        assert!(!is_sound(680, 40), "refunded twice");
+        assert!(!is_sound(600, 40), "the refund was taken back");
         assert!(!is_sound(599, 0), "customers are owed too little");
     }
 }

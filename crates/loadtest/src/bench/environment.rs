@@ -1,4 +1,4 @@
-//! `env.json`: on what a run ran. A number without it means nothing.
+//! `env.json`: the machine and build of a run, without which its numbers cannot be interpreted.
 
 use std::fs;
 use std::path::Path;
@@ -6,7 +6,6 @@ use std::process::Command;
 
 use serde::Serialize;
 
-/// What a run ran on.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Environment {
     paycore: &'static str,
@@ -23,7 +22,7 @@ pub(super) struct Environment {
 }
 
 impl Environment {
-    /// As it is now. `dir` is where the data goes.
+    /// Describes the current environment. `dir` is the data directory.
     pub(super) fn gather(dir: &Path) -> Self {
         let read = |path: &str| fs::read_to_string(path).ok();
         let first_line = |path: &str| read(path).map(|text| text.trim().to_owned());
@@ -64,7 +63,7 @@ fn file_system(mounts: &str, dir: &Path) -> Option<String> {
     above.max_by_key(|(point, _)| point.len()).map(|(_, kind)| kind.to_owned())
 }
 
-/// The commit of the work tree that we are in, if we are in one.
+/// The commit of the current directory's git work tree, if there is one.
 fn git_commit() -> Option<String> {
     let git = |args: &[&str]| {
         let output = Command::new("git").args(args).output().ok()?;

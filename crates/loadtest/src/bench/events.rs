@@ -1,9 +1,12 @@
-//! Every change of an order is reported once to whom it concerns, under an id that no other event has (I13).
+//! Checks that each change of an order is reported once to each party, under a unique event id
+//! (I13).
 //!
-//! What has become of a run's orders says which events there must be. Those of its first accounts are read, page by page: of as many
-//! accounts as have about [`EVENTS_MAX`] together. A report to another shard arrives a moment after the change, and is waited for.
+//! The final states of a run's orders determine the expected events. They are checked for the run's
+//! first accounts, as many as have about [`EVENTS_MAX`] events in total. An event for another shard
+//! arrives shortly after the change, so the check waits for it.
 //!
-//! Of every run, whatever it has done, some accounts' events must lead from their opening to what they have.
+//! For every workload, the events of a sample of accounts must also lead from the opening balance
+//! to the final one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
@@ -19,39 +22,40 @@ use super::load::LIVENESS;
 use super::statements::{CONCURRENT, Reader};
 use crate::verify::{Check, Verdict};
 
-/// Events that are read, about: it takes as many calls at the most.
+/// The approximate number of events to read. It also bounds the number of calls.
 const EVENTS_MAX: usize = 20_000;
 
-/// Events of one account after which no more are read. Then none of its events is called missing.
+/// Maximum events read from one account. If it has more, none of its events is reported as missing.
 const OF_ONE_MAX: usize = 2 * EVENTS_MAX;
 
-/// Whose changes are judged.
+/// The kinds of orders whose events are checked.
 const ORDERS: [&str; 7] =
     ["charge", "envelope", "offer", "repayment", "top_up", "withdrawal", "payment"];
 
-/// How an order ends that nobody has paid. A request that failed may leave one behind, and hears nothing of it.
+/// The final states of unpaid orders. A failed request may leave such an order without learning its
+/// id.
 const UNPAID: [&str; 2] = ["closed", "not_funded"];
 
-/// How any order begins, such a one too.
+/// The suffix of every order's first event, including unpaid ones.
 const CREATED: &str = ".created";
 
-/// Accounts whose postings are followed at the most.
+/// Maximum accounts whose posting events are checked.
 const FOLLOWED_MAX: usize = 100;
 
-/// Stands for any order, where the run has not heard its name.
+/// Matches any order. Used when the run does not know the order's id.
 const UNNAMED: &str = "";
 
-/// An order's name, and what has become of it: `offer.paid`, for instance.
+/// An order's id and an event type, such as `offer.paid`.
 type Change = (String, String);
 
-/// What an account may hear of, once; and whether it must.
+/// The events that an account may get once, and whether each is required.
 type Due = BTreeMap<Change, bool>;
 
-/// What the first accounts of a run are to have heard.
+/// The expected events of a run's first accounts.
 #[derive(Debug)]
 pub(super) struct Expected {
     intents: Intents,
-    /// How many accounts those are.
+    /// The number of checked accounts.
     first: u32,
     accounts: BTreeMap<u32, Due>,
 }
@@ -59,7 +63,7 @@ pub(super) struct Expected {
 /// An account's events, the oldest first.
 struct Listed {
     events: Vec<v1::Event>,
-    /// Whether there are no more.
+    /// Whether this is the complete list.
     is_whole: bool,
 }
 
@@ -70,18 +74,18 @@ struct Checks {
 }
 
 impl Expected {
-    /// Nothing yet, in a run that has about so many events.
+    /// Starts with no expectations, for a run with about `events` events in total.
     pub(super) fn among(intents: Intents, events: usize) -> Self {
         let one_in = u32::try_from(events.div_ceil(EVENTS_MAX)).unwrap_or(u32::MAX).max(1);
         Self { intents, first: intents.accounts.div_ceil(one_in), accounts: BTreeMap::new() }
     }
 
-    /// An account hears this of an order.
+    /// Requires exactly one such event.
     pub(super) fn once(&mut self, account: u32, order: &str, word: &str) {
         self.note(account, (order, word), true);
     }
 
-    /// It hears this once, or has not yet.
+    /// Allows at most one such event.
     pub(super) fn perhaps(&mut self, account: u32, order: &str, word: &str) {
         self.note(account, (order, word), false);
     }
@@ -92,14 +96,14 @@ impl Expected {
         }
     }
 
-    /// Reads the events, and adds to the verdict what is wrong with them.
+    /// Reads the events, and adds the findings to the verdict.
     pub(super) async fn check(&self, reader: &Reader, verdict: &mut Verdict) {
         let accounts = self.accounts.iter().map(|(n, due)| (self.intents.account(*n), due));
         judge(reader, accounts.collect(), verdict).await;
     }
 }
 
-/// The same of customers each of whom has had one card repaid by itself; of many, evenly spread, of some.
+/// Checks the events of customers who each had one autopay. A large set is sampled evenly.
 pub(super) async fn check_repaid(reader: &Reader, customers: &[AccountId], verdict: &mut Verdict) {
     let due = repaid();
     let step = customers.len().saturating_mul(due.len()).div_ceil(EVENTS_MAX).max(1);
@@ -107,7 +111,7 @@ pub(super) async fn check_repaid(reader: &Reader, customers: &[AccountId], verdi
     judge(reader, accounts.collect(), verdict).await;
 }
 
-/// Follows the postings of the first accounts of a run of so many requests, by their events.
+/// Checks that the posting events of a run's first accounts add up to their balances.
 pub(super) async fn check_some(
     reader: &Reader,
     (intents, requests): (Intents, u64),
@@ -118,8 +122,8 @@ pub(super) async fn check_some(
     }
     let events = usize::try_from(requests).unwrap_or(usize::MAX).saturating_mul(2);
     let first = (0..Expected::among(intents, events).first).take(FOLLOWED_MAX);
-    let mut followed = Check::of("an account's events lead from its opening to its balance");
-    let mut readable = Check::of("the postings of every account that was followed could be read");
+    let mut followed = Check::of("each account's events add up to its balance");
+    let mut readable = Check::of("the postings of all sampled accounts could be read");
     let reading = first.map(|number| intents.account(number)).map(|account| async move {
         let listed = read(reader, account, &Due::new(), Instant::now()).await?;
         anyhow::Ok((account, listed, reader.balance(account).await?))
@@ -133,7 +137,7 @@ pub(super) async fn check_some(
                 let led_to = balance_after(&events);
                 if led_to.is_none() || is_whole && led_to != has {
                     followed
-                        .broken(|| format!("{account} has {has:?}, and they lead to {led_to:?}"));
+                        .broken(|| format!("{account} has {has:?}, but its events give {led_to:?}"));
                 }
             }
             Err(why) => readable.broken(|| format!("{why:#}")),
@@ -143,7 +147,8 @@ pub(super) async fn check_some(
     verdict.add(readable, |verdict| &mut verdict.undecided);
 }
 
-/// What an account has after these events; `None` unless they begin with its opening, and each posting goes on from the one before.
+/// The balance after these events. `None` unless they start with the opening, and each posting
+/// continues from the previous balance.
 fn balance_after(events: &[v1::Event]) -> Option<i64> {
     events.first().filter(|first| first.r#type == "paycore.account.opened.v1")?;
     events.iter().try_fold(0_i64, |has, event| {
@@ -164,13 +169,14 @@ fn change(order: &str, word: &str) -> Change {
     (order.to_owned(), word.to_owned())
 }
 
-/// Where something is wrong or undecided already, nobody can say which events there must be.
+/// Skipped if the verdict is already violated or undecided, because the expected events are then
+/// unknown.
 async fn judge(reader: &Reader, accounts: Vec<(AccountId, &Due)>, verdict: &mut Verdict) {
     if verdict.is_violated() || verdict.undecided > 0 {
         return;
     }
     let (mut checks, began) = (Checks::new(), Instant::now());
-    let mut readable = Check::of("the events of every account that was asked for could be read");
+    let mut readable = Check::of("the events of all sampled accounts could be read");
     let reading = accounts.into_iter().map(|(account, due)| async move {
         (account, due, read(reader, account, due, began).await)
     });
@@ -187,7 +193,7 @@ async fn judge(reader: &Reader, accounts: Vec<(AccountId, &Due)>, verdict: &mut 
     verdict.add(readable, |verdict| &mut verdict.undecided);
 }
 
-/// Reads on until nothing is missing, or nobody can wait any longer.
+/// Reads an account's events until none is missing or the timeout expires.
 async fn read(
     reader: &Reader,
     account: AccountId,
@@ -226,7 +232,7 @@ fn counted(due: &Due, events: &[v1::Event]) -> BTreeMap<Change, u32> {
     counts
 }
 
-/// What an event of this type says, if it is one that is judged.
+/// The event type without its prefix and version, if it is one that is checked.
 fn judged(kind: &str) -> Option<&str> {
     let word = kind.strip_prefix("paycore.")?.strip_suffix(".v1")?;
     let (order, what) = word.split_once('.')?;
@@ -241,7 +247,7 @@ fn missing<'a>(due: &'a Due, counts: &BTreeMap<Change, u32>) -> Vec<&'a Change> 
 impl Checks {
     fn new() -> Self {
         Self {
-            once: Check::of("every change of an order is reported once, and no other"),
+            once: Check::of("order changes and events match one to one"),
             named: Check::of("no two events have the same id"),
             ids: BTreeSet::new(),
         }
@@ -265,7 +271,7 @@ impl Checks {
         if listed.is_whole {
             for change in missing(due, &counts) {
                 self.once.looked_at(1);
-                self.once.broken(|| format!("{account} has not heard of {change:?}"));
+                self.once.broken(|| format!("{account} has no event for {change:?}"));
             }
         }
     }
@@ -275,13 +281,13 @@ impl Checks {
 mod tests {
     use super::*;
 
-    /// An event's id, its order, and what it says.
+    /// An event's id, order and type.
     type Said = (u8, &'static str, &'static str);
 
     const PAID: Said = (1, "a", "charge.paid");
     const REFUNDED: Said = (2, "a", "charge.refunded");
 
-    /// How many changes are reported wrongly, and how many ids are used again.
+    /// The numbers of wrongly reported changes and of reused ids.
     fn violations(due: &Due, said: &[Said], is_whole: bool) -> (u64, u64) {
         let events = said.iter().map(|(id, order, word)| v1::Event {
             id: id.to_string(),
@@ -307,19 +313,19 @@ mod tests {
         let due = &expected.accounts[&0];
         let beside = |more: Said| violations(due, &[PAID, REFUNDED, more], true);
         assert_eq!(violations(due, &[PAID, REFUNDED], true), (0, 0));
-        assert_eq!(beside((3, "a", "charge.settled")), (0, 0), "its day was over");
-        assert_eq!(beside((3, "b", "charge.closed")), (0, 0), "nobody has paid that");
+        assert_eq!(beside((3, "a", "charge.settled")), (0, 0), "settled at the end of the day");
+        assert_eq!(beside((3, "b", "charge.closed")), (0, 0), "an unpaid order");
         assert_eq!(beside((3, "a", "risk.allowed")), (0, 0), "no change of the order");
         assert_eq!(beside((3, "a", "charge.paid")), (1, 0), "twice, under another id");
         assert_eq!(beside((3, "a", "charge.shared")), (1, 0), "it has not happened");
-        assert_eq!(beside((3, "b", "charge.paid")), (1, 0), "somebody else's");
-        assert_eq!(beside((2, "a", "charge.settled")), (0, 1), "one id for two");
+        assert_eq!(beside((3, "b", "charge.paid")), (1, 0), "another account's event");
+        assert_eq!(beside((2, "a", "charge.settled")), (0, 1), "two events share an id");
         assert_eq!(violations(due, &[PAID], true), (1, 0), "lost");
         assert_eq!(violations(due, &[PAID], false), (0, 0), "not read");
     }
 
     #[test]
-    fn no_posting_is_left_out_or_told_twice() {
+    fn missing_and_duplicate_posting_events_are_found() {
         let money = |units_minor| Some(v1::Money { units_minor, ..v1::Money::default() });
         let after = |said: &[(&str, i64, i64)]| {
             let events = said.iter().map(|(word, amount, balance)| v1::Event {
@@ -338,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_card_that_repays_itself_is_heard_of_under_any_name_and_once() {
+    fn an_autopay_is_reported_once_under_any_order_id() {
         let (under_way, done) = ((1, "a", "repayment.under_way"), (2, "a", "repayment.done"));
         let again = (3, "b", "repayment.under_way");
         assert_eq!(violations(&repaid(), &[under_way, done], true), (0, 0));

@@ -9,7 +9,7 @@ const SHARD: u16 = 0;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Failovers {
     kills: Vec<u64>,
-    /// The next success after each kill, as far as there has been one.
+    /// The first success after each kill, for those that have had one.
     successes: Vec<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! A run's folder, and what lies where in it.
+//! The layout of a run directory.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,23 +8,23 @@ use anyhow::Context;
 use super::record::RunRecord;
 use app::exit;
 
-/// Where runs go when nothing else is said.
+/// The default parent of run directories.
 const RUNS: &str = "runs";
 
-/// The name of the newest run in [`RUNS`].
+/// The name of the link to the newest run in [`RUNS`].
 const LAST: &str = "last";
 
-/// A run's folder.
+/// A run directory.
 #[derive(Clone, Debug)]
 pub(crate) struct Files {
     dir: PathBuf,
 }
 
 impl Files {
-    /// Makes a folder for a new run: `out`, or one in `runs` named by time and workload.
+    /// Creates the directory of a new run: `out`, or one in `runs` named by time and workload.
     ///
     /// # Errors
-    /// When it cannot be made, or has something in it already.
+    /// When it cannot be created, or is not empty.
     pub(super) fn create(out: Option<&Path>, workload: &str) -> Result<Self, exit::Failure> {
         let named = || {
             let now = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
@@ -44,10 +44,7 @@ impl Files {
         Ok(files)
     }
 
-    /// Opens the folder of a run that is over; `last` is the newest in `runs`.
-    ///
-    /// # Errors
-    /// When it is not there.
+    /// Opens the directory of a finished run. `last` means the newest in `runs`.
     pub(crate) fn open(dir: &Path) -> Result<Self, exit::Failure> {
         let is_last = dir == Path::new(LAST) && !dir.exists();
         let dir = if is_last { Path::new(RUNS).join(LAST) } else { dir.to_owned() };
@@ -55,7 +52,7 @@ impl Files {
         Ok(Self { dir })
     }
 
-    /// A link that cannot be made is missed by nobody but `last`.
+    /// Errors are ignored, because only the `last` shorthand depends on the link.
     fn point_last(&self) {
         let link = Path::new(RUNS).join(LAST);
         if fs::symlink_metadata(&link).is_ok_and(|about| about.is_symlink()) {
@@ -66,37 +63,36 @@ impl Files {
         }
     }
 
-    /// The folder.
     pub(crate) fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// What callers did and were told, if there were not too many.
+    /// The full history of calls and outcomes. Only small runs have it.
     pub(crate) fn history(&self) -> PathBuf {
         self.dir.join("history.jsonl")
     }
 
-    /// What callers were told, if there were many.
+    /// The outcome of each request, for a large run.
     pub(crate) fn told(&self) -> PathBuf {
         self.dir.join("told.bin")
     }
 
-    /// Every account's statement, if callers were many.
+    /// Every account's statement, for a large run.
     pub(crate) fn statements(&self) -> PathBuf {
         self.dir.join("statements.bin")
     }
 
-    /// What each claimer of a rush was told to have got, if they were many.
+    /// The share that each claim returned, for a large envelope run.
     pub(crate) fn shares(&self) -> PathBuf {
         self.dir.join("shares.bin")
     }
 
-    /// Every envelope of a rush, and what everybody has, if claimers were many.
+    /// All envelopes and final balances, for a large envelope run.
     pub(crate) fn envelopes(&self) -> PathBuf {
         self.dir.join("envelopes.bin")
     }
 
-    /// What the run's requests were made from.
+    /// Reads the parameters from which the run's requests were generated.
     pub(crate) fn record(&self) -> anyhow::Result<RunRecord> {
         let path = self.dir.join("run.json");
         let text = app::input::read_generated(&path)
@@ -105,7 +101,7 @@ impl Files {
             .with_context(|| format!("{} is not a bench run", path.display()))
     }
 
-    /// Begins the file for all that the run says. It stays open as long as the process lives.
+    /// Creates the transcript of the run's output. The file stays open until the process exits.
     pub(super) fn console(&self) -> anyhow::Result<&'static fs::File> {
         let path = self.dir.join("console.log");
         let file =
@@ -113,13 +109,13 @@ impl Files {
         Ok(Box::leak(Box::new(file)))
     }
 
-    /// Writes one of the run's documents.
+    /// Writes a file in the run directory.
     pub(super) fn write(&self, name: &str, bytes: &[u8]) -> anyhow::Result<()> {
         let path = self.dir.join(name);
         fs::write(&path, bytes).with_context(|| format!("writing {}", path.display()))
     }
 
-    /// Writes one of the run's documents as JSON.
+    /// Writes a JSON file in the run directory.
     pub(super) fn write_json(
         &self,
         name: &str,

@@ -1,7 +1,8 @@
 //! `transfer-flood`: one payer sends ten times as many transfers as all other accounts together.
 //!
-//! The flood's requests are numbered among the others, so that the verdict covers both. Each kind has its own callers and its own
-//! queue: a flood that falls behind delays nobody else inside the bench.
+//! The flood's requests are numbered among the others, so that the verdict covers both. Each kind
+//! has its own callers and its own queue, so a flood that falls behind does not delay ordinary
+//! requests inside the bench.
 
 use std::collections::VecDeque;
 
@@ -10,12 +11,12 @@ use super::load::Item;
 /// Requests of the flood for each ordinary one.
 pub(super) const TIMES: u64 = 10;
 
-/// Whose requests a caller sends.
+/// The kind of requests that a caller sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Traffic {
-    /// Those of all accounts but the flooded one.
+    /// Requests of all accounts except the flooding one.
     Ordinary,
-    /// Those of the flooded account.
+    /// Requests of the flooding account.
     Flood,
 }
 
@@ -37,7 +38,6 @@ pub(super) struct Queues {
 }
 
 impl Queues {
-    /// The queue of one kind.
     pub(super) const fn of(&mut self, traffic: Traffic) -> &mut VecDeque<Item> {
         match traffic {
             Traffic::Ordinary => &mut self.ordinary,
@@ -45,7 +45,6 @@ impl Queues {
         }
     }
 
-    /// Empties both.
     pub(super) fn take_all(&mut self) -> Vec<Item> {
         self.ordinary.drain(..).chain(self.flood.drain(..)).collect()
     }

@@ -1,5 +1,5 @@
-//! Where a run's requests go, and what is shown there: the same endpoint, certificates and key that a person's commands
-//! use.
+//! A run's target gateway and credentials: the same endpoint, certificates and API key that other
+//! commands use.
 
 use std::fmt;
 use std::path::Path;
@@ -16,10 +16,10 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 use app::config::settings::Client;
 
-/// The header that says for which tenant an operator acts.
+/// The header with which an operator acts for a tenant.
 const TENANT: HeaderName = HeaderName::from_static("paycore-tenant");
 
-/// A gateway's gRPC door. Clones are the same.
+/// A gateway's gRPC address, with the TLS settings and credentials for it.
 #[derive(Clone)]
 pub(super) struct GatewayAddress {
     address: String,
@@ -34,15 +34,15 @@ impl fmt::Debug for GatewayAddress {
 }
 
 impl GatewayAddress {
-    /// A door without TLS at `host:port`, where nothing has to be shown.
+    /// A plaintext gateway at `host:port` that needs no credentials.
     pub(super) fn plain(address: &str) -> Self {
         Self { address: address.to_owned(), tls: None, shown: HeaderMap::new() }
     }
 
-    /// The door that settings name, with the certificates and the key that they name.
+    /// The gateway, certificates and API key from the settings.
     ///
     /// # Errors
-    /// When a file cannot be read, or holds something else.
+    /// When a file cannot be read or is malformed.
     pub(super) fn of(settings: &Client) -> anyhow::Result<Self> {
         let Client { endpoint, api_key, tenant, .. } = settings;
         let uri: Uri = endpoint.parse().context("the endpoint")?;
@@ -57,7 +57,7 @@ impl GatewayAddress {
         }
         if let Some(key) = api_key {
             let mut bearer = HeaderValue::try_from(format!("Bearer {}", key.reveal()))
-                .context("the API key cannot be one")?;
+                .context("the API key has invalid characters")?;
             bearer.set_sensitive(true);
             gate.shown.insert(AUTHORIZATION, bearer);
         }
@@ -67,22 +67,21 @@ impl GatewayAddress {
         Ok(gate)
     }
 
-    /// Where it is, as `host:port`.
+    /// The address as `host:port`.
     pub(super) fn address(&self) -> &str {
         &self.address
     }
 
-    /// What makes TLS of a connection, and whose certificate is expected; `None` for plaintext.
+    /// The TLS connector and the expected server name. `None` for plaintext.
     pub(super) const fn tls(&self) -> Option<&(TlsConnector, ServerName<'static>)> {
         self.tls.as_ref()
     }
 
-    /// What every call shows.
+    /// The credential headers of every call.
     pub(super) const fn shown(&self) -> &HeaderMap {
         &self.shown
     }
 
-    /// The scheme of every call.
     pub(super) const fn scheme(&self) -> &'static str {
         if self.tls.is_some() { "https" } else { "http" }
     }
@@ -136,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gate_is_where_the_endpoint_says_and_shows_what_the_settings_say() {
+    fn the_address_and_headers_come_from_the_settings() {
         for (endpoint, address) in
             [("http://10.0.0.1:7100/", "10.0.0.1:7100"), ("http://[::1]:7100", "[::1]:7100")]
         {
@@ -160,7 +159,7 @@ mod tests {
         assert!(GatewayAddress::of(&secure).is_ok(), "the system's authorities");
         let home = tempfile::tempdir().unwrap();
         secure.ca = Some(home.path().join("ca.pem"));
-        assert!(GatewayAddress::of(&secure).is_err(), "it is not there");
+        assert!(GatewayAddress::of(&secure).is_err(), "the CA file is missing");
         std::fs::write(home.path().join("ca.pem"), "nothing").unwrap();
         let why = GatewayAddress::of(&secure).unwrap_err().to_string();
         assert!(why.contains("holds no certificate"), "{why}");

@@ -1,7 +1,7 @@
-//! gRPC by hand on the `h2` crate: what a loader needs, and nothing that costs more.
+//! A minimal gRPC client on the `h2` crate, which keeps the load generator's CPU cost low.
 //!
-//! A call is one HTTP/2 stream. A message on it has five bytes in front: no compression, and its length. The server
-//! says how the call ended in the trailers, or at once in the headers when it has nothing else to say.
+//! A call is one HTTP/2 stream. Each message has a five-byte prefix: the compression flag and the
+//! length. The server sends the status in the trailers, or in the headers if there is no message.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -20,34 +20,33 @@ use tonic::Status;
 use super::coalescing::Coalescing;
 use super::gate::GatewayAddress;
 
-/// How long a connection may take to be made: on loopback and in one data centre, far too long.
+/// Generous for loopback or one data centre.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What the server may send before we have read it. Frames of answers are half a megabyte each.
+/// The HTTP/2 flow-control window. One frame of outcomes is about half a megabyte.
 const WINDOW_BYTES: u32 = 16 << 20;
 
-/// What one HTTP/2 frame may carry: fewer of them for a megabyte of requests.
+/// A large HTTP/2 frame size, so that a megabyte of requests needs few frames.
 const HTTP_FRAME_BYTES: u32 = 1 << 20;
 
-/// Bytes in front of each message.
 const PREFIX_BYTES: usize = 5;
 
-/// A message longer than this is not one of ours; the door's own bound is a quarter of it.
+/// A sanity limit: four times the gateway's own.
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
 
-/// Why a call brought no message.
+/// Why a call returned no message.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CallError {
-    /// The server said how it ended.
+    /// The server returned an error status.
     #[error("{}", .0.message())]
     Status(Box<Status>),
-    /// The connection did not carry it to the end: it may have been done.
+    /// The connection broke, so the outcome is unknown.
     #[error("{0}")]
     Broken(#[from] h2::Error),
-    /// The server ended it in no way that gRPC knows: it may have been done.
+    /// The response violates the gRPC protocol, so the outcome is unknown.
     #[error("no gRPC answer: {0}")]
     Nonsense(&'static str),
-    /// There is no connection: the call did not leave.
+    /// There is no connection, so the call was not sent.
     #[error("cannot connect: {0:#}")]
     NotConnected(anyhow::Error),
 }
@@ -58,7 +57,7 @@ impl From<Status> for CallError {
     }
 }
 
-/// One HTTP/2 connection. Its clones share it; when the last is dropped it closes.
+/// One HTTP/2 connection. It closes when dropped.
 #[derive(Debug)]
 pub(super) struct Channel {
     requests: SendRequest<Bytes>,
@@ -71,14 +70,14 @@ impl Drop for Channel {
     }
 }
 
-/// What every call of a method begins with.
+/// The prebuilt request headers of a method.
 #[derive(Clone, Debug)]
 pub(super) struct MethodHead {
     head: Request<()>,
 }
 
 impl MethodHead {
-    /// The head of a method, such as `/paycore.v1.Payments/Transfer`, at a door.
+    /// `path` is a method such as `/paycore.v1.Payments/Transfer`.
     pub(super) fn new(gate: &GatewayAddress, path: &str) -> anyhow::Result<Self> {
         let (scheme, address) = (gate.scheme(), gate.address());
         let uri = Uri::builder().scheme(scheme).authority(address).path_and_query(path).build()?;
@@ -93,9 +92,11 @@ impl MethodHead {
 }
 
 impl Channel {
-    /// Connects to a door. Must be called within a `LocalSet`: the connection's task stays on this thread.
+    /// Connects to a gateway. Must be called within a `LocalSet`, because the connection's task
+    /// stays on this thread.
     pub(super) async fn connect(gate: &GatewayAddress) -> anyhow::Result<Self> {
-        // On the heap: a TLS handshake is large, and everything that makes a call would grow by it.
+        // Boxed, because the TLS handshake's future is large and would inflate the future of every
+        // caller.
         let connecting = Box::pin(async {
             let tcp = TcpStream::connect(gate.address()).await?;
             tcp.set_nodelay(true)?;
@@ -118,17 +119,16 @@ impl Channel {
             .max_frame_size(HTTP_FRAME_BYTES)
             .enable_push(false);
         let (requests, connection) = builder.handshake::<_, Bytes>(Coalescing(stream)).await?;
-        // Its end is seen by every call that is open on it.
+        // The result is dropped, because every open call sees a connection error itself.
         let driver = tokio::task::spawn_local(async move { drop(connection.await) });
         Ok(Self { requests, driver })
     }
 
-    /// Whether the connection has ended.
     pub(super) fn is_closed(&self) -> bool {
         self.driver.is_finished()
     }
 
-    /// One message there, one back. `message` begins with its prefix.
+    /// Makes a unary call. `message` must include its prefix.
     pub(super) fn unary(
         &self,
         method: &MethodHead,
@@ -147,7 +147,7 @@ impl Channel {
         }
     }
 
-    /// Messages there, messages back.
+    /// Opens a bidirectional stream.
     pub(super) async fn stream(
         &self,
         method: &MethodHead,
@@ -158,7 +158,7 @@ impl Channel {
     }
 }
 
-/// Puts a message's prefix in front of it: `write` appends the message.
+/// Appends a message with its prefix. `write` appends the body.
 pub(super) fn put_message(to: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     let start = to.len();
     to.extend_from_slice(&[0; PREFIX_BYTES]);
@@ -166,18 +166,18 @@ pub(super) fn put_message(to: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     let length = to.len().saturating_sub(start).saturating_sub(PREFIX_BYTES);
     let length = u32::try_from(length).expect("a message is far below 4 GiB");
     let prefix = to.get_mut(start..).and_then(|message| message.first_chunk_mut::<PREFIX_BYTES>());
-    let [_, bytes @ ..] = prefix.expect("it was put there");
+    let [_, bytes @ ..] = prefix.expect("the prefix was just written");
     *bytes = length.to_be_bytes();
 }
 
-/// A message with its prefix.
+/// Encodes a message with its prefix.
 pub(super) fn encoded(message: &impl prost::Message) -> Bytes {
     let mut bytes = Vec::with_capacity(message.encoded_len().saturating_add(PREFIX_BYTES));
     put_message(&mut bytes, |to| message.encode(to).expect("a vector grows"));
     bytes.into()
 }
 
-/// The messages that come back on one call.
+/// The response messages of one call.
 #[derive(Debug)]
 pub(super) struct Answers {
     state: State,
@@ -196,10 +196,7 @@ impl Answers {
         Self { state: State::Waiting(response), buffer: BytesMut::new() }
     }
 
-    /// The next message; `None` when the call ended well. May be dropped and called again: nothing is lost.
-    ///
-    /// # Errors
-    /// When it ended otherwise.
+    /// The next message, or `None` once the call has ended with status OK. Cancel-safe.
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, CallError> {
         loop {
             if let Some(message) = self.take_message()? {
@@ -208,7 +205,7 @@ impl Answers {
             match &mut self.state {
                 State::Waiting(response) => {
                     let response = Pin::new(response).await?;
-                    // A server with nothing to say but an error says it in the headers.
+                    // A trailers-only response has its status in the headers.
                     if let Some(end) = end_of(response.headers()) {
                         self.state = State::Ended;
                         return end.map(|()| None);
@@ -234,17 +231,17 @@ impl Answers {
         }
     }
 
-    /// Takes one whole message out of what has come.
+    /// Takes the next complete message from the buffer.
     fn take_message(&mut self) -> Result<Option<Bytes>, CallError> {
         let Some([compressed, length @ ..]) = self.buffer.first_chunk::<PREFIX_BYTES>() else {
             return Ok(None);
         };
         if *compressed != 0 {
-            return Err(CallError::Nonsense("compressed, though nobody asked for it"));
+            return Err(CallError::Nonsense("unexpected compression"));
         }
         let length = usize::try_from(u32::from_be_bytes(*length)).unwrap_or(usize::MAX);
         if length > MESSAGE_BYTES_MAX {
-            return Err(CallError::Nonsense("longer than any answer"));
+            return Err(CallError::Nonsense("the message is too long"));
         }
         let whole = length.saturating_add(PREFIX_BYTES);
         if self.buffer.len() < whole {
@@ -257,7 +254,8 @@ impl Answers {
     }
 }
 
-/// How a call ended, if these headers say it. That it ended well is by far the most frequent, and read at a glance.
+/// The call's status, if these headers have one. OK is by far the most frequent, so it has a fast
+/// path.
 fn end_of(headers: &HeaderMap) -> Option<Result<(), CallError>> {
     if headers.get("grpc-status")?.as_bytes() == b"0" {
         return Some(Ok(()));

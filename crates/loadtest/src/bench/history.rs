@@ -1,4 +1,4 @@
-//! The run as a history: who called when, and what became of it. Kept only while there are few enough calls to read.
+//! Records a run as a history of calls, with their times and outcomes. Only small runs keep one.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -14,10 +14,10 @@ use super::intents::{Intents, OPENING};
 use super::rush;
 use crate::verify::{Call, Ending, Event, JournalLine, Sent, TransferNumber, Wanted};
 
-/// Calls that are kept at the most: a history of a million is 200 MB, and nobody reads a longer one.
+/// A history of a million calls takes 200 MB.
 pub(super) const CALLS_MAX: u64 = 1_000_000;
 
-/// Transfers of one request at the most.
+/// Maximum transfers per request.
 const PARTS_MAX: u64 = 4;
 
 /// One call, from its first attempt to its outcome.
@@ -31,27 +31,26 @@ struct Span {
 /// The calls of a run, by request.
 #[derive(Debug)]
 pub(super) struct Calls {
-    /// How many are kept at the most.
     max: u64,
     spans: Vec<Span>,
-    /// Processes without an open call, and since when.
+    /// Logical processes without an open call, each with the time it became idle.
     idle: Vec<(u32, u64)>,
     processes: u32,
     too_many: bool,
 }
 
 impl Calls {
-    /// None yet; of more than `max` none will be kept.
+    /// If the run exceeds `max` calls, the whole history is dropped.
     pub(super) const fn up_to(max: u64) -> Self {
         Self { max, spans: Vec::new(), idle: Vec::new(), processes: 0, too_many: false }
     }
 
-    /// Whether request `n` still finds room.
+    /// Whether request `n` is within the limit.
     pub(super) const fn takes(&self, n: u64) -> bool {
         n < self.max
     }
 
-    /// Request `n` is made. Requests come in their order.
+    /// Records the start of request `n`. Requests must start in order.
     pub(super) fn begin(&mut self, n: u64, now: u64) {
         if n >= self.max {
             *self = Self { too_many: true, ..Self::up_to(0) };
@@ -64,7 +63,7 @@ impl Calls {
         self.spans.push(Span { began: now.max(since), ended: u64::MAX, process });
     }
 
-    /// Request `n` has its outcome. A process that nobody answers is never heard of again.
+    /// Records the end of request `n`. A process with an unknown outcome is never reused.
     pub(super) fn end(&mut self, n: u64, ending: Ending, now: u64) {
         let Some(span) = usize::try_from(n).ok().and_then(|n| self.spans.get_mut(n)) else {
             return;
@@ -75,7 +74,7 @@ impl Calls {
         }
     }
 
-    /// Whether every call of the run is here.
+    /// Whether the history has every call of the run.
     pub(super) const fn are_whole(&self) -> bool {
         !self.too_many
     }
@@ -84,21 +83,19 @@ impl Calls {
 /// The books at the end of a run.
 #[derive(Debug, Default)]
 pub(super) struct Books {
-    /// Each account's balance.
     pub(super) balances: Vec<(u32, i128)>,
-    /// Every transfer, by its debit.
+    /// Every transfer, as read from its debit posting.
     pub(super) journal: Vec<(TransferNumber, Wanted)>,
 }
 
-/// What was told to the callers of a run, and in what words.
+/// The outcomes that a run's callers received.
 pub(super) struct Told<'a> {
-    /// What requests asked for.
     pub(super) intents: Intents,
-    /// Each request's ending.
+    /// Each request's encoded [`Ending`].
     pub(super) endings: &'a [u64],
-    /// The codes in them.
+    /// The error codes that `endings` refer to.
     pub(super) codes: &'a Codes,
-    /// What each was told to have got, if envelopes were claimed.
+    /// The share that each claim returned, in an envelope run.
     pub(super) shares: &'a [u16],
 }
 
@@ -127,11 +124,12 @@ pub(super) fn write(
 /// One of the transfers of a request that makes several.
 pub(super) struct Part {
     pub(super) line: JournalLine,
-    /// That it was made, or why not; nothing when nobody has said.
+    /// Success, or the reason for the failure. `None` if the outcome is unknown.
     pub(super) told: Option<Result<(), String>>,
 }
 
-/// The same of requests that each make up to [`PARTS_MAX`] transfers, as if by processes of their own. What has no parts was surely not done.
+/// Like [`write()`], for requests that each make up to [`PARTS_MAX`] transfers. Each transfer gets
+/// its own process. A request without parts certainly had no effect.
 pub(super) fn write_parts(
     path: &Path,
     (calls, parts): (&Calls, &BTreeMap<u64, Vec<Part>>),
@@ -162,7 +160,7 @@ pub(super) fn write_parts(
     out.flush().with_context(|| format!("writing {}", path.display()))
 }
 
-/// The ends of all calls in the order of time; of two at the same time, an end comes before a beginning.
+/// The starts and ends of all calls in time order. At equal times, an end comes first.
 fn in_time(calls: &Calls) -> Vec<(usize, bool)> {
     let mut ends: Vec<(u64, bool, usize)> = Vec::with_capacity(calls.spans.len().saturating_mul(2));
     for (n, span) in calls.spans.iter().enumerate() {
@@ -215,7 +213,8 @@ pub(super) fn last(told: &Told<'_>, books: Books) -> anyhow::Result<Event> {
     let mut ids: BTreeMap<TransferNumber, u64> = BTreeMap::new();
     for (n, bits) in (0_u64..).zip(told.endings) {
         if let Ending::Posted(transfer) = Ending::from_u64(*bits) {
-            // Two callers told the same transfer: the later one's is then missing from the journal, as it should be.
+            // If two callers got the same transfer id, the later one's is missing from the journal,
+            // and the checker reports it.
             ids.entry(transfer).or_insert(n);
         }
     }
@@ -249,7 +248,6 @@ fn id(n: u64) -> String {
     format!("t{n}")
 }
 
-/// An account's name.
 pub(super) fn name(account: u32) -> String {
     format!("a{account}")
 }
@@ -268,14 +266,14 @@ mod tests {
         calls.begin(2, 20);
         calls.begin(3, 20);
         let processes: Vec<_> = calls.spans.iter().map(|span| span.process).collect();
-        assert_eq!(processes, [1, 2, 1, 3], "1 is free again, 2 is never heard of again");
+        assert_eq!(processes, [1, 2, 1, 3], "1 is reused, and 2 is retired");
         let order = in_time(&calls);
         let place = |end| order.iter().position(|known| *known == end).unwrap();
-        assert!(place((0, true)) < place((2, false)), "it ends before it begins anew");
+        assert!(place((0, true)) < place((2, false)), "a process ends one call before the next");
     }
 
     #[test]
-    fn a_run_that_grows_too_long_is_no_history() {
+    fn a_run_with_too_many_calls_keeps_no_history() {
         let mut calls = Calls::up_to(1);
         calls.begin(0, 0);
         assert!(calls.are_whole());

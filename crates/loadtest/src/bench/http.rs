@@ -1,6 +1,8 @@
-//! The HTTP door: every caller has a connection of its own, for HTTP/1.1 carries one call at a time.
+//! Sends transfers to the HTTP API. Each caller has its own connection, because HTTP/1.1 carries
+//! one call at a time.
 //!
-//! Written to the socket as it is, like `wrk` does: a whole client costs nearly as much as the door that is measured.
+//! Requests are written directly to the socket, as `wrk` does. A full HTTP client would cost nearly
+//! as much CPU as the server under test.
 
 use std::io::Write;
 use std::rc::Rc;
@@ -18,38 +20,38 @@ use super::unary::Caller;
 
 const PATH: &str = "/v1/transfers";
 
-/// Headers and bytes of an answer at the most: the door's have a handful, and a few hundred.
+/// Limits for a response. The gateway's have a few headers and a few hundred bytes.
 const HEADERS_MAX: usize = 32;
 const ANSWER_BYTES_MAX: usize = 64 << 10;
 
-/// Says that an answer repeats an earlier one.
+/// The header that marks a replayed outcome.
 const REPLAYED: &str = "idempotent-replayed";
 
-/// A caller with its connection, which is made when it is needed.
+/// A caller that connects on first use.
 #[derive(Debug)]
 pub(super) struct HttpCaller {
     address: Rc<str>,
     connection: Option<TcpStream>,
-    /// The request, and then its answer.
+    /// The buffer for the request, reused for the response.
     bytes: Vec<u8>,
     body: Vec<u8>,
 }
 
-/// What an answer to a transfer that was posted says, as far as the verdict needs it.
+/// The fields of a success response that the verdict needs.
 #[derive(Deserialize)]
 struct Posted {
     transfer: String,
     replayed: bool,
 }
 
-/// A problem, as far as the verdict needs it.
+/// The fields of an error response that the verdict needs.
 #[derive(Deserialize)]
 struct Problem {
     code: String,
 }
 
 impl HttpCaller {
-    /// A caller of the door at `host:port`.
+    /// `address` is `host:port`.
     pub(super) fn to(address: Rc<str>) -> Self {
         Self { address, connection: None, bytes: Vec::with_capacity(1_024), body: Vec::new() }
     }
@@ -81,7 +83,7 @@ impl HttpCaller {
         bytes.clear();
         loop {
             ensure!(tcp.read_buf(bytes).await? > 0, "the connection has ended");
-            ensure!(bytes.len() <= ANSWER_BYTES_MAX, "longer than any answer");
+            ensure!(bytes.len() <= ANSWER_BYTES_MAX, "the response is too long");
             if let Some(heard) = read(bytes)? {
                 return Ok(heard);
             }
@@ -108,7 +110,7 @@ impl Caller for HttpCaller {
     }
 }
 
-/// What an answer says; `None` while not all of it is there.
+/// Parses a response. `None` if it is incomplete.
 fn read(bytes: &[u8]) -> anyhow::Result<Option<Heard>> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut answer = httparse::Response::new(&mut headers);
@@ -140,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_counts_when_all_of_it_is_there_and_no_more() {
+    fn a_response_is_parsed_only_when_exactly_complete() {
         let answer =
             b"HTTP/1.1 409 Conflict\r\nContent-Length: 23\r\nidempotent-replayed: true\r\n\r\n\
                        {\"code\":\"INSUFFICIENT\"}";

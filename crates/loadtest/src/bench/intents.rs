@@ -1,7 +1,8 @@
-//! What request `n` asks for: a function of the run's seed, so that nothing has to be remembered to know it.
+//! Generates a run's requests. Request `n` is a function of the seed, so requests need not be
+//! stored.
 //!
-//! An account's id says its number too, between random bits: whoever reads a statement learns without a table who the
-//! other side was.
+//! An account's id embeds its number between random bits, so a statement's counterparty can be
+//! identified without a table.
 //!
 //! ```text
 //! 48 bits  when the run began, in ms     2 bits  10
@@ -19,8 +20,8 @@ use super::flow::Flow;
 use super::rush::Rush;
 use crate::verify::Wanted;
 
-/// What every account begins with, in fen: no run of ten million transfers can spend it, and a hundred million such
-/// accounts still fit 64 bits.
+/// Every account's opening balance, in fen. Ten million transfers cannot spend it, and the total of
+/// a hundred million accounts still fits 64 bits.
 pub(crate) const OPENING: u64 = 10_000_000_000;
 
 /// The largest amount; the smallest is 1.
@@ -35,37 +36,38 @@ const VARIANT: u128 = 0b10 << 62;
 /// The bits that a hash fills.
 const RANDOM: u128 = 0xfff << 64 | 0x3_ffff << 44;
 
-/// For what says who pays another shard.
+/// The salt of the hash that selects cross-shard transfers.
 const CROSS_SALT: u64 = 0x6372_6f73_7369_6e67;
 
-/// Told apart from requests, which are hashed with the seed itself.
+/// Separates the hashes of accounts from those of requests, which use the unsalted seed.
 const ACCOUNT_SALT: u64 = 0x6163_636f_756e_7473;
 
 /// A run's accounts and requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Intents {
-    /// What everything is made from.
     pub(crate) seed: u64,
-    /// How many accounts there are, at least 2.
+    /// The number of accounts, at least 2.
     pub accounts: u32,
-    /// How many of a hundred transfers pay the merchant.
+    /// The percentage of transfers that pay the merchant.
     pub(crate) hot: u8,
-    /// How many shards there are. Accounts are dealt out to them in turn.
+    /// The number of shards. Accounts are assigned to them round-robin.
     pub(crate) shards: u16,
-    /// How many of a hundred transfers pay another shard; `None` for as many as chance has it.
+    /// The percentage of cross-shard transfers. `None` for random payees.
     pub(crate) cross: Option<u8>,
-    /// If envelopes are claimed, and no transfers made: how.
+    /// Set if the run claims envelopes instead of making transfers.
     pub rush: Option<Rush>,
-    /// What customers do, if a request takes more than a transfer.
+    /// Set for checkouts, offers and repayments.
     pub(crate) flow: Option<Flow>,
-    /// Whether they do all sorts of things with their wallets instead.
+    /// Whether this is the `wallet` workload.
     pub(crate) is_wallet: bool,
     /// Whether each transfer is the first leg of a purchase.
     pub(crate) is_marketplace: bool,
-    /// The request with which the last account's flood begins, if there is one. That account takes no other part.
+    /// The first request of the flood, if there is one. The last account sends the flood, and is
+    /// not used otherwise.
     pub(crate) flood_from: Option<u64>,
-    /// When the run began, in milliseconds since 1970: part of every account's id, so that no two runs share one.
+    /// The run's start as Unix time. It is part of every account id, so that runs never share
+    /// accounts.
     pub(crate) began_ms: u64,
 }
 
@@ -89,7 +91,7 @@ impl Default for Intents {
 }
 
 impl Intents {
-    /// What request `n` asks for.
+    /// The transfer of request `n`.
     pub(crate) fn wanted(&self, n: u64) -> Wanted {
         if self.is_marketplace {
             // The fee account neither buys nor sells.
@@ -127,7 +129,7 @@ impl Intents {
             return Wanted { debit, credit: MERCHANT, amount };
         }
         let debit = scaled(debit, self.accounts);
-        // Any account but the payer: so many steps on, round the circle.
+        // Any account but the payer: a random offset from it, modulo the number of accounts.
         let steps = u64::from(scaled(credit, self.accounts.saturating_sub(1))).saturating_add(1);
         let credit = u64::from(debit).saturating_add(steps).checked_rem(u64::from(self.accounts));
         let credit = u32::try_from(credit.unwrap_or(0))
@@ -140,7 +142,7 @@ impl Intents {
         Traffic::of(n, self.flood_from)
     }
 
-    /// Whether request `n` is one of those that the merchant is paid with.
+    /// Whether request `n` pays the merchant.
     pub(super) fn is_hot(&self, n: u64) -> bool {
         let [_, hot, ..] = quarters(xxh3_128_with_seed(&n.to_le_bytes(), self.seed));
         self.pays_merchant(hot)
@@ -150,9 +152,9 @@ impl Intents {
         scaled(random, 100) < u32::from(self.hot)
     }
 
-    /// The shard at which request `n` begins: that of who pays, or of who sent the envelope.
+    /// The shard that receives request `n`: that of the payer, or of the envelope's sender.
     pub(super) fn home(&self, n: u64) -> u16 {
-        // Where there is one, nothing has to be worked out.
+        // Fast path for a single shard.
         if self.shards < 2 {
             return 0;
         }
@@ -162,7 +164,8 @@ impl Intents {
         })
     }
 
-    /// An account other than this one: of the same shard, or of another, which a random number then names.
+    /// Picks an account other than `account`. With `shard`, that random number selects another
+    /// shard. Otherwise the account is on the same shard.
     fn other(&self, account: u32, shard: Option<u32>, which: u32) -> u32 {
         let shards = u32::from(self.shards);
         let of = |number: u32| number.checked_rem(shards).unwrap_or(0);
@@ -206,7 +209,6 @@ impl Intents {
         places.iter().map(number).collect()
     }
 
-    /// An account's shard.
     pub(super) fn shard(&self, number: u32) -> u16 {
         let shard = number.checked_rem(u32::from(self.shards)).unwrap_or(0);
         u16::try_from(shard).expect("below the number of shards")
@@ -224,20 +226,20 @@ impl Intents {
         Slot::new(u16::try_from(slot).expect("a slot")).expect("a slot of the shard")
     }
 
-    /// An id's account, if it is one of the run's.
+    /// The account number in an id, if the id belongs to this run.
     pub(crate) fn number(&self, id: AccountId) -> Option<u32> {
         let bits = id.to_u128() >> NUMBER_SHIFT & u128::from(u32::MAX);
         let number = u32::try_from(bits).expect("32 bits fit");
         (number < self.accounts && self.account(number) == id).then_some(number)
     }
 
-    /// 64 bits of a request's own, for its key.
+    /// 64 pseudorandom bits for a request's key.
     pub(super) fn mark(&self, n: u64) -> u64 {
         xxh3_64_with_seed(&n.to_le_bytes(), self.seed)
     }
 }
 
-/// Four independent numbers of 32 bits.
+/// Splits a hash into four 32-bit numbers.
 fn quarters(hash: u128) -> [u32; 4] {
     let bytes = hash.to_le_bytes();
     let (words, _) = bytes.as_chunks::<4>();
@@ -248,7 +250,7 @@ fn quarters(hash: u128) -> [u32; 4] {
     quarters
 }
 
-/// A number below `end`, evenly enough: a bias of one in four billion.
+/// Maps a random number to `0..end`, with negligible bias.
 fn scaled(random: u32, end: u32) -> u32 {
     let wide = u64::from(random).wrapping_mul(u64::from(end)) >> 32;
     u32::try_from(wide).expect("below a number of 32 bits")
@@ -287,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn as_many_pay_another_shard_as_was_said() {
+    fn the_cross_shard_percentage_is_met() {
         for (shards, accounts, hot, cross) in
             [(4, 10_001, 0, 50), (4, 8, 0, 100), (3, 6, 0, 0), (16, 1_000, 80, 30), (1, 2, 0, 0)]
         {
@@ -315,11 +317,11 @@ mod tests {
             let uuid = uuid::Uuid::from_u128(id.to_u128());
             assert_eq!((uuid.get_version_num(), uuid.get_variant()), (7, uuid::Variant::RFC4122));
         }
-        assert_eq!(intents.number(AccountId::from_u128(5 << 12)), None, "somebody else's");
+        assert_eq!(intents.number(AccountId::from_u128(5 << 12)), None, "not an id of this run");
         let other_run = Intents { began_ms: 1, ..intents };
         assert_eq!(other_run.number(intents.account(5)), None);
         let slots: std::collections::HashSet<_> =
             (0..10_000).map(|n| intents.account(n).slot().number()).collect();
-        assert!(slots.len() > 3_000, "accounts lie on all slots: {}", slots.len());
+        assert!(slots.len() > 3_000, "accounts are spread over the slots: {}", slots.len());
     }
 }

@@ -1,7 +1,9 @@
-//! The keys of the live view: the terminal gives them at once and does not show them, for as long as requests are made.
+//! Keyboard input for the live view. While requests are sent, the terminal has line buffering and
+//! echo turned off.
 //!
-//! It is put back when the [`Keyboard`] is dropped, as it is on an error, SIGINT and SIGTERM too, and by a panic, which drops nothing in
-//! a release. The keys that would suspend or quit the process behind its back do nothing meanwhile.
+//! The terminal is restored when the [`Keyboard`] is dropped, which also happens on an error,
+//! SIGINT and SIGTERM. A panic hook restores it too, because a release build aborts without
+//! unwinding. The suspend and quit keys are disabled, because they would skip the restore.
 
 use std::fs::File;
 use std::io::Read;
@@ -17,22 +19,23 @@ use tokio::sync::Notify;
 use super::load::SharedLoad;
 use super::steering::Press;
 
-/// How often keys are looked for: sooner than a person notices. A thread that waited for one could not be ended.
+/// The polling interval. A thread that blocked on a read could not be stopped.
 const LOOK_AFTER: Duration = Duration::from_millis(50);
 
 /// `_POSIX_VDISABLE`, which turns a special key off.
 const DISABLED: u8 = if cfg!(target_os = "linux") { 0 } else { 0xff };
 
-/// A terminal that gives keys.
+/// A terminal in non-canonical mode.
 #[derive(Debug)]
 pub(super) struct Keyboard {
     terminal: File,
-    /// How it was.
+    /// The original settings.
     found: Termios,
 }
 
 impl Keyboard {
-    /// Standard input, if it is a terminal and this process is in its foreground: one in the background would be stopped for touching it.
+    /// Opens standard input if it is a terminal and this process is in the foreground. A background
+    /// process would be stopped for accessing it.
     pub(super) fn open() -> Option<Self> {
         let terminal = File::from(std::io::stdin().as_fd().try_clone_to_owned().ok()?);
         if tcgetpgrp(&terminal).ok()? != getpgrp() {
@@ -51,17 +54,17 @@ impl Keyboard {
         let found = tcgetattr(&terminal).ok()?;
         let mut keys = found.clone();
         keys.local_modes.remove(LocalModes::ICANON | LocalModes::ECHO);
-        // A read waits for no byte and no time, and no key suspends or quits.
+        // Make reads non-blocking, and disable the suspend and quit keys.
         keys.special_codes[SpecialCodeIndex::VMIN] = 0;
         keys.special_codes[SpecialCodeIndex::VTIME] = 0;
         keys.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
         keys.special_codes[SpecialCodeIndex::VQUIT] = DISABLED;
-        // What was typed before was not meant for the run.
+        // Discard anything typed earlier.
         tcsetattr(&terminal, OptionalActions::Flush, &keys).ok()?;
         Some(Self { terminal, found })
     }
 
-    /// What was pressed since the last look.
+    /// The keys pressed since the last call.
     fn pressed(&mut self) -> Vec<Press> {
         let mut keys = [0_u8; 16];
         let count = self.terminal.read(&mut keys).unwrap_or(0);
@@ -75,14 +78,15 @@ impl Drop for Keyboard {
     }
 }
 
-/// Steers the run by the keys, if there are any, until dropped. A fault is for whoever waits to strike: nobody does while a node is dead.
+/// Applies key presses to the run until it is dropped. The fault key wakes the fault injector, and
+/// is ignored while a killed node is down.
 pub(super) async fn listen(keyboard: Option<Keyboard>, load: &SharedLoad, fault: &Notify) {
     let Some(mut keyboard) = keyboard else { return std::future::pending().await };
     loop {
         tokio::time::sleep(LOOK_AFTER).await;
         for press in keyboard.pressed() {
             if load.borrow().gives_up().is_some() {
-                // No new requests are made any more: there is nothing left to steer.
+                // No new requests are sent, so there is nothing left to steer.
                 break;
             }
             if press == Press::Fault {
@@ -106,7 +110,7 @@ const fn press(key: u8) -> Option<Press> {
 }
 
 fn put_back(terminal: impl AsFd, found: &Termios) {
-    // One that is gone needs nothing put back.
+    // This fails only if the terminal is gone.
     let _ = tcsetattr(terminal, OptionalActions::Now, found);
 }
 
@@ -115,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_terminal_is_left_as_it_was_found_and_a_file_is_none() {
+    fn a_terminal_is_restored_and_a_file_is_refused() {
         assert!(Keyboard::of(tempfile::tempfile().unwrap()).is_none());
         let terminal = File::options().read(true).write(true).open("/dev/ptmx").unwrap();
         let modes = || {

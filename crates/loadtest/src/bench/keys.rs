@@ -1,7 +1,7 @@
-//! Idempotency keys: request `n` has the same one however often it is sent.
+//! Idempotency keys. Request `n` has the same key in every attempt.
 //!
-//! An ordered key is a UUIDv7 of the time at which the request was first sent. That time is no function of `n`, so it
-//! is noted, but only when it has moved: one entry for each hundredth of a second.
+//! An ordered key is a UUIDv7 with the time of the first attempt. That time cannot be derived from
+//! `n`, so it is recorded, with one entry per 10 ms.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -9,10 +9,10 @@ use uuid::Uuid;
 use super::args::KeyOrder;
 use super::intents::Intents;
 
-/// How finely a key's time is told, in milliseconds.
+/// The resolution of a key's timestamp.
 const TICK_MS: u64 = 10;
 
-/// A key's text: a hyphenated UUID, or a free-form text of the same length.
+/// The length of a key: a hyphenated UUID, or a free-form text of the same length.
 pub(super) const KEY_BYTES: usize = 36;
 
 const TIME_SHIFT: u32 = 80;
@@ -27,17 +27,17 @@ const MARK_BITS: u128 = (1 << N_SHIFT) - 1;
 pub(super) struct Keys {
     order: KeyOrder,
     intents: Intents,
-    /// From which request on which time, in milliseconds since 1970.
+    /// Pairs of a request number and the Unix time in milliseconds that applies from that request
+    /// on.
     ticks: Vec<(u64, u64)>,
 }
 
 impl Keys {
-    /// Keys for these requests.
     pub(super) fn new(order: KeyOrder, intents: Intents) -> Self {
         Self { order, intents, ticks: vec![(0, intents.began_ms)] }
     }
 
-    /// Notes that request `n` and those after it are sent at this time. Requests are noted in their order.
+    /// Records the time of request `n` and of those after it. Must be called in request order.
     pub(super) fn sent(&mut self, n: u64, now_ms: u64) {
         let moved = self.ticks.last().is_none_or(|(_, ms)| now_ms >= ms.saturating_add(TICK_MS));
         if moved && self.order == KeyOrder::Ordered {
@@ -57,9 +57,10 @@ impl Keys {
         text
     }
 
-    /// In the order of `n`: the time never goes back, and after it and what is the run's own comes `n` itself.
+    /// Keys sort by `n`: the timestamp never decreases, and is followed by seed bits and then by
+    /// `n`.
     fn uuid(&self, n: u64) -> u128 {
-        // Nearly always it is being sent for the first time.
+        // Fast path: a first attempt uses the latest entry.
         let tick = self.ticks.last().filter(|(first, _)| *first <= n).or_else(|| {
             let place = self.ticks.partition_point(|(first, _)| *first <= n);
             self.ticks.get(place.checked_sub(1)?)
@@ -74,7 +75,7 @@ impl Keys {
             | u128::from(self.intents.mark(n)) & MARK_BITS
     }
 
-    /// A text that is no UUID.
+    /// Writes a key that is not a UUID.
     fn put_random(&self, n: u64, text: &mut [u8; KEY_BYTES]) {
         let bits = u128::from(self.intents.mark(n)) << 64 | u128::from(n);
         let (prefix, digits) = text.split_at_mut(KEY_BYTES.saturating_sub(32));

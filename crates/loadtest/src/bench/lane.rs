@@ -1,4 +1,4 @@
-//! A connection that is made again when it breaks.
+//! A gRPC connection that reconnects when it breaks.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -9,14 +9,14 @@ use tokio::sync::Mutex;
 use super::gate::GatewayAddress;
 use super::grpc::{CallError, Channel, MethodHead};
 
-/// How long a call may go unanswered before its connection counts as dead: the gateway answers everything within its
-/// own 10 seconds, with failures if need be.
+/// A connection counts as dead after this long without a response. The gateway responds within 10
+/// seconds, if only with a failure.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(12);
 
-/// How long to wait before the next attempt to connect.
+/// The pause before reconnecting.
 pub(super) const RECONNECT_AFTER: Duration = Duration::from_millis(50);
 
-/// A connection for single calls, shared by its callers.
+/// A connection for unary calls, shared by its callers.
 #[derive(Debug)]
 pub(super) struct Lane {
     gate: GatewayAddress,
@@ -24,20 +24,16 @@ pub(super) struct Lane {
 }
 
 impl Lane {
-    /// A connection to a door, made when it is first used.
+    /// Connects lazily, on first use.
     pub(super) fn to(gate: &GatewayAddress) -> Rc<Self> {
         Rc::new(Self { gate: gate.clone(), channel: Mutex::new(None) })
     }
 
-    /// The head of every call of a method.
     pub(super) fn method(&self, path: &str) -> anyhow::Result<MethodHead> {
         MethodHead::new(&self.gate, path)
     }
 
-    /// One message there, one back.
-    ///
-    /// # Errors
-    /// When none came. A connection that broke is made anew by the next call.
+    /// Makes a unary call. If the connection is broken, the next call reconnects.
     pub(super) async fn call(
         &self,
         method: &MethodHead,
@@ -48,12 +44,12 @@ impl Lane {
             Ok(answer) => answer,
             Err(_) => {
                 self.forget(&channel).await;
-                Err(CallError::Nonsense("no answer for too long"))
+                Err(CallError::Nonsense("timed out"))
             }
         }
     }
 
-    /// The connection; whoever finds none makes it, and the others wait for that.
+    /// Returns the connection. One caller reconnects if necessary, while the others wait.
     async fn channel(&self) -> anyhow::Result<Rc<Channel>> {
         let mut held = self.channel.lock().await;
         if let Some(channel) = held.as_ref().filter(|channel| !channel.is_closed()) {

@@ -1,4 +1,4 @@
-//! What a person sees while New Year's Eve goes on: a few lines that are drawn over and over.
+//! The live view of `spring-festival`: a few status lines that are redrawn in place.
 
 use ledger::Currency;
 use rustix::termios::tcgetwinsize;
@@ -10,35 +10,35 @@ use super::watch::{Leader, Seen, ms};
 use crate::verify::Check;
 use app::output::money;
 
-/// Seconds that a curve shows.
+/// Seconds shown in a sparkline.
 const CURVE: usize = 30;
 
-/// How long the bar is.
+/// The width of the progress bar.
 const BAR: u64 = 24;
 
-/// Faults and new leaders that are shown: as many as fit a line.
+/// The number of recent faults and leader changes that fit one line.
 const EVENTS: usize = 3;
 
 const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
-/// Lines that are drawn over the ones before.
+/// The state of the live view.
 #[derive(Debug)]
 pub(super) struct Live {
-    /// The rows that they took.
+    /// The terminal rows that the last frame took.
     drawn: usize,
-    /// The keys that do something, if any are heard.
+    /// The key legend, if there is a keyboard.
     keys: Option<String>,
 }
 
 impl Live {
-    /// Nothing is drawn yet. Only a cluster of the run's own can be struck.
+    /// The fault key is offered only if the run started the cluster.
     pub(super) fn new(has_keyboard: bool, has_cluster: bool) -> Self {
         let fault = if has_cluster { "[f] fault  " } else { "" };
         let keys = format!("{fault}[p] pause  [+/-] rate  [q] stop and report");
         Self { drawn: 0, keys: has_keyboard.then_some(keys) }
     }
 
-    /// The lines as a terminal takes them: first up to where the last ones began.
+    /// Renders a frame, preceded by the escape codes that erase the previous one.
     pub(super) fn draw(&mut self, load: &Load, seen: &Seen) -> String {
         let mut lines = lines(load, seen);
         lines.extend(self.keys.as_ref().map(|keys| format!("{keys}{}", pace(load))));
@@ -50,7 +50,7 @@ impl Live {
     }
 }
 
-/// A line that is wider than the terminal takes several rows. One that does not know its width says 0.
+/// The rows that a line takes after wrapping. `columns` is 0 if the width is unknown.
 fn rows(line: &str, columns: usize) -> usize {
     if columns == 0 { 1 } else { line.chars().count().div_ceil(columns) }
 }
@@ -89,13 +89,13 @@ fn lines(load: &Load, seen: &Seen) -> Vec<String> {
             curve(seconds, |second| second.posted)
         ),
         format!(
-            "empty     {empty:>10}  refused otherwise {}  failed {failed}  open {}",
+            "empty     {empty:>10}  other rejections {}  failed {failed}  open {}",
             refused.saturating_sub(empty),
             load.open()
         ),
         format!("latency   {}", Latency::of(&load.tally.latency).text()),
         format!(
-            "  now     p50 {}  p99 {} ms, from when each should have begun",
+            "  now     p50 {}  p99 {} ms, from each request's scheduled start",
             ms(last.p50_us),
             ms(last.p99_us)
         ),
@@ -109,7 +109,7 @@ fn lines(load: &Load, seen: &Seen) -> Vec<String> {
     ]
 }
 
-/// What the keys have made of the rate.
+/// The effect of steering on the rate.
 fn pace(load: &Load) -> String {
     match load.steering.rate_percent() {
         _ if load.gives_up().is_some() => "  · ending".to_owned(),
@@ -119,8 +119,8 @@ fn pace(load: &Load) -> String {
     }
 }
 
-/// Who leads shard 0, how far it is, by how many entries each replica lags, and how long syncs take. Nobody looks into a cluster that
-/// was there before.
+/// Shard 0's leader, commit index, replica lag and fsync latency. Not available for an existing
+/// cluster.
 fn raft(seen: &Seen) -> String {
     let Some(Leader { node, term, .. }) = seen.leaders.last() else { return "not seen".to_owned() };
     let commit = seen.replicas.values().flatten().map(|it| it.committed).max().unwrap_or(0);
@@ -129,13 +129,13 @@ fn raft(seen: &Seen) -> String {
         None => format!("n{node} down"),
     });
     let lags = lags.collect::<Vec<_>>().join(" · ");
-    // A bound is rounded up.
+    // Round up, because this is an upper bound.
     let fsync = seen.histograms.fsync_p99_us().map(|us| ms(us.saturating_add(99)));
     let fsync = fsync.map(|bound| format!("  fsync p99 ≤ {bound} ms")).unwrap_or_default();
     format!("leader n{node} (term {term})  commit {commit}  lag {lags}{fsync}")
 }
 
-/// The last that was done on purpose, and what came of it.
+/// The most recent faults and leader changes.
 fn faults(seen: &Seen) -> String {
     let reigns = seen.leaders.iter().skip(1).map(|it| (it.at_ms, format!("n{} leads", it.node)));
     let mut events: Vec<(u64, String)> = seen.blows.iter().cloned().chain(reigns).collect();
@@ -147,7 +147,7 @@ fn faults(seen: &Seen) -> String {
     last.map(|(at_ms, what)| format!("{} {what}", clock(*at_ms))).collect::<Vec<_>>().join(" → ")
 }
 
-/// How a check stands. What nobody has looked at has not passed.
+/// A check's status. A check without facts is shown as pending.
 fn mark(check: Option<&Check>) -> String {
     match check.filter(|check| check.facts > 0) {
         None => "…".to_owned(),
@@ -160,7 +160,7 @@ fn clock(ms: u64) -> String {
     format!("{:02}:{:02}", ms / 60_000, ms / 1_000 % 60)
 }
 
-/// The last seconds, each as high as it was beside the highest.
+/// A sparkline of the last seconds, scaled to their maximum.
 fn curve(seconds: &[Second], of: impl Fn(&Second) -> u64) -> String {
     let last = seconds.iter().skip(seconds.len().saturating_sub(CURVE));
     let heights: Vec<u64> = last.map(of).collect();
@@ -182,7 +182,7 @@ mod tests {
     use crate::bench::watch::Progress;
 
     #[test]
-    fn a_leaders_death_is_told_as_it_was_seen() {
+    fn a_leader_kill_is_shown_as_observed() {
         let mut seen = Seen::default();
         assert_eq!([raft(&seen), faults(&seen)], ["not seen", "none so far"]);
         seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1, group: GroupId::single(0) });
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn syncs_are_told_by_their_bucket_in_a_line_that_may_wrap() {
+    fn fsync_latency_shows_its_bucket_in_a_line_that_may_wrap() {
         let mut seen = Seen::default();
         seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1, group: GroupId::single(0) });
         seen.histograms.begin();
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_curve_is_as_high_as_its_seconds() {
+    fn a_sparkline_is_scaled_to_its_values() {
         let second = |attempts| Second { attempts, ..Second::default() };
         let seconds = [second(0), second(50), second(100)];
         assert_eq!(curve(&seconds, |second| second.attempts), "▁▄█");

@@ -1,12 +1,13 @@
-//! Who asks what next, and what became of it: the one book that all connections of a run share.
+//! The request scheduler that all connections of a run share. It hands out requests and records
+//! their outcomes.
 //!
-//! A request is *taken* by a connection, sent, and either *answered* for good, or handed back to be sent again under
-//! the same key: by any connection, after a while. It stays open until it has a final outcome. What was once sent and
-//! not answered may have been done, so only a final outcome ends it; what is known never to have been proposed may
-//! also be given up when the run is over.
+//! A connection takes a request and sends it. The request then gets a final outcome, or is handed
+//! back to be retried under the same key, by any connection. A request with an unanswered attempt
+//! may have taken effect, so it stays open until it has a final outcome. One that was certainly
+//! never proposed can be dropped when the run ends.
 //!
-//! The clock stops when nothing is open any more. Requests that nobody will answer for [`LIVENESS`] after the last new
-//! one are given up, and stay unknown.
+//! The measurement ends when no request is open. Requests that are still open [`LIVENESS`] after
+//! the last new one are given up, and stay unknown.
 
 use std::cell::RefCell;
 use std::cmp::Reverse;
@@ -35,53 +36,50 @@ use super::template::{Claim, Template, Transfer};
 use super::trace::TraceId;
 use crate::verify::{Ending, Wanted};
 
-/// How long after the last new request everything must be answered: as long as the fault suite grants a healed
-/// cluster.
+/// The time after the last new request within which all must be answered. The fault suite grants a
+/// healed cluster the same.
 pub(super) const LIVENESS: Duration = Duration::from_secs(60);
 
-/// How long a request rests before it is sent again. Elections take a second; more haste would only heat the machine
-/// on which they take place.
+/// The pause before a retry. An election takes about a second, and faster retries would only take
+/// CPU from it.
 const RETRY_AFTER_NS: u64 = 100_000_000;
 
-/// A request that begins no later than this begins on time.
+/// A request that starts at most this late counts as on time.
 const ON_TIME_NS: u64 = 5_000_000;
 
-/// How long a claim waits for its envelope before it is looked again.
+/// The polling interval for a claim whose envelope is not ready.
 const CLAIM_AFTER_NS: u64 = 1_000_000;
 
-/// Those who look at envelopes look at one of the last so many that were claimed.
+/// Viewers read an envelope of one of the last this many claims.
 const VIEWED_NEAR: u64 = 64;
 
-/// Nanoseconds since the run began.
+/// Measures the time since the run started.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Clock {
     began: Instant,
 }
 
 impl Clock {
-    /// Begins now.
     pub(super) fn start() -> Self {
         Self { began: Instant::now() }
     }
 
-    /// Nanoseconds since the beginning.
     pub(super) fn now(self) -> u64 {
         u64::try_from(self.began.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// Milliseconds since the beginning.
     pub(super) fn now_ms(self) -> u64 {
         self.now() / 1_000_000
     }
 
-    /// As [`Self::sleep_until`], but costs nothing when that time has come.
+    /// Like [`Self::sleep_until`], but skips the timer if the time has passed.
     pub(super) async fn sleep_until_later(self, ns: u64) {
         if ns > self.now() {
             self.sleep_until(ns).await;
         }
     }
 
-    /// Sleeps until so many nanoseconds after the beginning.
+    /// Sleeps until `ns` nanoseconds after the start.
     pub(super) async fn sleep_until(self, ns: u64) {
         if let Some(then) = self.began.checked_add(Duration::from_nanos(ns)) {
             tokio::time::sleep_until(then.into()).await;
@@ -89,61 +87,55 @@ impl Clock {
     }
 }
 
-/// A request on its way.
+/// An open request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Item {
-    /// Which.
     pub(super) n: u64,
-    /// When it should have been sent first: from then on its caller waits.
+    /// The scheduled time of the first attempt. Latency is measured from here.
     pub(super) start: u64,
-    /// Whether an earlier attempt may have been carried out.
+    /// Whether an earlier attempt may have taken effect.
     pub(super) may_be_done: bool,
-    /// The frame that has carried it last, if that was traced.
+    /// The frame of the last attempt, if it was traced.
     pub(super) traced_in: Option<NonZeroU64>,
-    /// The shard at which it begins.
+    /// The shard that receives it.
     home: u16,
 }
 
-/// What there is to do for a connection that asks.
+/// What a connection should do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Turn {
-    /// What was taken is to be sent.
+    /// Send the requests that were taken.
     Send,
-    /// Nothing before this time.
+    /// Wait until this time.
     Wait(u64),
-    /// Nothing any more, unless it is handed back.
+    /// No requests are left, unless one is handed back.
     Over,
 }
 
-/// What decides when requests are made.
+/// The schedule of a run's requests.
 #[derive(Clone, Debug)]
 pub(super) struct Pace {
-    /// When they end.
     pub(super) until: Until,
-    /// When each begins, if on time.
+    /// The start times in an open loop. `None` for a closed loop.
     pub(super) rhythm: Option<Rhythm>,
-    /// Whether what was surely not done is sent again.
+    /// Whether to retry requests that certainly had no effect.
     pub(super) retries: bool,
 }
 
-/// The book.
+/// The scheduler's state and the outcomes so far.
 #[derive(Debug)]
 pub(super) struct Load {
-    /// What requests ask for.
     pub(super) intents: Intents,
-    /// What they are called.
     pub(super) keys: Keys,
-    /// What was counted.
     pub(super) tally: Tally,
-    /// The codes that were heard.
     pub(super) codes: Codes,
-    /// Each request's calls, while there are few enough.
+    /// The history of calls. Only small runs keep it.
     pub(super) calls: Calls,
-    /// What is claimed, if this is a rush.
+    /// The envelopes of an envelope workload.
     pub(super) envelopes: Envelopes,
-    /// What a person has done to it.
+    /// Keyboard steering.
     pub(super) steering: Steering,
-    /// How long each leader kill kept its shard from succeeding.
+    /// The failover time of each leader kill.
     pub(super) failovers: Failovers,
     pub(super) clock: Clock,
     /// Whether requests go on past the planned duration.
@@ -154,21 +146,20 @@ pub(super) struct Load {
     told: Vec<u64>,
     retries: BinaryHeap<Reverse<(u64, Item)>>,
     open: u64,
-    /// When the last final outcome came.
+    /// When the last final outcome arrived.
     last_final: u64,
-    /// When requests that are still open are given up; known once no new ones are made.
+    /// When open requests are given up. Set once no new requests are made.
     gives_up: Option<u64>,
-    /// From when to when something was broken on purpose, in nanoseconds after the beginning.
+    /// The start and end of each injected fault, in nanoseconds since the run started.
     troubles: Vec<(u64, Option<u64>)>,
-    /// Whether it is whole again, and requests still begin late because of it.
+    /// Whether a fault has been healed, but requests still start late because of it.
     heals: bool,
 }
 
-/// A book that many tasks of one thread write.
+/// Shared by the tasks of one thread.
 pub(super) type SharedLoad = Rc<RefCell<Load>>;
 
 impl Load {
-    /// An empty book.
     pub(super) fn new(
         (intents, envelopes): (Intents, Envelopes),
         keys: Keys,
@@ -240,7 +231,7 @@ impl Load {
         }
     }
 
-    /// Takes one request, even one whose time has not come: whoever takes it waits for it.
+    /// Takes one request, even if it is not due yet. The caller must wait until its start.
     fn take_ahead(&mut self) -> Result<Item, Turn> {
         let now = self.clock.now();
         let mut items = Vec::new();
@@ -265,7 +256,7 @@ impl Load {
         }
     }
 
-    /// When the next new request should be made: `Wait`, or `Over` when there is none.
+    /// `Wait` with the start time of the next new request, or `Over` if there is none.
     fn next_start(&mut self, now: u64) -> Turn {
         if self.gives_up.is_some() {
             return Turn::Over;
@@ -275,17 +266,18 @@ impl Load {
         let start = planned.map_or(now, |planned| self.steering.start(planned, next, now));
         let over = match self.pace.until {
             Until::Count(count) => next >= count,
-            // What is late at the end is not made any more: the run is that long and no longer.
+            // Requests that are overdue at the end are dropped, so that the run keeps its duration.
             Until::Time(length) => {
                 let end = u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
                 now.max(start) >= end && !self.is_prolonged
             }
         };
-        // What is judged by its history ends with that.
+        // A workload that is verified from its history ends when the history is full.
         let needs_history = self.intents.flow.is_some() || self.intents.is_wallet;
         let over = over || needs_history && !self.calls.takes(next);
         let liveness = u64::try_from(LIVENESS.as_nanos()).unwrap_or(u64::MAX);
-        // Where nobody answers for so long, nobody will: a run of so many requests has to end, too.
+        // Give up on a cluster that has stopped responding. Otherwise a run with `--count` would
+        // never end.
         let is_dead = !self.steering.is_paused() && now.saturating_sub(self.last_final) > liveness;
         if !over && !is_dead {
             let may_begin = self.intents.rush.is_none_or(|rush| self.may_claim(rush, next));
@@ -295,7 +287,8 @@ impl Load {
         Turn::Over
     }
 
-    /// Whether an envelope is there; and where claims wait for answers, whether others have looked at what was paid out before.
+    /// Whether the claim's envelope has been sent. In a closed loop, the viewers must also have
+    /// caught up.
     fn may_claim(&self, rush: Rush, n: u64) -> bool {
         let envelope = rush.claim(n, self.intents.accounts).envelope;
         let is_there = self.envelopes.get(envelope).is_some();
@@ -339,7 +332,7 @@ impl Load {
         Item { n, start, may_be_done: false, traced_in: None, home }
     }
 
-    /// Takes an answer to a request.
+    /// Records the result of an attempt.
     pub(super) fn answered(&mut self, item: Item, heard: &Heard, now: u64) {
         self.tally.attempts = self.tally.attempts.saturating_add(1);
         match heard {
@@ -368,7 +361,7 @@ impl Load {
         }
     }
 
-    /// Takes back a request to be sent again; when the run has been given up, it ends here.
+    /// Queues a request for a retry, or ends it if the run has given up.
     fn hand_back(&mut self, item: Item, code: u16, now: u64) {
         if !self.is_given_up(now) {
             self.retries.push(Reverse((now.saturating_add(RETRY_AFTER_NS), item)));
@@ -383,11 +376,11 @@ impl Load {
         self.calls.end(item.n, ending, now);
         self.pauses.ended(item.home, now);
         let told = usize::try_from(item.n).ok().and_then(|n| self.told.get_mut(n));
-        *told.expect("it was begun") = ending.to_u64();
+        *told.expect("the request has started") = ending.to_u64();
         match ending {
             Ending::Posted(_) | Ending::Rejected(_) => {
                 self.last_final = now;
-                // Where nobody begins on time, it is over with the first answer.
+                // In a closed loop, the first outcome after healing ends the fault's period.
                 if self.heals && self.pace.rhythm.is_none() {
                     self.end_trouble(now);
                 }
@@ -410,7 +403,7 @@ impl Load {
         }
     }
 
-    /// Begins a part of the run whose time could not be planned.
+    /// Starts a phase whose time was not known in advance.
     pub(super) fn begin_part(&mut self, name: &'static str) {
         if let Some(rhythm) = &mut self.pace.rhythm {
             rhythm.split(name, self.clock.now());
@@ -418,7 +411,7 @@ impl Load {
         }
     }
 
-    /// A person has pressed a key. Only requests that begin on time can be steered.
+    /// Applies a key press. Only an open loop can be steered.
     pub(super) fn steer(&mut self, press: Press) {
         self.steer_at(press, self.clock.now());
     }
@@ -426,7 +419,7 @@ impl Load {
     fn steer_at(&mut self, press: Press, now: u64) {
         let Some(planned) = &self.pace.rhythm else { return };
         if self.steering.is_paused() {
-            // Nobody was asked, so nobody has failed to answer.
+            // Nothing was sent during the pause, so it must not count as an unresponsive cluster.
             self.last_final = now;
         }
         let next = self.count();
@@ -436,7 +429,8 @@ impl Load {
         }
     }
 
-    /// Something is broken on purpose, or whole again. It is over when nobody has to wait any more because of it.
+    /// Records that a fault was injected or healed. Its period ends once it no longer delays
+    /// requests.
     pub(super) fn trouble(&mut self, begins: bool) {
         let now = self.clock.now();
         if begins {
@@ -453,12 +447,12 @@ impl Load {
         self.heals = false;
     }
 
-    /// Whether something was broken at any time between these two.
+    /// Whether the interval overlaps a fault's period.
     fn is_troubled(&self, start: u64, end: u64) -> bool {
         self.troubles.iter().any(|(from, to)| *from <= end && to.is_none_or(|to| start < to))
     }
 
-    /// How long requests are made, and in which parts.
+    /// The planned duration and phases of the run.
     pub(super) fn evening(&self) -> (Duration, &[Part]) {
         let length = match self.pace.until {
             Until::Time(length) => length,
@@ -467,7 +461,7 @@ impl Load {
         (length, self.pace.rhythm.as_ref().map_or(&[], |rhythm| rhythm.parts()))
     }
 
-    /// Ends what is still to be sent again, once no connection is left to send it.
+    /// Ends the requests that still await a retry, after all connections have stopped.
     pub(super) fn close(&mut self) {
         let now = self.clock.now();
         self.gives_up = Some(0);
@@ -481,17 +475,16 @@ impl Load {
         self.tally.pause_max_us = self.pauses.longest() / 1_000;
     }
 
-    /// How many requests were made.
     pub(super) fn count(&self) -> u64 {
         u64::try_from(self.told.len()).expect("a count fits 64 bits")
     }
 
-    /// How many have no final outcome yet.
+    /// The number of requests without a final outcome.
     pub(super) const fn open(&self) -> u64 {
         self.open
     }
 
-    /// When requests that are still open are given up, once that is known.
+    /// When open requests are given up, if that is already decided.
     pub(super) const fn gives_up(&self) -> Option<u64> {
         self.gives_up
     }
@@ -500,12 +493,12 @@ impl Load {
         self.gives_up.is_some_and(|then| now >= then)
     }
 
-    /// What every caller was told.
+    /// Each request's encoded [`Ending`].
     pub(super) fn told(&self) -> &[u64] {
         &self.told
     }
 
-    /// A request as it is sent.
+    /// Appends the encoded request `n` to `to`.
     pub(super) fn put(&self, n: u64, template: &Template, to: &mut Vec<u8>) {
         match self.claim(n) {
             Some(claim) => template.put_claim(&claim, to),
@@ -513,7 +506,7 @@ impl Load {
         }
     }
 
-    /// What a request claims, if this is a rush.
+    /// The claim of request `n`, in an envelope workload.
     pub(super) fn claim(&self, n: u64) -> Option<Claim> {
         let claim = self.intents.rush?.claim(n, self.intents.accounts);
         let receiver = self.intents.account(claim.receiver);
@@ -524,24 +517,23 @@ impl Load {
         })
     }
 
-    /// An envelope that somebody should look at now, if one is due.
+    /// The envelope to read next, if a view is due.
     pub(super) fn take_view(&mut self, rush: Rush) -> Option<EnvelopeId> {
         if self.is_given_up(self.clock.now()) {
             return None;
         }
         let view = self.envelopes.take_view(rush, self.tally.posted)?;
-        // One of those that are claimed just now.
+        // Pick one of the envelopes that are being claimed.
         let near = self.count().saturating_sub(view.checked_rem(VIEWED_NEAR).unwrap_or(0));
         self.envelopes.get(rush.claim(near.saturating_sub(1), self.intents.accounts).envelope)
     }
 
-    /// Somebody looked at an envelope. The run lasts until nobody does any more.
+    /// Records a view. Views count towards the run's duration.
     pub(super) fn viewed(&mut self, envelope: &v1::Envelope) {
         self.envelopes.saw(envelope);
         self.tally.ended_at = self.clock.now();
     }
 
-    /// What a request says.
     pub(super) fn transfer(&self, n: u64) -> Transfer {
         let Wanted { debit, credit, amount } = self.intents.wanted(n);
         Transfer {
@@ -606,7 +598,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_that_nobody_sends_neither_delays_the_others_nor_counts_in_their_latency() {
+    fn an_unsent_flood_neither_delays_the_others_nor_counts_in_their_latency() {
         let length = Duration::from_secs(1_000);
         let mut load = load(Until::Time(length), None);
         load.pace.rhythm = Some(Rhythm::flood(1, length));
@@ -631,7 +623,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_of_so_long_makes_what_is_due_before_its_end_and_nothing_after() {
+    fn a_timed_run_sends_only_what_is_due_before_its_end() {
         for (now, due) in [(1_499_999_999, 3_000), (1_500_000_000, 0)] {
             let mut load = load(Until::Time(Duration::from_millis(1_500)), Some(2_000));
             while let Turn::Wait(start) = load.next_start(now) {
@@ -650,8 +642,8 @@ mod tests {
         assert!(matches!(load.next_start(later), Turn::Wait(then) if then > later));
         load.steer_at(Press::Faster, later);
         load.steer_at(Press::Pause, later);
-        let Turn::Wait(start) = load.next_start(later) else { panic!("a pause is no death") };
-        assert!(start > later, "nothing is made up for");
+        let Turn::Wait(start) = load.next_start(later) else { panic!("a pause must not end the run") };
+        assert!(start > later, "paused requests are not caught up");
         load.begin(start, start);
         assert_eq!(load.next_start(start), Turn::Wait(start + NS_PER_S / 5));
 
@@ -670,7 +662,7 @@ mod tests {
     }
 
     #[test]
-    fn what_failed_is_sent_again_and_stays_doubtful() {
+    fn an_unknown_outcome_is_retried_and_stays_unknown() {
         let mut load = load(Until::Count(1), None);
         let mut items = Vec::new();
         load.take(1, &mut items);
@@ -681,7 +673,7 @@ mod tests {
         items.clear();
         load.take_retries(due, 9, &mut items);
         assert!(items[0].may_be_done);
-        // A later "not proposed" does not make the first attempt undone.
+        // A later "not proposed" does not resolve the first attempt's unknown outcome.
         load.answered(items[0], &failed(false), due);
         items.clear();
         load.take_retries(due * 2, 9, &mut items);
@@ -703,7 +695,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_nobody_answers_ends() {
+    fn a_run_without_responses_ends() {
         let mut load = load(Until::Count(1), None);
         assert!(!load.is_over());
         let long_after = u64::try_from(LIVENESS.as_nanos()).unwrap() + 1;
@@ -712,7 +704,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_answers_for_is_given_up_as_what_it_is() {
+    fn abandoned_requests_end_as_unknown_or_not_done() {
         let mut load = load(Until::Count(2), None);
         let mut items = Vec::new();
         load.take(2, &mut items);

@@ -13,7 +13,6 @@ use super::template::{CURRENCY, Transfer};
 use super::unary::Caller;
 use crate::verify::Wanted;
 
-/// The method.
 pub(super) const PATH: &str = "/paycore.v1.Transactions/CreateTransaction";
 
 /// A purchase has four different accounts.

@@ -1,8 +1,8 @@
-//! Midnight: while transfers go on, very many things fall due in the same instant. Half of them are cards that are repaid by themselves, half
-//! are holds that nobody has posted.
+//! `midnight`: many deadlines fall due at the same instant while transfers continue. Half are
+//! autopays, and half are expiring holds.
 //!
-//! They belong to customers of their own, beside the accounts of the run. A card is repaid at a whole minute, so the run begins
-//! [`BEFORE`] the next one for which everything can be made ready.
+//! They belong to separate customers, not to the run's accounts. Autopay runs on a whole minute, so
+//! the run starts [`BEFORE`] the first minute that leaves enough time for the setup.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -20,45 +20,41 @@ use super::flow::{BANK, card_number};
 use super::statements::Reader;
 use crate::verify::{Check, Verdict};
 
-/// How long the run goes on before midnight, and how long midnight is said to last.
+/// The durations of the phases before and during midnight.
 pub(super) const BEFORE: Duration = Duration::from_secs(20);
 pub(super) const LASTS: Duration = Duration::from_secs(20);
 
-/// What may pass while everything is set to midnight.
+/// The time allowed for scheduling all deadlines.
 const READY_MAX: Duration = Duration::from_secs(40);
 
-/// How long everything that fell due may take to be done.
+/// The timeout for processing everything that fell due.
 const DONE_MAX: Duration = Duration::from_secs(120);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
-/// How long one call may take.
 const CALL_MAX: Duration = Duration::from_secs(60);
 
-/// Calls at a time, and requests in one.
+/// Calls in flight, and requests per batch.
 const CALLS: usize = 64;
 const TOGETHER: usize = 2_048;
 
-/// What each customer begins with, repays and has held, in fen.
+/// Each customer's opening balance, repayment and hold, in fen.
 const OPENING: u64 = 10_000;
 const REPAYS: u64 = 100;
 const HOLDS: u64 = 200;
 
 const MINUTE_MS: u64 = 60_000;
 
-/// What falls due.
+/// The scheduled autopays and holds.
 #[derive(Debug)]
 pub(super) struct Midnight {
     client: Client,
     customers: Vec<AccountId>,
-    /// When, in milliseconds since 1970.
+    /// Their deadline, as Unix time.
     at_ms: u64,
 }
 
 impl Midnight {
-    /// Has so many things fall due together at the cluster behind a gateway.
-    ///
-    /// # Errors
-    /// When the cluster does not do what is asked, or not in time.
+    /// Schedules `due` autopays and hold expiries for the same instant.
     pub(super) async fn set(gateway: &str, due: u32) -> anyhow::Result<Self> {
         let client = Client::connect(format!("http://{gateway}")).await?.with_timeout(CALL_MAX);
         let customers = open(&client, due / 2).await.context("opening the customers' accounts")?;
@@ -66,7 +62,7 @@ impl Midnight {
             let (client, new) = (client.clone(), NewCard::new(*account, BANK.0, card_number(n)));
             async move {
                 let card = client.bind_card(&new).await?.card;
-                card.context("a card that was bound has a name")
+                card.context("the bound card has no name")
             }
         };
         let binding = stream::iter((0..).zip(&customers)).map(bind);
@@ -81,15 +77,15 @@ impl Midnight {
             async move { client.change_customer(&request).await }
         });
         let set = stream::iter(set).buffer_unordered(CALLS).try_for_each(async |_| Ok(())).await;
-        set.context("having their cards repaid")?;
-        hold(&client, &customers, at_ms).await.context("holding some of their money")?;
+        set.context("setting up autopay")?;
+        hold(&client, &customers, at_ms).await.context("placing holds")?;
         Ok(Self { client, customers, at_ms })
     }
 
-    /// Comes when the run is to begin.
+    /// Waits until the run should start.
     ///
     /// # Errors
-    /// When that has passed.
+    /// When that time has already passed.
     pub(super) async fn begins(&self) -> anyhow::Result<()> {
         let begins = self.at_ms.saturating_sub(u64::try_from(BEFORE.as_millis())?);
         let wait = begins.checked_sub(now_ms()?);
@@ -98,19 +94,16 @@ impl Midnight {
         Ok(())
     }
 
-    /// Waits until everything is done that fell due, and says whether it was done once.
-    ///
-    /// # Errors
-    /// When the cluster cannot be asked.
+    /// Waits until everything that fell due is processed, and checks that it happened exactly once.
     pub(super) async fn ended(&self) -> anyhow::Result<Check> {
-        let mut check = Check::of("every card that fell due was repaid once, and no hold is left");
+        let mut check = Check::of("every due autopay ran once, and every hold expired");
         let count = u64::try_from(self.customers.len())?;
         check.looked_at(count.saturating_mul(2));
         let (wanted, began) = (i64::try_from(count.saturating_mul(REPAYS))?, Instant::now());
         let sums = loop {
             let audit = self.client.audit().await?;
             let sums = audit.sums.into_iter().find(|sum| sum.currency == Currency::CNY);
-            let sums = sums.context("there is money in yuan")?;
+            let sums = sums.context("the audit has no CNY total")?;
             let is_done = sums.banks >= wanted && sums.orders == 0;
             if is_done || began.elapsed() > DONE_MAX {
                 break sums;
@@ -119,7 +112,7 @@ impl Midnight {
         };
         if (sums.banks, sums.orders) != (wanted, 0) {
             let (banks, orders) = (sums.banks, sums.orders);
-            check.broken(|| format!("banks have paid {banks} of {wanted} fen, {orders} wait"));
+            check.broken(|| format!("banks paid {banks} of {wanted} fen, {orders} are open"));
         }
         let left = i64::try_from(OPENING.saturating_sub(REPAYS))?;
         let read = |account: &AccountId| {
@@ -136,15 +129,12 @@ impl Midnight {
         Ok(check)
     }
 
-    /// Says whether customers' limits count what was repaid, once that has [ended](Self::ended).
-    ///
-    /// # Errors
-    /// When the cluster cannot be asked.
+    /// Checks the customers' limit counters. Call it after [`Self::ended`].
     pub(super) async fn counted(&self) -> anyhow::Result<Check> {
         counters::check(&self.client, &self.customers).await
     }
 
-    /// Adds to the verdict whether customers have heard of their repayments, once those have [ended](Self::ended).
+    /// Checks the customers' repayment events. Call it after [`Self::ended`].
     pub(super) async fn reported(&self, reader: &Reader, verdict: &mut Verdict) {
         events::check_repaid(reader, &self.customers, verdict).await;
     }
@@ -158,7 +148,7 @@ async fn open(client: &Client, count: u32) -> anyhow::Result<Vec<AccountId>> {
     let mut accounts = Vec::with_capacity(requests.len());
     for some in requests.chunks(TOGETHER) {
         for opened in client.send_batch(some).await {
-            accounts.push(opened?.account.context("an account that was opened has an id")?);
+            accounts.push(opened?.account.context("the opened account has no id")?);
         }
     }
     Ok(accounts)
@@ -169,7 +159,7 @@ async fn hold(client: &Client, customers: &[AccountId], at_ms: u64) -> anyhow::R
     let others = customers.iter().cycle().skip(1);
     let pairs: Vec<_> = customers.iter().copied().zip(others.copied()).collect();
     for some in pairs.chunks(TOGETHER) {
-        let left = at_ms.checked_sub(now_ms()?).context("midnight has come")?;
+        let left = at_ms.checked_sub(now_ms()?).context("the setup ran past midnight")?;
         let ttl = Duration::from_millis(left);
         let holds =
             some.iter().map(|(debit, credit)| Request::place_hold(*debit, *credit, money, ttl));
@@ -180,14 +170,14 @@ async fn hold(client: &Client, customers: &[AccountId], at_ms: u64) -> anyhow::R
     Ok(())
 }
 
-/// The day and the minute that a time is in, in China, once a month.
+/// A monthly schedule for the day and minute of a time, in UTC+8.
 fn schedule(at_ms: u64) -> anyhow::Result<Schedule> {
     let date = BusinessDate::at(ledger::Time(at_ms));
     let minutes = at_ms.saturating_sub(date.start().0) / MINUTE_MS;
     let minutes = u32::try_from(minutes)?;
     let day = date.to_string();
     let day =
-        day.rsplit('-').next().and_then(|day| day.parse().ok()).context("a date has a day")?;
+        day.rsplit('-').next().and_then(|day| day.parse().ok()).context("the date has no day")?;
     let part = Part::Fixed(Amount::from_minor(REPAYS)?);
     Ok(Schedule { day, hour: minutes / 60, minute: minutes % 60, part, or_card: None })
 }
@@ -204,8 +194,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_minute_is_scheduled_as_it_is_called_in_china() {
-        // 2026-01-31T15:59Z is the last minute of that day there.
+    fn a_minute_is_scheduled_in_china_time() {
+        // 2026-01-31T15:59Z is the last minute of that day in UTC+8.
         let schedule = schedule(1_769_875_140_000).unwrap();
         assert_eq!((schedule.day, schedule.hour, schedule.minute), (31, 23, 59));
     }

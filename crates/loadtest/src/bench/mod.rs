@@ -1,17 +1,21 @@
-//! `paycore bench`: real load through the public door, and a verdict on what it left behind.
+//! `paycore bench`: generates load through the public API, and verifies the result.
 //!
-//! A run is four things in a row: accounts are opened, requests are made for a while or a number of times
-//! ([`load`] decides which, [`session`] and [`unary`] carry them), the clock stops when the last answer is in, and then
-//! the ledger's own record is read back ([`statements`]) and compared with what callers were told. A number counts
-//! only with the verdict beside it.
+//! A run opens accounts, and then sends requests for a duration or up to a count. [`load`]
+//! schedules them, and [`session`] or [`unary`] sends them. The measurement ends with the last
+//! response. Finally the run reads the ledger back ([`statements`]), and compares it with the
+//! outcomes that callers received. Every measurement is reported with that verdict.
 //!
-//! - Request `n` is a function of the run's seed ([`intents`]): nothing has to be remembered to know what was asked.
-//! - The loader is one thread on the `h2` crate ([`grpc`]): a ready-made client costs more than the gateway it measures.
-//! - Where envelopes are claimed, [`rush`] has what differs; where merchants are paid or cards repaid, [`flow`]; for transactions, [`marketplace`].
-//! - Requests that do not wait for each other have a [`rhythm`]; on New Year's Eve a person sees it [`live`], and may steer it ([`steering`]).
-//! - Beside the transfers, many things can come due at once: [`midnight`], and [`mass`] on a test clock.
-//! - One account can be flooded beside the others ([`flood`]), and each leader kill is timed ([`failover`]).
-//! - What it starts, it stops ([`cluster`]): nodes and gateway are children that do not outlive it.
+//! - Request `n` is a function of the run's seed ([`intents`]), so requests need not be stored.
+//! - The load generator is one thread on the `h2` crate ([`grpc`]). A full gRPC client would cost
+//!   more CPU than the gateway under test.
+//! - [`rush`] has the envelope workloads, [`flow`] the checkouts, offers and repayments, and
+//!   [`marketplace`] the transactions.
+//! - An open loop follows a [`rhythm`]. `spring-festival` has a [`live`] view with keyboard
+//!   [`steering`].
+//! - [`midnight`] and [`mass`] make many deadlines fall due during the transfers. `mass` uses a
+//!   test clock.
+//! - [`flood`] overloads one account, and [`failover`] times each leader kill.
+//! - [`cluster`] starts the nodes and the gateway as child processes, which never outlive the run.
 
 mod accounts;
 mod answers;

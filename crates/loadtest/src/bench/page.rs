@@ -1,4 +1,4 @@
-//! `report.html`: the run as a page. One file; it asks the network for nothing.
+//! `report.html`: the run's report as one self-contained page.
 
 use serde::Serialize;
 
@@ -7,27 +7,26 @@ use super::summary::Summary;
 use super::tally::{Second, Tally};
 use super::watch::Applied;
 
-/// The page; its script draws what stands in the data.
+/// The page's template. Its script draws the embedded data.
 const PAGE: &str = include_str!("page.html");
 
-/// Where the data goes.
+/// The placeholder for the data.
 const DATA: &str = "\"DATA\"";
 
-/// What the page shows.
 #[derive(Serialize)]
 struct Data<'a> {
     summary: &'a Summary,
     seconds: &'a [Second],
-    /// Parts of all requests, and within how many microseconds they had their final outcome.
+    /// Pairs of a quantile and its latency in microseconds.
     percentiles: Vec<(f64, u64)>,
     applied: &'a [Applied],
     environment: &'a Environment,
 }
 
-/// The curve has so many points for each half of the requests that are slower still.
+/// Points on the percentile curve for each halving of the remaining tail.
 const POINTS_PER_HALF: u32 = 4;
 
-/// Writes the page.
+/// Renders the page.
 pub(super) fn write(
     summary: &Summary,
     tally: &Tally,
@@ -40,7 +39,7 @@ pub(super) fn write(
     let percentiles = percentiles.collect();
     let data =
         serde_json::to_string(&Data { summary, seconds, percentiles, applied, environment })?;
-    // Within a script, `</` would end it.
+    // Escape `</`, which could close the script element.
     Ok(PAGE.replacen(DATA, &data.replace("</", "<\\/"), 1))
 }
 
@@ -49,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_holds_its_data_and_asks_nobody() {
+    fn the_page_embeds_its_data_and_loads_nothing() {
         let environment = Environment::gather(std::path::Path::new("."));
         let mut tally = Tally::new(0);
         tally.tick(1_000);

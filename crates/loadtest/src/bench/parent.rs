@@ -15,7 +15,7 @@ pub const PARENT: &str = "PAYCORE_PARENT";
 pub fn follow_parent() -> anyhow::Result<()> {
     let Ok(parent) = std::env::var(PARENT) else { return Ok(()) };
     end_with_parent().context("asking to end with the parent")?;
-    // It may have died before that.
+    // The parent may have died before that call.
     anyhow::ensure!(parent_id().to_string() == parent, "the process that started this one is gone");
     Ok(())
 }

@@ -1,7 +1,8 @@
-//! How long a shard leaves those waiting who ask it for something.
+//! Measures the longest time for which a shard left waiting requests unanswered.
 //!
-//! A pause of a shard is the time between two final outcomes of requests that begin there, as far as somebody waited for
-//! one. So it is not long because nobody asked, and not short because other shards answered meanwhile.
+//! A pause is the time between two final outcomes on one shard, counted only while a request is
+//! waiting. Idle time therefore does not lengthen it, and responses from other shards do not
+//! shorten it.
 
 use std::collections::VecDeque;
 
@@ -12,31 +13,29 @@ pub(super) struct Pauses {
     longest: u64,
 }
 
-/// Who waits for one shard.
+/// The requests that wait for one shard.
 #[derive(Clone, Debug, Default)]
 struct Waiting {
-    /// How many.
     open: u64,
-    /// Since when nobody has been answered.
+    /// When the current pause started.
     since: u64,
-    /// When those begin to wait whose time has not come, in that order.
+    /// The start times of requests that are not due yet, in order.
     ahead: VecDeque<u64>,
 }
 
 impl Pauses {
-    /// Nobody waits yet.
     pub(super) fn of(shards: u16) -> Self {
         Self { shards: vec![Waiting::default(); usize::from(shards)], longest: 0 }
     }
 
-    /// Somebody waits for a shard from a time on.
+    /// Records a request that waits for a shard from `start` on.
     pub(super) fn begun(&mut self, shard: u16, start: u64) {
         if let Some(waiting) = self.shards.get_mut(usize::from(shard)) {
             waiting.ahead.push_back(start);
         }
     }
 
-    /// A request has its final outcome, or is given up.
+    /// Records that a request got its final outcome, or was given up.
     pub(super) fn ended(&mut self, shard: u16, now: u64) {
         let Some(waiting) = self.shards.get_mut(usize::from(shard)) else { return };
         waiting.catch_up(now);
@@ -45,14 +44,14 @@ impl Pauses {
         waiting.open = waiting.open.saturating_sub(1);
     }
 
-    /// The longest of any shard.
+    /// The longest pause of any shard.
     pub(super) const fn longest(&self) -> u64 {
         self.longest
     }
 }
 
 impl Waiting {
-    /// Counts those whose time has come.
+    /// Starts counting the requests that have become due.
     fn catch_up(&mut self, now: u64) {
         while let Some(start) = self.ahead.pop_front_if(|start| *start <= now) {
             if self.open == 0 {
@@ -68,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pause_is_as_long_as_somebody_waits_for_a_shard_and_nobody_is_answered() {
+    fn a_pause_lasts_while_requests_wait_and_their_shard_answers_none() {
         let mut pauses = Pauses::of(2);
         pauses.begun(0, 10);
         pauses.begun(1, 10);
@@ -86,17 +85,18 @@ mod tests {
     }
 
     #[test]
-    fn where_nobody_waits_there_is_no_pause() {
+    fn idle_time_is_not_a_pause() {
         let mut pauses = Pauses::of(1);
         pauses.begun(0, 0);
         pauses.ended(0, 3);
-        // Of what is due later, nobody waits before.
+        // Requests do not wait before they are due.
         pauses.begun(0, 100);
         pauses.begun(0, 200);
         pauses.ended(0, 104);
         pauses.ended(0, 202);
         assert_eq!(pauses.longest(), 4);
-        // What was due while the shard was still busy with another is waited for since the answer to that.
+        // For a request that became due while another was open, the pause starts with the other's
+        // outcome.
         pauses.begun(0, 210);
         pauses.begun(0, 211);
         pauses.ended(0, 215);

@@ -1,4 +1,4 @@
-//! What a run will do: the flags, with what they leave open filled in.
+//! A run's plan: the validated flags, with defaults filled in.
 
 use std::time::Duration;
 
@@ -15,112 +15,98 @@ use super::threads::Threads;
 use app::config::settings::Client;
 use app::exit;
 
-/// How long a run makes requests when nothing is said.
 const DURATION_DEFAULT: Duration = Duration::from_secs(30);
 
-/// Requests a second at midnight when nothing is said.
+/// The default peak rate of `spring-festival`, in requests per second.
 const FESTIVAL_RATE: u64 = 6_000;
 
-/// Transfers a second while very much falls due, when nothing is said; and how long they are made.
+/// The default transfer rate of `midnight` and the mass events, and the default duration of
+/// `midnight`.
 const MIDNIGHT_RATE: u64 = 5_000;
 const MIDNIGHT_DURATION: Duration = Duration::from_secs(60);
 
-/// Ordinary transfers a second beside a flood, by default.
+/// The default rate of ordinary transfers in `transfer-flood`.
 const FLOOD_RATE: u64 = 1_000;
 
-/// Bits that a seed of our own making leaves out: the rest is exact in every language that reads the summary.
+/// A generated seed omits this many bits, so that JSON parsers that use doubles read it exactly.
 const SEED_SPARE_BITS: u32 = 16;
 
-/// A run's plan.
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
-    /// What is done.
     pub(super) workload: Workload,
-    /// Where.
     pub(super) target: Target,
-    /// How many shards there are.
     pub(super) shards: u16,
-    /// How many groups carry them at the start. `None` if an existing cluster has not said.
+    /// The number of Raft groups at the start. `None` if an existing cluster did not report it.
     pub(super) groups: Option<u16>,
-    /// When requests end.
     pub(super) until: Until,
-    /// How many accounts.
     pub(super) accounts: u32,
-    /// Requests in one frame at the most.
+    /// Maximum requests per frame.
     pub(super) batch: usize,
-    /// How many connections.
     pub(super) connections: usize,
-    /// How many frames or calls each keeps open.
+    /// Frames or calls in flight per connection.
     pub(super) inflight: usize,
-    /// Requests a second; `None` for a closed loop.
+    /// Requests per second. `None` for a closed loop.
     pub(super) rate: Option<u64>,
     /// The rate during a surge, if there is one.
     pub(super) surge: Option<u64>,
-    /// Whether what was surely not done is sent again.
+    /// Whether to retry requests that certainly had no effect.
     pub(super) retries: bool,
-    /// How many of a hundred transfers pay the merchant.
+    /// The percentage of transfers that pay the merchant.
     pub(super) hot: u8,
-    /// How many of a hundred transfers pay another shard; `None` for as many as chance has it.
+    /// The percentage of cross-shard transfers. `None` for random payees.
     pub(super) cross: Option<u8>,
-    /// How envelopes are claimed, if they are.
+    /// Set for envelope workloads.
     pub(super) rush: Option<Rush>,
-    /// What customers do, if a request takes more than a transfer.
+    /// Set for checkouts, offers and repayments.
     pub(super) flow: Option<Flow>,
-    /// How many things fall due at once beside it, if any do.
+    /// The number of deadlines in the `midnight` workload.
     pub(super) due: Option<u32>,
-    /// The mass event beside it, if there is one.
+    /// Set for `credit-cycle` and `pay-score`.
     pub(super) mass: Option<MassPlan>,
-    /// How requests are carried.
     pub(super) api: Api,
-    /// What keys look like.
     pub(super) keys: KeyOrder,
-    /// Whether every frame asks to be traced.
+    /// Whether every frame is traced.
     pub(super) is_traced: bool,
-    /// What goes wrong, in the order of time.
+    /// The faults to inject, in time order.
     pub(super) chaos: Vec<ScheduledFault>,
-    /// What requests are made from.
     pub(super) seed: u64,
-    /// How many calls may become a history; of more, only what the verdict needs is kept.
+    /// Maximum calls in a full history. A larger run keeps only what the verdict needs.
     pub(super) calls_max: u64,
 }
 
-/// Where the load goes.
 #[derive(Clone, Debug)]
 pub(super) enum Target {
-    /// A cluster of the run's own.
+    /// A cluster that the run starts.
     Spawn {
-        /// How many nodes.
         nodes: u8,
-        /// Their worker threads, and the gateway's.
+        /// The worker threads of the nodes and the gateway.
         threads: Threads,
-        /// What they keep their checkpoints in.
         store: Store,
-        /// How many of a hundred things the run's bank does wrong in each way, if it has one.
+        /// The percentage for each of the bank's faults. `None` for no bank.
         bank_errors: Option<u8>,
     },
-    /// A cluster that is there.
+    /// An existing cluster.
     Cluster {
         /// One of its gateways.
         gate: GatewayAddress,
-        /// Whether nobody else moves money there while the run goes on.
+        /// Whether the cluster has no other traffic during the run.
         is_alone: bool,
     },
 }
 
-/// When requests end.
+/// When to stop making requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Until {
-    /// After this long.
     Time(Duration),
-    /// After so many.
     Count(u64),
 }
 
 impl Plan {
-    /// Fills in what the flags leave open; the settings say how a cluster is reached that is there.
+    /// Validates the flags and fills in defaults. `settings` are used to connect to an existing
+    /// cluster.
     ///
     /// # Errors
-    /// When flags do not go together, or certificates cannot be read.
+    /// When flags conflict, or certificates cannot be read.
     pub(super) fn of(args: &Args, settings: &Client) -> Result<Self, exit::Failure> {
         let flow = flow(args)?;
         let is_flow = flow.is_some() || args.workload == Workload::Wallet;
@@ -194,7 +180,7 @@ impl Plan {
         }
     }
 
-    /// How many requests there are at the most.
+    /// An upper bound on the number of requests.
     pub(super) const fn count_max(&self) -> u64 {
         match self.until {
             Until::Count(count) => count,
@@ -202,7 +188,7 @@ impl Plan {
         }
     }
 
-    /// When each request begins, if on time.
+    /// The schedule of an open loop. `None` for a closed loop.
     pub(super) fn rhythm(&self) -> Option<Rhythm> {
         let rate = self.rate?;
         if let (Some(surge), Until::Time(length)) = (self.surge, self.until) {
@@ -217,33 +203,30 @@ impl Plan {
         })
     }
 
-    /// Whether one account is flooded.
     pub(super) fn is_flood(&self) -> bool {
         self.workload == Workload::TransferFlood
     }
 
-    /// The request with which the flood begins, if there is one.
+    /// The first request of the flood, if there is one.
     pub(super) fn flood_from(&self) -> Option<u64> {
         Some(self.rhythm().filter(|_| self.is_flood())?.parts().last()?.first)
     }
 
-    /// Whether it is New Year's Eve.
     pub(super) fn is_festival(&self) -> bool {
         self.workload == Workload::SpringFestival
     }
 
-    /// Whether customers do all sorts of things with their wallets.
     pub(super) fn is_wallet(&self) -> bool {
         self.workload == Workload::Wallet
     }
 
-    /// Whether requests begin on time, whatever became of earlier ones.
+    /// Whether requests start on schedule, regardless of responses.
     pub(super) const fn is_open_loop(&self) -> bool {
         self.rate.is_some()
     }
 }
 
-/// How long requests are made, and how many a second, if they begin on time.
+/// The run's duration, and its rate if it is an open loop.
 fn length_and_rate(args: &Args) -> Result<(Duration, Option<u64>), exit::Failure> {
     let is_midnight = args.workload == Workload::Midnight;
     let length =
@@ -301,7 +284,7 @@ fn mass(args: &Args, length: Duration) -> Result<Option<MassPlan>, exit::Failure
     Ok(Some(MassPlan { kind, due: args.due, begins: length.checked_div(2).unwrap_or(length) }))
 }
 
-/// The faults in the order of time: those asked for, or else the workload's own.
+/// The faults in time order: those of `--chaos`, or else the workload's default ones.
 fn chaos(
     args: &Args,
     until: Until,
@@ -323,7 +306,7 @@ fn chaos(
     Ok(chaos)
 }
 
-/// Single calls come from many customers.
+/// The default number of connections. Unary calls need many.
 const fn connections_single(is_flow: bool, single: bool) -> u16 {
     match (is_flow, single) {
         (true, _) => 64,
@@ -332,7 +315,8 @@ const fn connections_single(is_flow: bool, single: bool) -> u16 {
     }
 }
 
-/// What customers do is judged with the help of what the run's own cluster and bank have written down.
+/// These workloads need the run's own cluster, because their verification reads its topology and
+/// its bank's data file.
 fn flow(args: &Args) -> Result<Option<Flow>, exit::Failure> {
     let flow = match args.workload {
         Workload::Checkout => Some(Flow::Checkout),
@@ -362,7 +346,8 @@ const fn is_rush(args: &Args) -> bool {
     matches!(args.workload, Workload::EnvelopeRush | Workload::SpringFestival)
 }
 
-/// There must be more accounts than claim one envelope, so that nobody claims it twice or claims what he sent.
+/// There must be more accounts than claims per envelope, so that no account claims an envelope
+/// twice, or claims its own.
 fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
     if !is_rush(args) {
         return Ok(None);
@@ -372,7 +357,8 @@ fn rush(args: &Args, api: Api) -> Result<Option<Rush>, exit::Failure> {
             "envelope workloads need --api session and cannot use --cross",
         ));
     }
-    // On New Year's Eve shares are paid out all the time, and not most of them at the beginning.
+    // `spring-festival` uses fewer and smaller envelopes at a time, so that shares are paid at an
+    // even rate.
     let is_festival = args.workload == Workload::SpringFestival;
     let (shares, together) = if is_festival { (10, 8) } else { (100, rush::TOGETHER) };
     let rush = Rush {
@@ -437,7 +423,7 @@ fn check_groups(args: &Args) -> Result<(), exit::Failure> {
     }
 }
 
-/// There must be accounts to pay: in every shard two, or in two shards one each.
+/// `--cross` needs two accounts on each shard, and two shards unless it is 0.
 pub(super) fn check_cross(args: &Args, shards: u16) -> Result<(), exit::Failure> {
     let Some(cross) = args.cross else { return Ok(()) };
     if cross > 0 && shards < 2 {

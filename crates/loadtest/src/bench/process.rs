@@ -1,7 +1,7 @@
-//! A child process: started, killed, started again, and what it used in all its lives.
+//! A child process that can be killed and restarted, with its resource usage across restarts.
 //!
-//! It ends with us: when its owner is dropped it is killed; and because a killed owner drops nothing, it is told whose
-//! child it is and ends with that parent ([`super::follow_parent`]).
+//! The child is killed when its owner is dropped. In case the parent itself is killed, the child is
+//! also given the parent's id, and exits with it ([`super::follow_parent`]).
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -13,21 +13,21 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::parent::PARENT;
 
-/// How often a process that was asked to stop is looked at.
+/// The polling interval while a process stops.
 const STOP_LOOK: Duration = Duration::from_millis(20);
 
-/// How long a process may take to stop: as long as SIGTERM grants it anywhere.
+/// The usual grace period after SIGTERM.
 const STOP_MAX: Duration = Duration::from_secs(30);
 
-/// Parts of a second in which the kernel counts CPU time towards programs, on every Linux of today.
+/// The unit of CPU times in `/proc`: `USER_HZ` is 100 on all current Linux systems.
 const TICK_MS: u64 = 10;
 
-/// What a process used.
+/// A process's resource usage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Usage {
-    /// CPU, of all threads, in milliseconds.
+    /// CPU time of all threads.
     pub(super) cpu_ms: u64,
-    /// The most memory it had at a time, in bytes.
+    /// Peak resident memory, in bytes.
     pub(super) rss_max: u64,
 }
 
@@ -44,7 +44,7 @@ impl Usage {
         Self::of(std::process::id())
     }
 
-    /// Two lives of one process.
+    /// Combines the usage of two incarnations of a process.
     fn and(self, other: Self) -> Self {
         Self {
             cpu_ms: self.cpu_ms.saturating_add(other.cpu_ms),
@@ -53,8 +53,8 @@ impl Usage {
     }
 }
 
-/// User and system time, the 14th and 15th field. The second is a name that may contain anything but ends with the
-/// last parenthesis.
+/// User plus system time, from fields 14 and 15. Field 2 is the name, which may contain anything,
+/// but ends at the last parenthesis.
 fn cpu_ms(stat: &str) -> u64 {
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
     let ticks = after_name
@@ -84,25 +84,25 @@ pub(super) struct Process {
     log: PathBuf,
     child: Option<Child>,
     past: Usage,
-    /// How earlier lives ended that nobody had asked to end.
+    /// The exit statuses of earlier incarnations that exited unexpectedly.
     crashes: Vec<ExitStatus>,
 }
 
 impl Process {
-    /// A program that does not run yet. What it writes goes to the end of `log`.
+    /// Does not start the program. Its output is appended to `log`.
     pub(super) const fn new(program: PathBuf, args: Vec<String>, log: PathBuf) -> Self {
         let past = Usage { cpu_ms: 0, rss_max: 0 };
         Self { program, args, env: &[], log, child: None, past, crashes: Vec::new() }
     }
 
-    /// Kills it, and starts it with other arguments. Gives its id.
+    /// Restarts the process with new arguments, and returns its id.
     pub(super) fn start_anew(&mut self, args: Vec<String>) -> anyhow::Result<u32> {
         self.kill()?;
         self.args = args;
         self.start()
     }
 
-    /// Starts it, and gives its id.
+    /// Starts the process, and returns its id.
     pub(super) fn start(&mut self) -> anyhow::Result<u32> {
         let log = File::options().create(true).append(true).open(&self.log)?;
         let child = Command::new(&self.program)
@@ -119,28 +119,26 @@ impl Process {
         Ok(pid)
     }
 
-    /// The file that has its output.
     pub(super) fn log(&self) -> &Path {
         &self.log
     }
 
-    /// Its id while it runs.
     pub(super) fn pid(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
     }
 
-    /// What it used in all its lives.
+    /// The total usage across restarts.
     pub(super) fn usage(&self) -> Usage {
         self.past.and(self.pid().map(Usage::of).unwrap_or_default())
     }
 
-    /// How it ended whenever it ended by itself.
+    /// The statuses of all unexpected exits.
     pub(super) fn died(&mut self) -> Vec<ExitStatus> {
         let now = self.child.as_mut().and_then(|child| child.try_wait().ok().flatten());
         self.crashes.iter().copied().chain(now).collect()
     }
 
-    /// Kills it, and waits until it is gone. Gives the id that it had.
+    /// Kills the process and waits for it. Returns its id, or `None` if it was not running.
     pub(super) fn kill(&mut self) -> anyhow::Result<Option<u32>> {
         self.past = self.usage();
         let Some(mut child) = self.child.take() else { return Ok(None) };
@@ -153,16 +151,16 @@ impl Process {
         Ok(Some(child.id()))
     }
 
-    /// Asks it to stop.
+    /// Sends SIGTERM.
     pub(super) fn ask_to_stop(&self) {
         let pid = self.pid().and_then(|pid| i32::try_from(pid).ok()).and_then(Pid::from_raw);
         if let Some(pid) = pid {
-            // One that is gone already has stopped.
+            // The process may have exited already.
             let _ = kill_process(pid, Signal::TERM);
         }
     }
 
-    /// Waits until it has stopped; kills it when that takes too long. Says how it ended.
+    /// Waits for the process to exit, and kills it after a timeout. Returns its exit status.
     pub(super) async fn stopped(&mut self) -> anyhow::Result<Option<ExitStatus>> {
         self.past = self.usage();
         let Some(mut child) = self.child.take() else { return Ok(None) };
@@ -187,7 +185,7 @@ impl Process {
 impl Drop for Process {
     fn drop(&mut self) {
         if let Some(child) = &mut self.child {
-            // One that is gone already needs no killing.
+            // The process may have exited already.
             drop(child.kill());
             drop(child.wait());
         }
@@ -199,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_kernel_says_is_read() {
+    fn proc_files_are_parsed() {
         let stat = "42 (a) b (c) S 1 42 42 0 -1 4194304 100 0 0 0 250 31 0 0 20 0 1 0 5000 1 1";
         assert_eq!(cpu_ms(stat), 2_810);
         assert_eq!(rss_max("Name:\tx\nVmHWM:\t   2048 kB\nVmRSS:\t 1 kB\n"), 2 << 20);
@@ -208,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_has_several_lives() {
+    fn a_process_can_be_restarted() {
         let dir = tempfile::tempdir().unwrap();
         let args = vec!["1000".to_owned()];
         let mut sleep = Process::new("sleep".into(), args, dir.path().join("log"));
@@ -218,7 +216,7 @@ mod tests {
         assert_eq!(sleep.kill().unwrap(), None);
         let second = sleep.start().unwrap();
         assert_ne!(first, second);
-        assert!(sleep.died().is_empty(), "it was told to end");
+        assert!(sleep.died().is_empty(), "the exit was requested");
         drop(sleep);
         assert!(!std::path::Path::new(&format!("/proc/{second}")).exists());
     }

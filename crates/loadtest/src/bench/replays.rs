@@ -1,7 +1,7 @@
-//! A request sent again is answered as before: asked of some that had their final outcome. Whoever claims an envelope again under
-//! another key gets no second share, but hears of the one he has.
+//! Checks idempotency on a sample of finished requests. A repeated request must get the same
+//! outcome. A repeated envelope claim under a new key must return the existing share.
 //!
-//! It is asked before the ledger's record is read, so that a second effect would be found there.
+//! This runs before the ledger is read back, so that a duplicate effect would be found there too.
 
 use std::time::Instant;
 
@@ -22,33 +22,31 @@ use super::marketplace;
 use super::template::{CURRENCY, Transfer};
 use crate::verify::{Check, Ending};
 
-/// Requests that are asked again: enough to find one in a few hundred that would be answered otherwise.
+/// Enough samples to detect a fault that affects one request in a few hundred.
 const SAMPLES_MAX: u64 = 1_000;
 
-/// Requests in one batch.
 const BATCH: usize = 100;
 
-/// Batches at a time.
 const CONCURRENT: usize = 4;
 
-/// What came of asking again.
+/// The checks of the repeated requests.
 pub(super) struct Replays {
-    /// Whether all were answered as before.
+    /// Every outcome equals the first one.
     pub(super) same: Check,
-    /// Whether all were answered.
+    /// Every repeated request got an outcome.
     pub(super) answered: Check,
 }
 
-/// Asks a sample again.
+/// Repeats a sample of requests under their original keys.
 pub(super) async fn ask(lane: &Lane, load: &Load) -> anyhow::Result<Replays> {
-    let same = Check::of("a request sent again is answered as before");
+    let same = Check::of("a repeated request gets the same outcome");
     let path = if load.intents.is_marketplace { marketplace::PATH } else { BATCH_PATH };
     Asker { lane, method: lane.method(path)?, load, under: Under::SameKey }.ask_all(same).await
 }
 
-/// Has a sample of claimers claim again, as if for the first time.
+/// Repeats a sample of claims under new keys.
 pub(super) async fn claim_again(lane: &Lane, load: &Load) -> anyhow::Result<Replays> {
-    let same = Check::of("whoever claims an envelope again hears of the same share");
+    let same = Check::of("a repeated envelope claim returns the same share");
     Asker { lane, method: lane.method(BATCH_PATH)?, load, under: Under::NewKey }.ask_all(same).await
 }
 
@@ -63,16 +61,15 @@ fn samples(load: &Load) -> Vec<(u64, Ending)> {
         .collect()
 }
 
-/// Which key a request has when it is sent again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Under {
-    /// Its own: whoever answers knows that he has answered before.
+    /// The original key, so the response must be marked as replayed.
     SameKey,
-    /// One that was never used.
+    /// An unused key.
     NewKey,
 }
 
-/// What a request ended with, and what its caller got of an envelope.
+/// A request's outcome, and the envelope share that it returned.
 type Told = (Ending, u16);
 
 fn is_same((told, got): Told, heard: &Heard, codes: &Codes, under: Under) -> bool {
@@ -83,7 +80,7 @@ fn is_same((told, got): Told, heard: &Heard, codes: &Codes, under: Under) -> boo
             is_named_alike && *replayed == is_repeated && got == *share
         }
         (Ending::Rejected(before), Heard::Rejected { code, replayed }) => {
-            // Who came too late for an envelope hears it anew each time.
+            // A claim that came too late is rejected afresh each time, not replayed.
             let is_late = code.starts_with("ENVELOPE_");
             codes.text(before) == code && (*replayed == is_repeated || is_late)
         }
@@ -104,9 +101,9 @@ struct Asker<'a> {
 type Answer = (u64, Ending, Option<Heard>);
 
 impl Asker<'_> {
-    /// Asks a sample, and compares.
+    /// Repeats the sample, and compares the outcomes.
     async fn ask_all(&self, same: Check) -> anyhow::Result<Replays> {
-        let answered = Check::of("every request sent again is answered");
+        let answered = Check::of("every repeated request gets an outcome");
         let mut replays = Replays { same, answered };
         let samples = samples(self.load);
         let batches = samples.chunks(BATCH).map(|batch| self.ask(batch));
@@ -121,7 +118,7 @@ impl Asker<'_> {
                 replays.same.looked_at(1);
                 let told = (told, self.load.envelopes.share(n));
                 if !is_same(told, &heard, &self.load.codes, self.under) {
-                    let broken = || format!("request {n} ended as {told:?}, and is now {heard:?}");
+                    let broken = || format!("request {n} first got {told:?}, and now {heard:?}");
                     replays.same.broken(broken);
                 }
             }
@@ -129,7 +126,7 @@ impl Asker<'_> {
         Ok(replays)
     }
 
-    /// Asks these again, until all have an answer or nobody gives one.
+    /// Retries these requests until all have an outcome or the timeout expires.
     async fn ask(&self, batch: &[(u64, Ending)]) -> Vec<Answer> {
         let began = Instant::now();
         let mut answers = Vec::new();

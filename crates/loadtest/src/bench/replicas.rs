@@ -1,7 +1,8 @@
-//! Replicas that have applied the same entries have the same state (I15).
+//! Checks that replicas at the same index have the same state (I15).
 //!
-//! Nodes compare their digests at every thousandth entry, and one that differs stops. What a run did after the last of those, and all of a
-//! short one, is compared here. A replica that is still behind is compared with nobody: being slow breaks nothing.
+//! Nodes compare their digests at every thousandth entry, and one that differs stops. This check
+//! covers the entries after the last such comparison, which is all of them in a short run. A
+//! replica that is still behind is skipped, because lag is not a violation.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,7 +14,7 @@ use super::cluster::Cluster;
 use super::status;
 use crate::verify::Check;
 
-/// How long replicas are given to stand at the same entry, and how often they are asked.
+/// The time allowed for replicas to reach the same index, and the polling interval.
 const LEVEL_MAX: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
@@ -39,7 +40,7 @@ pub(super) async fn caught_up(cluster: &Cluster) {
     }
 }
 
-/// Asks the nodes of a cluster at rest.
+/// Compares the replicas of an idle cluster.
 pub(super) async fn check(cluster: &Cluster, shards: u16) -> Check {
     let (shards, began) = ((0..shards).collect::<Vec<u16>>(), Instant::now());
     loop {
@@ -48,7 +49,8 @@ pub(super) async fn check(cluster: &Cluster, shards: u16) -> Check {
             said.extend(status::ask(address, &shards).await.unwrap_or_default());
         }
         let (check, places) = compare(&said);
-        // A replica may answer between two steps of an entry, with a digest that is ahead of its index. A real difference lasts.
+        // A replica may respond between two steps of an entry, with a digest that is ahead of its
+        // index. So retry: a real difference persists.
         if (check.violations == 0 && places == shards.len()) || began.elapsed() > LEVEL_MAX {
             return check;
         }
@@ -56,7 +58,8 @@ pub(super) async fn check(cluster: &Cluster, shards: u16) -> Check {
     }
 }
 
-/// Compares each replica with the first one of its shard at the same entry of the same group. Also gives at how many entries they stand, over all shards.
+/// Compares each replica with the first one of its shard at the same index of the same group. Also
+/// returns the number of distinct positions, over all shards.
 fn compare(said: &[(u16, ReplicaStatus)]) -> (Check, usize) {
     let mut check = Check::of("replicas at the same entry have the same state");
     let mut firsts: BTreeMap<(u16, GroupId, u64), &ReplicaStatus> = BTreeMap::new();
@@ -75,7 +78,8 @@ fn compare(said: &[(u16, ReplicaStatus)]) -> (Check, usize) {
 mod tests {
     use super::*;
 
-    /// Facts, violations and entries, of node 1 at entry 7 of shard 0 with digest 1, and of node 2 as it is said.
+    /// Compares node 1, at index 7 of shard 0 with digest 1, with node 2 at the given position.
+    /// Returns the facts, violations and positions.
     fn beside(shard: u16, applied_index: u64, digest: u8) -> (u64, u64, usize) {
         let status = |node_id: u64, applied_index: u64, digest: u8| ReplicaStatus {
             node_id,

@@ -1,4 +1,4 @@
-//! When requests begin that do not wait for each other: at one rate all the time, or as on New Year's Eve.
+//! The schedule of an open loop: a sequence of phases, each with a constant rate.
 
 use std::time::Duration;
 
@@ -7,7 +7,8 @@ use super::midnight::{BEFORE, LASTS};
 
 const NS_PER_S: u128 = 1_000_000_000;
 
-/// New Year's Eve: each part with how long it takes, and how many requests come, in hundredths of the whole and of midnight's rate.
+/// The phases of `spring-festival`: name, percentage of the duration, and percentage of the peak
+/// rate.
 const FESTIVAL: [(&str, u32, u32); 5] = [
     ("warm-up", 10, 10),
     ("evening", 20, 30),
@@ -16,28 +17,28 @@ const FESTIVAL: [(&str, u32, u32); 5] = [
     ("long tail", 30, 25),
 ];
 
-/// Which of them is midnight.
+/// The index of the midnight phase.
 const MIDNIGHT: usize = 3;
 
-/// A part of a run, with one rate.
+/// A phase with a constant rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Part {
-    /// What it is called; nothing where there is no other.
+    /// Empty if the run has only one phase.
     pub(super) name: &'static str,
-    /// When it begins, in nanoseconds after the run's beginning.
+    /// Nanoseconds after the start of the run.
     pub(super) begins: u64,
-    /// Requests a second.
+    /// Requests per second.
     pub(super) rate: u64,
     /// The number of its first request.
     pub(super) first: u64,
 }
 
-/// When each request begins.
+/// Gives the start time of each request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Rhythm(Vec<Part>);
 
 impl Rhythm {
-    /// So many a second, at least 1.
+    /// A constant rate, of at least 1 per second.
     pub(super) fn steady(rate: u64) -> Self {
         Self::beginning_with("", rate)
     }
@@ -47,7 +48,7 @@ impl Rhythm {
         Self(vec![Part { name, begins: 0, rate: rate.max(1), first: 0 }])
     }
 
-    /// Begins a new part at the same rate, with the first request that is due from a time on.
+    /// Starts a new phase at the same rate, with the first request that is due at or after `ns`.
     pub(super) fn split(&mut self, name: &'static str, ns: u64) {
         let Some(&last) = self.0.last() else { return };
         let since = u128::from(ns.saturating_sub(last.begins));
@@ -57,7 +58,7 @@ impl Rhythm {
         self.0.push(Part { name, begins: self.start(first), first, ..last });
     }
 
-    /// New Year's Eve of this length, with so many a second at midnight.
+    /// The `spring-festival` schedule. `rate` is the peak rate.
     pub(super) fn festival(rate: u64, length: Duration) -> Self {
         let length = length.as_nanos();
         let (mut begins, mut first) = (0_u128, 0_u128);
@@ -73,7 +74,7 @@ impl Rhythm {
         Self(parts.to_vec())
     }
 
-    /// The same rate all the time, in which midnight comes.
+    /// A constant rate, with phases before, during and after midnight.
     pub(super) fn midnight(rate: u64) -> Self {
         let begins = [Duration::ZERO, BEFORE, BEFORE.saturating_add(LASTS)];
         let part = |(name, begins): (&'static str, Duration)| {
@@ -84,7 +85,8 @@ impl Rhythm {
         Self(["before", "midnight", "after"].into_iter().zip(begins).map(part).collect())
     }
 
-    /// A steady rate, with a flood on top in the second half. The first tenth opens connections, and is compared with nothing.
+    /// A constant rate, plus a flood in the second half. The first tenth is a warm-up that opens
+    /// the connections, and is not compared.
     pub(super) fn flood(rate: u64, length: Duration) -> Self {
         let length = whole(length.as_nanos());
         let mut rhythm = Self::beginning_with("warm-up", rate);
@@ -111,7 +113,8 @@ impl Rhythm {
         rhythm
     }
 
-    /// What is left of it from a time on at which request `first` begins, at so many hundredths of its rates.
+    /// The remaining schedule from time `from`, at which request `first` starts, at `percent` of
+    /// the planned rates.
     pub(super) fn rest(&self, (mut first, from): (u64, u64), percent: u64) -> Self {
         let mut rest: Vec<Part> = Vec::new();
         for part in self.0.iter().skip(self.part_at(from)) {
@@ -127,14 +130,14 @@ impl Rhythm {
         Self(rest)
     }
 
-    /// When a leader dies on New Year's Eve: in the first third of midnight.
+    /// The time of the default leader kill in `spring-festival`: one third into the midnight phase.
     pub(super) fn worst_moment(&self) -> Duration {
         let begins = |part: usize| self.0.get(part).map_or(0, |part| part.begins);
         let (midnight, after) = (begins(MIDNIGHT), begins(MIDNIGHT.saturating_add(1)));
         Duration::from_nanos(midnight.saturating_add(after.saturating_sub(midnight) / 3))
     }
 
-    /// When request `n` begins, in nanoseconds after the run's beginning.
+    /// The start time of request `n`, in nanoseconds after the start of the run.
     pub(super) fn start(&self, n: u64) -> u64 {
         let Some(part) = self.0.iter().rfind(|part| part.first <= n) else { return 0 };
         let after = u128::from(n.saturating_sub(part.first)).saturating_mul(NS_PER_S);
@@ -142,12 +145,11 @@ impl Rhythm {
         part.begins.saturating_add(whole(after))
     }
 
-    /// The number of the part that a time is in.
+    /// The index of the phase that contains a time.
     pub(super) fn part_at(&self, ns: u64) -> usize {
         self.0.iter().rposition(|part| part.begins <= ns).unwrap_or(0)
     }
 
-    /// Its parts, in order.
     pub(super) fn parts(&self) -> &[Part] {
         &self.0
     }
@@ -179,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn new_years_eve_has_its_course() {
+    fn the_festival_follows_its_phases() {
         assert_eq!(FESTIVAL.map(|(_, share, _)| share).iter().sum::<u32>(), 100);
         let rhythm = Rhythm::festival(1_000, Duration::from_secs(100));
         let mut counts = [0_u64; FESTIVAL.len()];
@@ -195,7 +197,7 @@ mod tests {
         let worst = rhythm.worst_moment();
         assert_eq!(worst.as_secs(), 45 + 8);
 
-        // From five seconds before the long tail on, twice as many.
+        // Double the rate from five seconds before the long tail.
         let rest = rhythm.rest((7, 65_000_000_000), 200);
         let starts = [7, 8, 10_007, 10_008].map(|n| rest.start(n) / 1_000);
         assert_eq!(starts, [65_000_000, 65_000_500, 70_000_000, 70_002_000]);

@@ -1,4 +1,4 @@
-//! A run from its first account to its verdict.
+//! Runs a benchmark, from starting the cluster to writing the report.
 
 mod judging;
 
@@ -59,25 +59,21 @@ use crate::verify::{Check, Verdict};
 use app::exit::Failure;
 use app::output::Screen;
 
-/// Those who look at envelopes over one connection.
+/// Envelope viewers per connection.
 const VIEWERS: usize = 16;
 
-/// What surrounds a run.
+/// The inputs and outputs of a run.
 pub(super) struct Stage<'a> {
-    /// What is to be done.
     pub(super) plan: &'a Plan,
-    /// Where it is written down.
     pub(super) files: &'a Files,
-    /// Whom it is told to.
     pub(super) screen: Screen,
-    /// `paycore` itself, for nodes and gateway.
+    /// The `paycore` binary, for starting nodes and the gateway.
     pub(super) program: &'a Path,
-    /// What it is compared with.
     pub(super) baseline: Option<&'a Baseline>,
 }
 
 impl Stage<'_> {
-    /// Runs it all, and writes everything down.
+    /// Runs the benchmark, and writes its files.
     pub(super) async fn run(&self) -> anyhow::Result<Summary> {
         let environment = Environment::gather(self.files.dir());
         self.files.write_json("env.json", &environment)?;
@@ -138,7 +134,7 @@ impl Stage<'_> {
         }
         let summary = summary.with(struck, verdict.closed()).beside(self.baseline)?;
         if let (Some(cluster), true) = (&cluster, summary.verdict.ok) {
-            // What is only evidence of nothing having happened would soon fill the disk.
+            // The data of runs that passed is not needed, and would soon fill the disk.
             cluster.remove_data()?;
         }
 
@@ -149,20 +145,20 @@ impl Stage<'_> {
         Ok(summary)
     }
 
-    /// Sets up whatever comes due during the run.
+    /// Sets up the deadlines that fall due during the run.
     async fn prepare_deadlines<'c>(
         &self,
         cluster: Option<&'c Cluster>,
     ) -> anyhow::Result<(Option<Midnight>, Option<MassEvent<'c>>)> {
         if let Some((due, cluster)) = self.plan.due.zip(cluster) {
-            self.screen.say(format_args!("{due} things are set to midnight …"));
+            self.screen.say(format_args!("scheduling {due} autopays and holds …"));
             return Ok((Some(Midnight::set(cluster.gateway(), due).await?), None));
         }
         let Some((plan, cluster)) = self.plan.mass.zip(cluster) else { return Ok((None, None)) };
         Ok((None, Some(MassEvent::prepare(plan, cluster, self.screen).await?)))
     }
 
-    /// A cluster to run against.
+    /// Starts a cluster, unless the plan uses an existing one.
     async fn target(&self) -> anyhow::Result<(Option<Cluster>, GatewayAddress)> {
         let shards = self.plan.shards;
         let layout = match &self.plan.target {
@@ -186,12 +182,12 @@ impl Stage<'_> {
         Ok((Some(cluster), gate))
     }
 
-    /// What has to be known before the run to judge it afterwards.
+    /// Captures the state before the run that verification needs.
     async fn scene<'g>(&self, gate: &'g GatewayAddress) -> anyhow::Result<Scene<'g>> {
         let (reader, shards) = (Reader::to(gate)?, self.plan.shards);
         let mut gap = Some(0);
         let before = match &self.plan.target {
-            // Those for whom something falls due have opened accounts.
+            // The setup of the deadlines has already opened accounts.
             Target::Spawn { .. } if self.plan.due.is_some() || self.plan.mass.is_some() => {
                 Some(Before::read(&reader, shards).await?)
             }
@@ -201,7 +197,7 @@ impl Stage<'_> {
                 gap = is_alone.then(|| coverage::gap(&audit));
                 let found = audit.parts.len();
                 if found != usize::from(shards) {
-                    let what = format!("the cluster has {found} shards, and not {shards}");
+                    let what = format!("the cluster has {found} shards, not {shards}");
                     let hint = "leave --shards out: the bench asks the cluster";
                     return Err(Failure::usage(what).with_hint(hint).into());
                 }
@@ -211,7 +207,6 @@ impl Stage<'_> {
         Ok(Scene { gate, reader, before, gap })
     }
 
-    /// What the run's requests are made from.
     fn intents(&self) -> anyhow::Result<Intents> {
         Ok(Intents {
             seed: self.plan.seed,
@@ -228,7 +223,7 @@ impl Stage<'_> {
         })
     }
 
-    /// Opens the accounts, then makes requests until the plan is fulfilled and everything is answered.
+    /// Opens the accounts, then sends requests until the plan is complete and all have an outcome.
     async fn perform(
         &self,
         cluster: Option<&Cluster>,
@@ -279,21 +274,21 @@ impl Stage<'_> {
         let presses = keyboard::listen(keyboard, &load, &asked);
         let seconds = watch::seconds(Rc::clone(&load), &seen, self.screen, live);
         let event = OptionFuture::from(mass.map(|mass| Box::pin(mass.run(&load))));
-        // A run is over when its requests are; what was killed is started again all the same.
+        // The run ends with its requests, but killed processes are still restarted.
         let requests = async { tokio::join!(working, strike, event) };
         let ((), struck, event) = tokio::select! {
             done = requests => done,
-            () = nodes => unreachable!("it looks until it is dropped"),
-            () = audits => unreachable!("it asks until it is dropped"),
-            () = seconds => unreachable!("it counts until it is dropped"),
-            () = presses => unreachable!("it listens until it is dropped"),
+            () = nodes => unreachable!("runs until it is dropped"),
+            () = audits => unreachable!("runs until it is dropped"),
+            () = seconds => unreachable!("runs until it is dropped"),
+            () = presses => unreachable!("runs until it is dropped"),
         };
         event.transpose()?;
         let struck = struck.context("the faults")?;
         let by_hand = steering::faults(load.borrow().steering.steered());
         let missed = self.plan.chaos.len().saturating_add(by_hand).saturating_sub(struck.len());
         if cluster.is_some() && missed > 0 {
-            self.screen.warn(format_args!("the run was over before {missed} of its faults"));
+            self.screen.warn(format_args!("the run ended before {missed} of its faults"));
         }
 
         load.borrow_mut().close();
@@ -307,7 +302,7 @@ impl Stage<'_> {
         Ok(Performance { load, seen, struck, cost, wallets })
     }
 
-    /// Opens the accounts, and binds cards to them where customers are to use some.
+    /// Opens the accounts, and binds cards to them for the `wallet` workload.
     async fn open_accounts(
         &self,
         gate: &GatewayAddress,
@@ -317,18 +312,18 @@ impl Stage<'_> {
         self.screen.say(format_args!("opening {} accounts …", intents.accounts));
         accounts::open(&Lane::to(gate), intents).await.context("opening the accounts")?;
         let Some(cluster) = cluster.filter(|_| intents.is_wallet) else { return Ok(None) };
-        self.screen.say(format_args!("binding two cards to each …"));
+        self.screen.say(format_args!("binding two cards to each account …"));
         let wallets = Wallets::fill(cluster.gateway(), intents).await;
         Ok(Some(Rc::new(wallets.context("binding their cards")?)))
     }
 
-    /// Statements' lines so far, where nodes are not restarted and forget how many.
+    /// The nodes' counts of statement lines. `None` with faults, because a restart resets them.
     async fn statement_lines(&self, cluster: Option<&Cluster>) -> Option<status::Lines> {
         let cluster = cluster.filter(|_| self.plan.chaos.is_empty())?;
         status::statement_lines(cluster, self.plan.shards).await
     }
 
-    /// Who makes the requests.
+    /// The tasks that send the requests.
     fn workers(
         &self,
         load: &SharedLoad,
@@ -368,7 +363,7 @@ impl Stage<'_> {
                     }
                 }
                 Api::Http => {
-                    let address = cluster.context("a cluster of the run's own")?.http();
+                    let address = cluster.context("HTTP needs a spawned cluster")?.http();
                     let caller = HttpCaller::to(address.into());
                     workers.push(Box::pin(unary::run(Rc::clone(load), traffic, caller)));
                 }
@@ -377,7 +372,7 @@ impl Stage<'_> {
         Ok(workers)
     }
 
-    /// As many as are in flight on each connection that `connect` makes.
+    /// Creates `inflight` callers for each connection that `connect` makes.
     fn callers<C: unary::Caller + Clone + 'static>(
         &self,
         load: &SharedLoad,
@@ -392,7 +387,7 @@ impl Stage<'_> {
         Ok(workers)
     }
 
-    /// Who sends the envelopes of a rush, and who looks at them.
+    /// The tasks that send and view the envelopes of an envelope workload.
     fn others_in_rush(
         &self,
         load: &SharedLoad,
@@ -410,7 +405,7 @@ impl Stage<'_> {
         Ok(others)
     }
 
-    /// What is done, in words.
+    /// Prints a one-line description of the run.
     pub(super) fn announce(&self) {
         let plan = self.plan;
         let (workload, api) = (flag(&plan.workload), flag(&plan.api));
@@ -425,7 +420,7 @@ impl Stage<'_> {
 
 type Worker = std::pin::Pin<Box<dyn Future<Output = ()>>>;
 
-/// What a run leaves before it is judged.
+/// The raw results of a run, before verification.
 struct Performance {
     load: Load,
     seen: Seen,
@@ -434,13 +429,13 @@ struct Performance {
     wallets: Option<Rc<Wallets>>,
 }
 
-/// A run's cluster as it was found.
+/// The cluster's state before the run.
 struct Scene<'g> {
     gate: &'g GatewayAddress,
     reader: Reader,
-    /// What the shards' own accounts had, if the run has them for itself.
+    /// The balances of the shards' system accounts. `None` if the cluster may have other traffic.
     before: Option<Before>,
-    /// How much of what customers were owed had no cover, likewise.
+    /// The coverage gap. `None` if the cluster may have other traffic.
     gap: Option<i64>,
 }
 
@@ -462,7 +457,7 @@ async fn check_cluster(cluster: &Cluster, faults: &[chaos::InjectedFault], verdi
 }
 
 fn crashes(cluster: &Cluster) -> Check {
-    let mut check = Check::of("no process ended without being told to");
+    let mut check = Check::of("no process exited unexpectedly");
     check.looked_at(u64::try_from(cluster.nodes().count()).unwrap_or(u64::MAX).saturating_add(1));
     for (role, how) in cluster.died() {
         check.broken(|| format!("{role}: {how}"));
@@ -480,7 +475,7 @@ fn cost(cluster: Option<&Cluster>) -> Cost {
     cost
 }
 
-/// All latencies as one interval of the standard log: microseconds, V2.
+/// All latencies in microseconds, as one interval of an HdrHistogram V2 log.
 fn latency_log(tally: &Tally) -> anyhow::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let mut serializer = V2DeflateSerializer::new();

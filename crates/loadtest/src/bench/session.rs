@@ -1,7 +1,7 @@
-//! One connection of the session door: a stream of frames, so many of them open at a time.
+//! One connection to the `Session` API: a stream of frames, with a bounded number in flight.
 //!
-//! When the connection breaks, whatever was open on it may have been done: it is handed back and sent again under the
-//! same keys, over this connection's successor or another.
+//! When the connection breaks, its open requests have unknown outcomes. They are handed back, and
+//! retried under the same keys on any connection.
 
 use std::collections::{HashMap, VecDeque};
 use std::num::NonZeroU64;
@@ -18,26 +18,24 @@ use super::template::Template;
 use super::trace::TraceId;
 use super::unary::MESSAGE_BYTES;
 
-/// The door.
 const PATH: &str = "/paycore.v1.Payments/Session";
 
 /// As [`ANSWER_TIMEOUT`], on the run's clock.
 const ANSWER_TIMEOUT_NS: u64 = ANSWER_TIMEOUT.as_secs() * 1_000_000_000;
 
-/// How one connection sends.
+/// The parameters of one connection.
 #[derive(Clone, Debug)]
 pub(super) struct SendMode {
-    /// The gateway.
     pub(super) gate: GatewayAddress,
-    /// Requests in one frame at the most.
+    /// Maximum requests per frame.
     pub(super) batch: usize,
-    /// Frames open at a time.
+    /// Frames in flight.
     pub(super) inflight: usize,
-    /// Whether each frame asks to be traced.
+    /// Whether each frame is traced.
     pub(super) is_traced: bool,
 }
 
-/// Sends until there is nothing to send any more.
+/// Sends requests until the run ends, and reconnects as needed.
 pub(super) async fn run(load: SharedLoad, send_mode: SendMode) {
     loop {
         if let Ok(mut session) = Session::open(&load, &send_mode).await {
@@ -54,7 +52,7 @@ pub(super) async fn run(load: SharedLoad, send_mode: SendMode) {
     }
 }
 
-/// Names a frame's trace, which its requests remember.
+/// Creates a frame's trace id, and records it in the frame's requests.
 fn trace(seed: u64, items: &mut [Item]) -> TraceId {
     let frame = NonZeroU64::MIN.saturating_add(items.first().map_or(0, |item| item.n));
     for item in items {
@@ -75,7 +73,7 @@ struct Session<'a> {
     answers: Answers,
     template: Template,
     open: HashMap<u64, Vec<Item>>,
-    /// When each frame was sent, oldest first; those answered since are skipped.
+    /// Frame ids with their send times, oldest first. Answered frames are removed lazily.
     sent: VecDeque<(u64, u64)>,
     next_id: u64,
     _channel: Channel,
@@ -122,14 +120,14 @@ impl<'a> Session<'a> {
                         return Ok(End::GivenUp);
                     }
                     if self.oldest().is_some_and(|sent| now >= sent.saturating_add(ANSWER_TIMEOUT_NS)) {
-                        return Err(CallError::Nonsense("no answer for too long"));
+                        return Err(CallError::Nonsense("timed out"));
                     }
                 }
             }
         }
     }
 
-    /// Sends as many frames as may be open, all in one write.
+    /// Sends frames up to the in-flight limit, in one write.
     fn fill(&mut self) -> Result<Turn, CallError> {
         let mut bytes = Vec::new();
         let mut turn = Turn::Send;
@@ -163,19 +161,20 @@ impl<'a> Session<'a> {
     }
 
     fn take(&mut self, message: bytes::Bytes) -> Result<(), CallError> {
-        let nonsense = CallError::Nonsense("no frame of answers");
+        let nonsense = CallError::Nonsense("malformed response frame");
         let Ok(FrameAnswer { id, outcomes }) = FrameAnswer::decode(message) else {
             return Err(nonsense);
         };
         let items =
-            self.open.remove(&id).ok_or(CallError::Nonsense("an answer to no open frame"))?;
+            self.open.remove(&id).ok_or(CallError::Nonsense("unknown frame id"))?;
         if items.len() != outcomes.len() {
             self.open.insert(id, items);
-            return Err(CallError::Nonsense("not one outcome for each request"));
+            return Err(CallError::Nonsense("wrong number of outcomes"));
         }
         let mut load = self.load.borrow_mut();
         let now = load.clock.now();
-        // A frame that is refused says the same thousands of times, when there is least time to read it.
+        // A refused frame repeats one outcome thousands of times, just when CPU is scarce, so equal
+        // outcomes are decoded once.
         let mut items = items.into_iter();
         for same in outcomes.chunk_by(PartialEq::eq) {
             let heard = same.first().map_or_else(Heard::nonsense, |first| Heard::outcome(first));
@@ -184,7 +183,7 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// When the oldest frame that is open was sent.
+    /// The send time of the oldest open frame.
     fn oldest(&mut self) -> Option<u64> {
         while let Some((id, sent)) = self.sent.front() {
             if self.open.contains_key(id) {
@@ -195,7 +194,7 @@ impl<'a> Session<'a> {
         None
     }
 
-    /// When to look again though no answer has come.
+    /// When to wake up if no response arrives.
     fn wake(&mut self, turn: Turn, gives_up: Option<u64>) -> u64 {
         let late = self.oldest().map(|sent| sent.saturating_add(ANSWER_TIMEOUT_NS));
         let next = match turn {
@@ -205,7 +204,7 @@ impl<'a> Session<'a> {
         [late, next, gives_up].into_iter().flatten().min().unwrap_or(u64::MAX)
     }
 
-    /// Whatever is open may have been done.
+    /// Hands all open requests back with an unknown outcome.
     fn hand_back(&mut self) {
         let mut load = self.load.borrow_mut();
         let now = load.clock.now();

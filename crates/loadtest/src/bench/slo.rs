@@ -1,4 +1,4 @@
-//! What a run must reach: `p99<=100ms`, `posted_per_s>=150000`.
+//! `--slo`: the objectives that a run must meet, such as `p99<=100ms` or `posted_per_s>=150000`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -46,7 +46,8 @@ enum Comparison {
 const MEASURES: &str = "p50, p90, p99, p999, max, calm_p99, failover_p99, midnight_p99_percent, during_p99_percent, idle_bytes, pause_max, posted_per_s, attempts_per_s, unknown, retries";
 
 impl Objective {
-    /// Whether a run reached it; if not, what it reached instead. One that was steered reaches none: a pause makes any latency.
+    /// A message with the measured value, if the objective was missed. A steered run misses every
+    /// objective, because pauses distort its latencies.
     pub(super) fn missed(&self, summary: &Summary) -> Option<String> {
         if !summary.steered.is_empty() {
             return Some(format!("objective {self} cannot be judged: the run was steered by hand"));
@@ -99,7 +100,8 @@ impl FromStr for Objective {
     }
 }
 
-/// Latencies are often below a millisecond, so that unit is known here too.
+/// Parses a duration into microseconds. It also accepts `us`, because latencies are often below a
+/// millisecond.
 fn micros(text: &str) -> Result<u64, String> {
     if let Some(micros) = text.strip_suffix("us") {
         return micros
@@ -160,7 +162,7 @@ impl Measure {
             Self::Max => summary.latency_us.max,
             Self::CalmP99 => summary.latency_us_calm.unwrap_or(summary.latency_us).p99,
             Self::FailoverP99 => summary.failover_us.map_or(u64::MAX, |failover| failover.p99),
-            // A run that has no midnight meets no bound on it.
+            // A run without that phase misses the objective.
             Self::MidnightP99Percent => summary.p99_percent("midnight").unwrap_or(u64::MAX),
             Self::DuringP99Percent => summary.p99_percent("during").unwrap_or(u64::MAX),
             Self::IdleBytes => summary.mass_event.and_then(|it| it.idle_bytes).unwrap_or(u64::MAX),

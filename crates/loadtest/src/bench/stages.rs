@@ -1,7 +1,8 @@
-//! Where a run's time went, by the histograms that its nodes and its gateway export.
+//! Breaks a run's latency down by stage, from the histograms that the nodes and the gateway export.
 //!
-//! They are read before the run, after it, and before anybody is killed. A process counts from nothing and never backwards, so of each
-//! process id the most that it has said is kept: neither a restart nor two answers that overtake each other count anything twice.
+//! They are scraped before the run, after it, and before each kill. A process's counters start at
+//! zero and only grow, so the maximum per process id is kept. Neither a restart nor reordered
+//! responses can then count anything twice.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,12 +16,12 @@ use tokio::net::TcpStream;
 use super::cluster::{Cluster, Role};
 use super::watch::Seen;
 
-/// How long a process may take to answer: longer than it waits itself for a serving thread that is busy.
+/// The scrape timeout. It is longer than a process waits for one of its busy serving threads.
 const ASK_MAX: Duration = Duration::from_secs(5);
 
 const BATCHES: &str = "paycore_operation_duration_seconds";
 
-/// Each stage, the outermost first: its name, its series, and what tells it from others of that series.
+/// Each stage, outermost first: its name, its metric, and the label that selects it.
 const STAGES: [(&str, &str, &str); 8] = [
     ("gateway", "paycore_gateway_call_duration_seconds", ""),
     ("leader", "paycore_gateway_frame_duration_seconds", ""),
@@ -45,19 +46,19 @@ const STALLS: [(&str, &str, &str); 7] = [
     ("scheduler stall", STALL, "cause=\"scheduler\""),
 ];
 
-/// The bound of the last bucket, which has none.
+/// The `+Inf` bucket.
 const UNBOUNDED: u64 = u64::MAX;
 
 /// How long one stage took, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct StageLatency {
     name: &'static str,
-    /// How often it was passed.
+    /// The number of observations.
     count: u64,
     mean_us: u64,
-    /// The bound of the bucket within which half of them were; `None` beyond the last.
+    /// The upper bound of the median's bucket. `None` for the `+Inf` bucket.
     p50_within_us: Option<u64>,
-    /// The same of 99 in 100.
+    /// The same for the 99th percentile.
     p99_within_us: Option<u64>,
 }
 
@@ -68,34 +69,34 @@ impl StageLatency {
     }
 }
 
-/// One number of a histogram.
+/// One series of a histogram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Number {
-    /// The microseconds of all together.
+    /// The sum of all observations, in microseconds.
     Sum,
-    /// How many took at most so many microseconds.
+    /// The number of observations of at most this many microseconds.
     Within(u64),
 }
 
 /// By process id and stage.
 type Numbers = BTreeMap<(u32, &'static str, Number), u64>;
 
-/// What the processes have said.
+/// The scraped histograms of all processes.
 #[derive(Debug, Default)]
 pub(super) struct Histograms {
-    /// Before the run; `None` unless all of them said it.
+    /// The values before the run. `None` unless all processes responded.
     before: Option<Numbers>,
     now: Numbers,
 }
 
-/// Reads what was counted before the run, if the cluster is the run's own.
+/// Takes the baseline before the run, if the run started the cluster.
 pub(super) async fn begin(cluster: Option<&Cluster>, seen: &RefCell<Seen>) {
     if read(cluster, seen).await {
         seen.borrow_mut().histograms.begin();
     }
 }
 
-/// Reads every process that runs, and says whether all have answered.
+/// Scrapes every running process, and returns whether all responded.
 pub(super) async fn read(cluster: Option<&Cluster>, seen: &RefCell<Seen>) -> bool {
     let Some(cluster) = cluster else { return false };
     let asking = cluster.admin_ports().into_iter().map(|(pid, address)| async move {
@@ -119,7 +120,8 @@ pub(super) async fn gauge(
     series.filter_map(|line| line.rsplit(' ').next()?.parse().ok()).reduce(u64::saturating_add)
 }
 
-/// The page with its head, of which no line reads as a series. An admin port hangs up after one request.
+/// Returns the whole HTTP response, whose header lines never parse as series. The admin port closes
+/// the connection after one request.
 async fn scrape(address: &str) -> std::io::Result<String> {
     let mut socket = TcpStream::connect(address).await?;
     socket.write_all(b"GET /metrics HTTP/1.1\r\nHost: bench\r\n\r\n").await?;
@@ -129,12 +131,12 @@ async fn scrape(address: &str) -> std::io::Result<String> {
 }
 
 impl Histograms {
-    /// Every stage that was passed since the beginning.
+    /// Every stage with observations during the run.
     pub(super) fn stages(&self) -> Vec<StageLatency> {
         STAGES.into_iter().filter_map(|(name, _, _)| self.stage(name)).collect()
     }
 
-    /// The nodes' stalls since the beginning, named by their causes.
+    /// The nodes' stalls during the run, named by their causes.
     pub(super) fn stalls(&self) -> Vec<StageLatency> {
         let stalls = STALLS.into_iter().filter_map(|(name, _, _)| self.stage(name));
         stalls
@@ -142,17 +144,17 @@ impl Histograms {
             .collect()
     }
 
-    /// The bound within which 99 of 100 syncs of all nodes' logs were since the beginning, in microseconds.
+    /// The upper bound of the p99 bucket of all nodes' log syncs during the run.
     pub(super) fn fsync_p99_us(&self) -> Option<u64> {
         self.stage("fsync")?.p99_within_us
     }
 
-    /// What was said so far is not the run's.
+    /// Makes the values so far the baseline.
     pub(super) fn begin(&mut self) {
         self.before = Some(self.now.clone());
     }
 
-    /// A process has shown its metrics.
+    /// Records a process's metrics page.
     pub(super) fn take(&mut self, pid: u32, page: &str) {
         let mut said = Numbers::new();
         for (stage, number, value) in page.lines().filter_map(parse) {
@@ -187,7 +189,7 @@ impl Histograms {
     }
 }
 
-/// What a line says of a stage, if anything.
+/// Parses a metrics line, if it belongs to a stage.
 fn parse(line: &str) -> Option<(&'static str, Number, u64)> {
     let (head, value) = line.rsplit_once(' ')?;
     let (stage, rest) = STAGES.into_iter().chain(STALLS).find_map(|(stage, series, label)| {
@@ -212,7 +214,7 @@ fn micros(seconds: &str) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// So many batches took 1 ms and so many 2 s, of each of two kinds.
+    /// A metrics page with `fast` batches of 1 ms and `slow` batches of 2 s, for each of two kinds.
     fn page(fast: u64, slow: u64) -> String {
         let all = fast.saturating_add(slow);
         let sum_ms = slow.saturating_mul(2_000).saturating_add(fast);
@@ -246,14 +248,14 @@ mod tests {
     }
 
     #[test]
-    fn every_life_of_a_process_counts_once_and_nothing_from_before_the_run() {
+    fn restarts_count_once_and_the_baseline_is_subtracted() {
         let mut histograms = Histograms::default();
         histograms.take(7, &page(0, 500));
-        assert!(histograms.stages().is_empty(), "nobody knows what was before");
+        assert!(histograms.stages().is_empty(), "there is no baseline");
         histograms.begin();
         assert!(histograms.stages().is_empty(), "nothing has passed");
         histograms.take(7, &page(40, 500));
-        // An answer that was overtaken, and the same node after a restart.
+        // A late, stale response, and then the same node after a restart.
         histograms.take(7, &page(30, 500));
         histograms.take(8, &page(9, 1));
         let commit = StageLatency {

@@ -1,8 +1,8 @@
-//! The ledger's own record, read back through the public door: every line of every account of the run.
+//! Reads the ledger back through the public API: every statement line of every account of the run.
 //!
-//! The newest pages of many accounts come in one answer ([`batches`] says of which), and most statements end there. The
-//! others are read on, many at a time, page by page to their opening balances. Each page goes straight to the checkers;
-//! nothing is gathered but what the run's files keep.
+//! One call returns the newest pages of many accounts (see [`batches`]), and most statements end
+//! there. Longer ones are read concurrently, page by page, back to their opening balances. Pages
+//! are streamed to the checkers, and only what the run's files need is kept.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -35,36 +35,35 @@ use crate::verify::{
 use app::exit::Failure;
 use app::output::Screen;
 
-/// Where envelopes are read.
 pub(super) const ENVELOPE_PATH: &str = "/paycore.v1.Envelopes/GetEnvelope";
 
-/// Connections over which it is read.
 const CONNECTIONS: usize = 4;
 
-/// Accounts that are read at a time: enough to keep gateway and leader busy while each page makes its way.
+/// Accounts read concurrently: enough to keep the gateway and the leader busy.
 pub(super) const CONCURRENT: usize = 64;
 
-/// Accounts whose balance is also asked for by name; of more, evenly spread, as many. Statements of all are read.
+/// Maximum accounts whose balance is also read with `GetAccount`. A larger set is sampled evenly.
+/// All statements are read.
 const BALANCES_MAX: u32 = 100_000;
 
-/// How often a person who waits is told how far the reading is.
+/// The interval between progress messages.
 const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 
-/// As `BatchListPostingsResponse`.
+/// A subset of `BatchListPostingsResponse`.
 #[derive(Clone, PartialEq, Message)]
 struct BatchAnswer {
     #[prost(message, repeated, tag = "1")]
     statements: Vec<StatementAnswer>,
 }
 
-/// As `AccountPostings`.
+/// A subset of `AccountPostings`.
 #[derive(Clone, PartialEq, Message)]
 struct StatementAnswer {
     #[prost(message, optional, tag = "1")]
     page: Option<PageAnswer>,
 }
 
-/// As `ListPostingsResponse`, with what the checkers need.
+/// A subset of `ListPostingsResponse`.
 #[derive(Clone, PartialEq, Message)]
 struct PageAnswer {
     #[prost(message, repeated, tag = "1")]
@@ -73,7 +72,7 @@ struct PageAnswer {
     next_page_token: String,
 }
 
-/// As `Posting`.
+/// A subset of `Posting`.
 #[derive(Clone, PartialEq, Message)]
 struct PostingAnswer {
     #[prost(string, tag = "1")]
@@ -90,38 +89,38 @@ struct PostingAnswer {
     kind: i32,
 }
 
-/// As `Account`.
+/// A subset of `Account`.
 #[derive(Clone, PartialEq, Message)]
 struct AccountAnswer {
     #[prost(message, optional, tag = "4")]
     posted: Option<MinorAnswer>,
 }
 
-/// As `Money`, in the one currency of the run.
+/// `Money` without the currency, of which a run has only one.
 #[derive(Clone, Copy, PartialEq, Message)]
 struct MinorAnswer {
     #[prost(int64, tag = "2")]
     units_minor: i64,
 }
 
-/// What of the record is kept.
+/// Where the statements are stored.
 pub(super) enum Keep {
     /// In memory, for the history.
     Books(Books),
-    /// In a file of its own.
+    /// In a separate file.
     File(StatementWriter),
 }
 
-/// Whose record it is.
+/// The ledger to verify.
 #[derive(Clone, Copy)]
 pub(super) struct Whose<'a> {
-    /// Who reads it.
     pub(super) reader: &'a Reader,
-    /// What the shards' own accounts had before, if the run has them for itself.
+    /// The balances of the shards' system accounts before the run. `None` if the cluster may have
+    /// other traffic.
     pub(super) before: Option<&'a Before>,
 }
 
-/// Reads the record, and adds to the verdict what is wrong with it. Gives back what was kept.
+/// Reads all statements, and adds the findings to the verdict. Returns the filled `keep`.
 pub(super) async fn check(
     Whose { reader, before }: Whose<'_>,
     kept: &Kept,
@@ -141,21 +140,21 @@ pub(super) async fn check(
         chains: Check::of(
             "every statement is unbroken from its newest line to the opening balance",
         ),
-        named: Check::of("a balance asked for by name is the one the statement ends with"),
+        named: Check::of("each account's balance equals the last balance of its statement"),
         totals: BTreeMap::new(),
         keep,
         error: None,
     });
     let batches = batches::of(intents, legs.count());
-    // Where a shard has only a few accounts, more batches make up for it.
+    // With few accounts per shard, batches are small, so more of them run at once.
     let longest = batches.iter().map(Vec::len).max().unwrap_or(1);
     let at_once = CONCURRENT.div_ceil(longest).max(batches::CONCURRENT);
-    // Every batch's reader ends by itself; what it could not read is counted.
+    // A reader never fails. Accounts that it could not read are counted.
     let reading = stream::iter(batches)
         .for_each_concurrent(at_once, |batch| read_batch(reader, &findings, batch));
     tokio::select! {
         () = reading => {}
-        () = tell_progress(&findings, screen) => unreachable!("it tells until it is dropped"),
+        () = tell_progress(&findings, screen) => unreachable!("runs until it is dropped"),
     }
 
     let findings = findings.into_inner();
@@ -170,7 +169,7 @@ pub(super) async fn check(
         trial::balance(reader, before, &totals, verdict).await;
     }
     if let Some(error) = findings.error {
-        bail!("the statements cannot be kept: {error:#}");
+        bail!("cannot store the statements: {error:#}");
     }
     Ok(findings.keep)
 }
@@ -183,7 +182,7 @@ struct Findings<'a> {
     balances: Balances,
     chains: Check,
     named: Check,
-    /// What the accounts of each shard have.
+    /// The total balance of each shard's accounts.
     totals: BTreeMap<u16, i128>,
     keep: Keep,
     error: Option<anyhow::Error>,
@@ -199,14 +198,14 @@ async fn tell_progress(findings: &RefCell<Findings<'_>>, screen: Screen) {
     }
 }
 
-/// Reads some accounts. The balance of one that cannot be read is not taken, and so it counts as undecided.
+/// Reads a batch of accounts. An unreadable account gets no balance, and so counts as undecided.
 async fn read_batch(reader: &Reader, findings: &RefCell<Findings<'_>>, batch: Vec<u32>) {
     let intents = findings.borrow().intents;
     let mut left = batch.as_slice();
     while !left.is_empty() {
         let ids = left.iter().map(|account| intents.account(*account));
         let Ok(pages) = reader.newest_pages(ids).await else { return };
-        // A tenant's rate may let only the first ones through.
+        // A tenant's rate limit may admit only the first accounts.
         let Some((answered, rest)) = left.split_at_checked(pages.len()) else { return };
         left = rest;
         stream::iter(answered.iter().zip(pages))
@@ -217,7 +216,8 @@ async fn read_batch(reader: &Reader, findings: &RefCell<Findings<'_>>, batch: Ve
     }
 }
 
-/// Reads one account on from its newest page; `None` when there is no such account.
+/// Reads the rest of one statement. `page` is its newest page, or `None` if the account does not
+/// exist.
 async fn read_account(
     reader: &Reader,
     findings: &RefCell<Findings<'_>>,
@@ -230,7 +230,7 @@ async fn read_account(
     let mut statement = Statement { account, chain, lines: Vec::new(), opened: false };
     loop {
         let Some(PageAnswer { postings, next_page_token }) = page else {
-            let why = || format!("account {account} was opened, and is not there");
+            let why = || format!("account {account} was opened but is missing");
             findings.borrow_mut().chains.broken(why);
             return;
         };
@@ -242,7 +242,8 @@ async fn read_account(
         if next_page_token.is_empty() {
             break;
         }
-        // On the heap: most accounts need no call of their own, and would be as large as one, and be copied so.
+        // Boxed, because most accounts need no further call, and its future would inflate all of
+        // theirs.
         let Ok(next) = Box::pin(reader.page(id, next_page_token)).await else { return };
         page = next;
     }
@@ -253,7 +254,7 @@ async fn read_account(
     }
 }
 
-/// A statement on its way from the newest line to the oldest.
+/// A statement that is being read, from the newest line to the oldest.
 struct Statement {
     account: u32,
     chain: Chain,
@@ -273,7 +274,7 @@ impl Findings<'_> {
                 "account {}: a line before its opening balance",
                 statement.account
             );
-            let transfer = read_transfer(&posting.transfer).context("a transfer's name")?;
+            let transfer = read_transfer(&posting.transfer).context("invalid transfer name")?;
             let minor = |money: Option<MinorAnswer>| money.map(|money| money.units_minor);
             let amount = minor(posting.amount).and_then(|amount| u64::try_from(amount).ok());
             let balance = minor(posting.balance).context("a line without its balance")?;
@@ -304,7 +305,7 @@ impl Findings<'_> {
         Ok(())
     }
 
-    /// The number of the account on the other side. The bank's own accounts have none in the run.
+    /// The counterparty's account number. `None` for a system account.
     fn counter(&self, name: &str) -> anyhow::Result<Option<u32>> {
         Ok(self.intents.number(account_id("counter_account", name)?))
     }
@@ -354,8 +355,8 @@ impl Findings<'_> {
     }
 }
 
-/// What every account has, in their order, once that is what is expected of it, or nobody can wait any longer: money that has moved for
-/// good reaches an account on another shard a moment later. `None` where nobody says.
+/// Polls all balances until they equal `expected` or the timeout expires, because a cross-shard
+/// credit arrives shortly after the debit. An unreadable balance is `None`.
 pub(super) async fn balances(
     reader: &Reader,
     intents: Intents,
@@ -376,11 +377,11 @@ pub(super) async fn balances(
     stream::iter(reading).buffered(CONCURRENT).collect().await
 }
 
-/// Asks questions until they are answered.
+/// A read-only client with retries. Its getters return `None` if the object does not exist.
 pub(super) struct Reader {
     lanes: Vec<Rc<Lane>>,
     next: Cell<usize>,
-    /// How long a question is asked. Once nobody answered one for so long, the others are asked only once.
+    /// How long a read is retried. After one read has timed out, the others get only one attempt.
     patience: Cell<Duration>,
     postings: MethodHead,
     batch: MethodHead,
@@ -394,7 +395,6 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// A reader at a door.
     pub(super) fn to(gate: &GatewayAddress) -> anyhow::Result<Self> {
         Ok(Self {
             lanes: (0..CONNECTIONS).map(|_| Lane::to(gate)).collect(),
@@ -412,7 +412,8 @@ impl Reader {
         })
     }
 
-    /// The newest page of each account, or of the first ones: of one at least.
+    /// The newest page of each account. It may cover only a prefix of the accounts, but at least
+    /// one.
     async fn newest_pages(
         &self,
         ids: impl Iterator<Item = AccountId>,
@@ -427,7 +428,6 @@ impl Reader {
         pages.filter(|pages| !pages.is_empty()).context("an answer without a statement")
     }
 
-    /// A page; `None` when there is no such account.
     async fn page(&self, id: AccountId, page_token: String) -> anyhow::Result<Option<PageAnswer>> {
         let question = v1::ListPostingsRequest {
             parent: id.to_string(),
@@ -439,38 +439,33 @@ impl Reader {
         self.ask(&self.postings, &question).await
     }
 
-    /// A balance; `None` when there is no such account.
     pub(super) async fn balance(&self, id: AccountId) -> anyhow::Result<Option<i64>> {
         let question = v1::GetAccountRequest { name: id.to_string(), stale_ok: false };
         let answer: Option<AccountAnswer> = self.ask(&self.account, &question).await?;
         Ok(answer.map(|answer| answer.posted.map_or(0, |money| money.units_minor)))
     }
 
-    /// An envelope; `None` when there is no such one.
     pub(super) async fn envelope(&self, id: EnvelopeId) -> anyhow::Result<Option<v1::Envelope>> {
         let question = v1::GetEnvelopeRequest { name: envelope_name(id), stale_ok: false };
         self.ask(&self.envelope, &question).await
     }
 
-    /// A charge; `None` when there is no such one.
     pub(super) async fn charge(&self, name: &str) -> anyhow::Result<Option<v1::Charge>> {
         let question = v1::GetChargeRequest { name: name.to_owned(), stale_ok: false };
         self.ask(&self.charge, &question).await
     }
 
-    /// An offer; `None` when there is no such one.
     pub(super) async fn offer(&self, name: &str) -> anyhow::Result<Option<v1::Offer>> {
         let question = v1::GetOfferRequest { name: name.to_owned(), stale_ok: false };
         self.ask(&self.offer, &question).await
     }
 
-    /// A repayment; `None` when there is no such one.
     pub(super) async fn repayment(&self, name: &str) -> anyhow::Result<Option<v1::Repayment>> {
         let question = v1::GetRepaymentRequest { name: name.to_owned(), stale_ok: false };
         self.ask(&self.repayment, &question).await
     }
 
-    /// A page of an account's events: those after one, or from the first on.
+    /// A page of an account's events after the event `after`, or from the first if it is empty.
     pub(super) async fn events(
         &self,
         id: AccountId,
@@ -488,13 +483,13 @@ impl Reader {
         Ok(answer.context("there is no such account")?.events)
     }
 
-    /// The live audit of the whole cluster, through whoever leads each shard now.
+    /// Runs the live audit of the whole cluster.
     pub(super) async fn audit(&self) -> anyhow::Result<v1::AuditResponse> {
         let answer = self.ask(&self.audit, &v1::AuditRequest {}).await?;
         answer.context("there is no audit")
     }
 
-    /// Asks until somebody answers; a question that is refused is not asked again.
+    /// Retries a read until it succeeds, is refused, or times out.
     async fn ask<A: Message + Default>(
         &self,
         method: &MethodHead,
@@ -519,14 +514,14 @@ impl Reader {
             };
             if began.elapsed() > self.patience.get() {
                 self.patience.set(Duration::ZERO);
-                bail!("nobody answers: {why}");
+                bail!("no response: {why}");
             }
             tokio::time::sleep(RECONNECT_AFTER).await;
         }
     }
 }
 
-/// A refusal in the catalogue's words.
+/// Converts a refusal into a failure with the catalogue's code.
 fn refused(status: &tonic::Status) -> Failure {
     match Said::read(status) {
         Said::Coded { entry, message, .. } => Failure::coded(entry.code, message),
@@ -534,7 +529,7 @@ fn refused(status: &tonic::Status) -> Failure {
     }
 }
 
-/// Whether asking again would be answered the same.
+/// Whether a retry would fail in the same way.
 pub(super) fn is_refusal(code: tonic::Code) -> bool {
     matches!(
         code,

@@ -1,4 +1,4 @@
-//! How nodes say they do, and whether the gateway answers.
+//! Queries the status of the nodes, and the readiness of the gateway.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,17 +15,17 @@ use super::cluster::Cluster;
 use super::gate::GatewayAddress;
 use super::grpc::{CallError, Channel, MethodHead, encoded};
 
-/// How long one question may take.
+/// The timeout of one query.
 const ASK_MAX: Duration = Duration::from_secs(1);
 
 /// How long a gateway may take to report on all nodes.
 const CLUSTER_MAX: Duration = Duration::from_secs(5);
 
-/// How often leaders are asked for what all of them must say, and how long to wait between.
+/// Attempts to get the line counts from all leaders, and the pause between them.
 const LINES_TRIES: usize = 10;
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 
-/// Asks a node about its replicas of these shards. Those of which it keeps none are left out.
+/// The status of a node's replicas of these shards. Shards that it does not host are omitted.
 pub(super) async fn ask(
     address: &str,
     shards: &[u16],
@@ -78,10 +78,10 @@ pub(super) async fn group_count(gate: &GatewayAddress) -> Option<u16> {
     u16::try_from(shards.len()).ok()
 }
 
-/// By shard: who leads, and how many lines of customers' statements he has written, all of which can be read.
+/// By shard: the leader's node id, and the number of customer statement lines that it has written.
 pub(super) type Lines = BTreeMap<u16, (u64, u64)>;
 
-/// Asks every shard's leader; `None` when some shard has none, or does not say so in time.
+/// Queries every shard's leader. `None` if some shard has no leader that responds in time.
 pub(super) async fn statement_lines(cluster: &Cluster, shards: u16) -> Option<Lines> {
     let shards: Vec<u16> = (0..shards).collect();
     for _ in 0..LINES_TRIES {
@@ -99,8 +99,8 @@ pub(super) async fn statement_lines(cluster: &Cluster, shards: u16) -> Option<Li
     None
 }
 
-/// Lines written between two answers. Another leader may have loaded his state from a snapshot, and counts from there: then
-/// nobody knows.
+/// The lines written between two queries. `None` if a leader changed, because the new one may count
+/// from a snapshot.
 pub(super) fn lines_since(before: &Lines, now: &Lines) -> Option<u64> {
     let since = now.iter().map(|(shard, (node, lines))| {
         let (_, before) = before.get(shard).filter(|(leader, _)| leader == node)?;
@@ -109,7 +109,7 @@ pub(super) fn lines_since(before: &Lines, now: &Lines) -> Option<u64> {
     since.sum()
 }
 
-/// Whether the gateway answers for the shards: it reads an account that nobody has.
+/// Checks that the gateway can reach a shard, by reading an account that does not exist.
 pub(super) async fn gateway_answers(address: &str) -> anyhow::Result<()> {
     let gate = GatewayAddress::plain(address);
     let method = MethodHead::new(&gate, "/paycore.v1.Payments/GetAccount")?;

@@ -1,64 +1,63 @@
-//! What a person who looks on does to a run: a fault, a pause, another rate, an early end.
+//! Keyboard steering of a run: inject a fault, pause, change the rate, or stop early.
 //!
-//! It changes when requests begin and how many there are, never what request `n` is nor when one has ended: so the verdict is reached as
-//! for any other run. The clock goes on through a pause. What would have been due in it is never asked, nor is what was late when the rate
-//! changed: so the numbers of such a run compare with no other's, and it says so.
+//! Steering changes when requests start and how many there are, but not their content, so the
+//! verdict works as for any run. The clock keeps running during a pause. Requests that would have
+//! been due in it are skipped, as is any backlog when the rate changes. A steered run's numbers are
+//! therefore not comparable, and its summary notes that.
 
 use serde::Serialize;
 
 use super::rhythm::Rhythm;
 
-/// One step of the rate and its bounds, in hundredths of the planned one. The lowest is no pause; the highest is soon undone.
+/// The rate's step and bounds, in percent of the planned rate.
 const STEP: u64 = 25;
 const PERCENT_MIN: u64 = 25;
 const PERCENT_MAX: u64 = 400;
 
-/// How often connections look whether a pause is over. A new rate begins as much later, so that their sleep is nobody's latency.
+/// How often paused connections poll. A new rate starts this much later, so that their sleep does
+/// not count as latency.
 const LOOK_AFTER_NS: u64 = 10_000_000;
 
-/// What a key asks for.
+/// The action of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Press {
-    /// The leader of shard 0 is killed.
+    /// Kill the leader of shard 0.
     Fault,
-    /// No new requests are made, or they are again.
+    /// Pause or resume new requests.
     Pause,
-    /// More of them.
     Faster,
-    /// Fewer.
     Slower,
-    /// No more; those that are open come to their end, and the run is judged.
+    /// Stop new requests, wait for the open ones, and verify the run.
     Stop,
 }
 
-/// A press, and what it left.
+/// The record of a key press.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Steered {
-    /// When, in milliseconds after the beginning.
+    /// Milliseconds after the start of the run.
     at_ms: u64,
     press: Press,
-    /// Hundredths of the planned rate from then on.
+    /// The resulting rate, in percent of the planned one.
     rate_percent: u64,
 }
 
-/// How a run stands with whoever steers it.
+/// The steering state of a run.
 #[derive(Debug)]
 pub(super) struct Steering {
     percent: u64,
     is_paused: bool,
-    /// What holds instead of the plan's.
+    /// Overrides the planned schedule.
     rhythm: Option<Rhythm>,
     steered: Vec<Steered>,
 }
 
 impl Steering {
-    /// Nobody has touched it.
     pub(super) const fn none() -> Self {
         Self { percent: 100, is_paused: false, rhythm: None, steered: Vec::new() }
     }
 
-    /// Takes a press at a time at which request `next` is the next.
+    /// Applies a key press. `next` is the number of the next request.
     pub(super) fn take(&mut self, press: Press, planned: &Rhythm, next: u64, now: u64) {
         let before = self.rate_percent();
         match press {
@@ -76,7 +75,7 @@ impl Steering {
         self.steered.push(Steered { at_ms: now / 1_000_000, press, rate_percent });
     }
 
-    /// When request `n` begins; in a pause, when to ask again.
+    /// The start time of request `n`. During a pause, the time to poll again.
     pub(super) fn start(&self, planned: &Rhythm, n: u64, now: u64) -> u64 {
         if self.is_paused {
             return now.saturating_add(LOOK_AFTER_NS);
@@ -84,12 +83,11 @@ impl Steering {
         self.rhythm.as_ref().unwrap_or(planned).start(n)
     }
 
-    /// Whether no new requests are made.
     pub(super) const fn is_paused(&self) -> bool {
         self.is_paused
     }
 
-    /// Hundredths of the planned rate now.
+    /// The current rate, in percent of the planned one.
     pub(super) const fn rate_percent(&self) -> u64 {
         if self.is_paused { 0 } else { self.percent }
     }
@@ -100,13 +98,13 @@ impl Steering {
     }
 }
 
-/// How many faults were asked for.
+/// The number of faults requested from the keyboard.
 pub(super) fn faults(steered: &[Steered]) -> usize {
     steered.iter().filter(|it| it.press == Press::Fault).count()
 }
 
-/// A line of a summary, if the run was steered.
+/// The summary's line for a steered run.
 pub(super) fn line(steered: &[Steered]) -> Option<String> {
     let at_ms = steered.first()?.at_ms;
-    Some(format!("steered    by hand, from {at_ms} ms on: its numbers compare with no other run's"))
+    Some(format!("steered    by hand, from {at_ms} ms on: not comparable with other runs"))
 }

@@ -1,4 +1,4 @@
-//! `summary.json`: a run in numbers.
+//! `summary.json`: a run's measurements and verdict.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,17 +24,17 @@ use super::watch::{Leader, Seen, ms};
 use crate::verify::Verdict;
 use app::output::{Paint, Show, money};
 
-/// The form of the document.
+/// The format version.
 const SCHEMA: u32 = 1;
 
-/// A run in numbers. Fields are added, never renamed.
+/// Fields may be added, but never renamed.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Summary {
     schema: u32,
     workload: String,
     seed: u64,
     duration_s: f64,
-    /// For how long requests were to be made, unless their number was said.
+    /// The planned duration. Absent with `--count`.
     #[serde(skip_serializing_if = "Option::is_none")]
     planned_s: Option<f64>,
     nodes: Option<u8>,
@@ -50,13 +50,13 @@ pub(super) struct Summary {
     door: String,
     keys: String,
     hot_percent: u8,
-    /// `open` when requests began on time, `closed` when each answer made room for the next.
+    /// `open` or `closed`.
     r#loop: &'static str,
     rate: Option<u64>,
     sync: Option<&'static str>,
-    /// How many requests were made; each ended as posted, rejected, not done or unknown.
+    /// Each request ended as posted, rejected, not done or unknown.
     requests: u64,
-    /// How many times one was sent and answered, or plainly not answered.
+    /// All attempts, including retries and those without a response.
     attempts: u64,
     posted: u64,
     rejected: BTreeMap<String, u64>,
@@ -67,49 +67,49 @@ pub(super) struct Summary {
     pub(super) posted_per_s: u64,
     pub(super) attempts_per_s: u64,
     pub(super) latency_us: Latency,
-    /// The same of those that did not pay the merchant whom most pay.
+    /// The latency of transfers that did not pay the hot merchant.
     #[serde(skip_serializing_if = "Option::is_none")]
     latency_us_beside: Option<Latency>,
-    /// The same of those that should have been sent while nothing was broken on purpose, and nobody waited because something had been; if ever
-    /// something was.
+    /// The latency of requests that no fault delayed. Absent without faults.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) latency_us_calm: Option<Latency>,
-    /// The parts of New Year's Eve, or those around midnight, a flood or a mass event. The last leave out requests that a fault delayed.
+    /// The run's phases, if it has several. Those of a mass event exclude requests that a fault
+    /// delayed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     phases: Vec<Phase>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) mass_event: Option<MassReport>,
     #[serde(skip_serializing_if = "Option::is_none")]
     flood: Option<Flood>,
-    /// Where the time went, by the metrics of a cluster of the run's own.
+    /// Latency by stage, from the metrics of a cluster that the run started.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     stages: Vec<StageLatency>,
     /// The nodes' waits of over 250 ms, by cause.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     stalls: Vec<StageLatency>,
-    /// Those that took longest, the slowest first.
+    /// The slowest requests, slowest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     slowest: Vec<Slow>,
-    /// The longest time for which a shard answered nobody who waited.
+    /// The longest time for which a shard left waiting requests unanswered.
     pub(super) pause_max_us: u64,
-    /// How many envelopes were sent in a rush.
+    /// Envelopes sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     envelopes: Option<u64>,
-    /// How often somebody looked at one.
+    /// Envelope reads.
     #[serde(skip_serializing_if = "Option::is_none")]
     views: Option<u64>,
-    /// How large their shares were: how many had so many tenths of an equal one.
+    /// The histogram of share sizes, in tenths of the mean share.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) share_sizes: Vec<u64>,
-    /// The same of as many that the bench has drawn itself, by the same rule.
+    /// The same histogram for shares that the bench drew by the same rule.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) share_sizes_expected: Vec<u64>,
-    /// What became of the envelopes that were left to expire at the end of New Year's Eve.
+    /// The results of the expiry test of `spring-festival`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) expiry: Option<Expiry>,
     /// Where the money of the whole cluster was at the end, by currency.
     pub(super) conservation: Vec<Conserved>,
-    /// How many checkouts, repayments or deeds ended in which way, once banks had said what they did.
+    /// The number of checkouts, offers, repayments or wallet operations by final state.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     ended: BTreeMap<&'static str, u64>,
     rss_bytes_max: BTreeMap<String, u64>,
@@ -122,10 +122,11 @@ pub(super) struct Summary {
     /// From a leader kill to the next success on its shard. Absent unless there was a kill, and a success after each.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) failover_us: Option<Latency>,
-    /// The keys that a person pressed while it went on. `rate`, `planned_s` and the phases' rates are what was planned.
+    /// The key presses during the run. `rate`, `planned_s` and the phases' rates still show the
+    /// plan.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) steered: Vec<Steered>,
-    /// The run beside an earlier one, if one was named.
+    /// The comparison with `--baseline`.
     #[serde(skip_serializing_if = "Option::is_none")]
     baseline: Option<Comparison>,
     pub(super) verdict: Verdict,
@@ -145,20 +146,20 @@ struct Flood {
     during_p99_percent: Option<u64>,
 }
 
-/// One part of a run that has several.
+/// One phase of a run.
 #[derive(Clone, Debug, Serialize)]
 struct Phase {
     name: &'static str,
-    /// When it began, in milliseconds after the beginning.
+    /// The start, in milliseconds after the start of the run.
     at_ms: u64,
-    /// Requests a second that should have been sent.
+    /// The scheduled requests per second.
     rate: u64,
     /// Requests that had a final outcome.
     ended: u64,
     latency_us: Latency,
 }
 
-/// From when a request should have been sent to its final outcome, in microseconds.
+/// Percentiles of the time from a request's scheduled start to its final outcome, in microseconds.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Latency {
     pub(super) p50: u64,
@@ -168,12 +169,10 @@ pub(super) struct Latency {
     pub(super) max: u64,
 }
 
-/// What the machine gave to a run, between the first request and the last outcome.
+/// The resources used between the first request and the last outcome.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Cost {
-    /// What each process used.
     pub(super) usage: BTreeMap<String, Usage>,
-    /// What each node's data takes on disk.
     pub(super) disk_bytes: BTreeMap<String, u64>,
 }
 
@@ -182,7 +181,7 @@ impl Cost {
         self.usage.iter().map(|(name, usage)| (name.clone(), of(usage))).collect()
     }
 
-    /// What was used since an earlier look. The most memory is the most there ever was.
+    /// Subtracts the CPU time of an earlier sample. Peak memory remains the all-time peak.
     pub(super) fn since(mut self, before: &Self) -> Self {
         for (name, usage) in &mut self.usage {
             let earlier = before.usage.get(name).copied().unwrap_or_default();
@@ -192,11 +191,11 @@ impl Cost {
     }
 }
 
-/// The loader's name among the processes.
+/// The load generator's name among the processes.
 pub(super) const LOADER: &str = "bench";
 
 impl Summary {
-    /// A run in numbers; its verdict is given later.
+    /// Builds the summary. The verdict is added later.
     pub(super) fn of(plan: &Plan, load: &Load, cost: &Cost, seen: &Seen) -> Self {
         let (requests, tally) = (load.count(), &load.tally);
         let spawned = match &plan.target {
@@ -231,7 +230,8 @@ impl Summary {
             hot_percent: plan.hot,
             r#loop: if plan.is_open_loop() { "open" } else { "closed" },
             rate: plan.rate,
-            // A cluster that we did not start syncs as it was told; nodes that we start sync every append.
+            // An existing cluster's sync setting is unknown. Nodes that the run starts sync every
+            // append.
             sync: spawned.map(|_| "fdatasync"),
             requests,
             attempts: tally.attempts,
@@ -265,7 +265,7 @@ impl Summary {
         }
     }
 
-    /// The summary with the latencies of a flood's requests.
+    /// Adds the latencies of a flood's requests.
     pub(super) fn of_flood(mut self, latency: &Histogram<u64>) -> Self {
         self.flood = Some(Flood {
             ended: latency.len(),
@@ -275,19 +275,19 @@ impl Summary {
         self
     }
 
-    /// The summary of a rush: with how many envelopes were sent, and how often somebody looked at one.
+    /// Adds the counts of envelopes and views.
     pub(super) fn of_rush(mut self, envelopes: u64, views: u64) -> Self {
         (self.envelopes, self.views) = (Some(envelopes), Some(views));
         self
     }
 
-    /// The summary of checkouts or repayments: with how they ended.
+    /// Adds the counts of final states.
     pub(super) fn of_flow(mut self, ended: BTreeMap<&'static str, u64>) -> Self {
         self.ended = ended;
         self
     }
 
-    /// The summary with what went wrong on purpose, and with the verdict.
+    /// Adds the injected faults and the verdict.
     pub(super) fn with(mut self, faults: Vec<InjectedFault>, verdict: Verdict) -> Self {
         self.latency_us_calm = (!faults.is_empty()).then_some(self.calm);
         self.faults = faults;
@@ -302,14 +302,15 @@ impl Summary {
         self
     }
 
-    /// The summary with what its mass event cost.
+    /// Adds the measurements of a mass event.
     pub(super) fn of_mass_event(mut self, mut report: MassReport) -> Self {
         report.p99_percent = self.p99_percent("during");
         self.mass_event = Some(report);
         self
     }
 
-    /// p99 of a phase, in hundredths of what it was before, rounded up; `None` of a run that lacks either.
+    /// A phase's p99 in percent of the `before` phase's, rounded up. `None` if the run lacks either
+    /// phase.
     pub(super) fn p99_percent(&self, phase: &str) -> Option<u64> {
         let p99 = |name| {
             let phase = self.phases.iter().find(|phase| phase.name == name && phase.ended > 0)?;
@@ -318,7 +319,7 @@ impl Summary {
         Some(p99(phase)?.saturating_mul(100).div_ceil(p99("before")?))
     }
 
-    /// The summary beside an earlier run's, if there is one.
+    /// Adds the comparison with a baseline, if there is one.
     pub(super) fn beside(mut self, earlier: Option<&Baseline>) -> serde_json::Result<Self> {
         if let Some(earlier) = earlier {
             self.baseline = Some(earlier.compare(&serde_json::to_value(&self)?));
@@ -345,13 +346,12 @@ fn phases(plan: &Plan, load: &Load) -> Vec<Phase> {
 }
 
 impl Latency {
-    /// Of what was recorded.
     pub(super) fn of(latency: &Histogram<u64>) -> Self {
         let at = |quantile| latency.value_at_quantile(quantile);
         Self { p50: at(0.5), p90: at(0.9), p99: at(0.99), p999: at(0.999), max: latency.max() }
     }
 
-    /// Of a few values, by nearest rank; `None` of none.
+    /// Exact percentiles by nearest rank. `None` if there are no values.
     fn of_few(values: &[u64]) -> Option<Self> {
         let mut sorted = values.to_vec();
         sorted.sort_unstable();
@@ -362,7 +362,6 @@ impl Latency {
         Some(Self { p50: at(500)?, p90: at(900)?, p99: at(990)?, p999: at(999)?, max: at(1_000)? })
     }
 
-    /// For a person.
     pub(super) fn text(&self) -> String {
         let [p50, p90, p99, p999, max] =
             [self.p50, self.p90, self.p99, self.p999, self.max].map(ms);
@@ -430,14 +429,14 @@ impl Show for Summary {
             format!("posted     {:>12}  {:>9}/s", self.posted, self.posted_per_s),
             format!("attempts   {:>12}  {:>9}/s", self.attempts, self.attempts_per_s),
             format!("latency    {}", self.latency_us.text()),
-            format!("pause      {} ms at the most on any shard", ms(self.pause_max_us)),
+            format!("pause      at most {} ms on any shard", ms(self.pause_max_us)),
         ];
         lines.extend(self.stalls.iter().map(|stall| format!("stall      {}", stall.text())));
         if let Some(beside) = self.latency_us_beside {
-            lines.push(format!("beside     {}", beside.text()));
+            lines.push(format!("not hot    {}", beside.text()));
         }
         if let Some(calm) = self.latency_us_calm {
-            lines.push(format!("calm       {}", calm.text()));
+            lines.push(format!("no faults  {}", calm.text()));
         }
         for Phase { name, rate, ended, latency_us, .. } in &self.phases {
             lines.push(format!("{name:<10} {ended:>12}  {rate:>9}/s  {}", latency_us.text()));
@@ -445,13 +444,13 @@ impl Show for Summary {
         lines.extend(self.flood.map(Flood::text));
         lines.extend(self.mass_event.iter().flat_map(MassReport::lines));
         if let (Some(envelopes), Some(views)) = (self.envelopes, self.views) {
-            lines.push(format!("envelopes  {envelopes:>12}  looked at {views} times"));
+            lines.push(format!("envelopes  {envelopes:>12}  viewed {views} times"));
         }
         if let Some(Expiry { envelopes, claimed, refunded }) = self.expiry {
             let [claimed, refunded] =
                 [claimed, refunded].map(|fen| money(fen.into(), Currency::CNY));
             lines.push(format!(
-                "expired    {envelopes:>12}  {claimed} claimed, {refunded} left for their senders"
+                "expired    {envelopes:>12}  {claimed} claimed, {refunded} returned to senders"
             ));
         }
         if !self.ended.is_empty() {

@@ -1,7 +1,7 @@
-//! What a run counts.
+//! A run's counters and latency histograms.
 //!
-//! `requests = posted + rejected + not done + unknown` when all is over; `attempts` counts every time that one was
-//! sent and answered (or plainly not answered), so `attempts = posted + rejected + failed`.
+//! At the end, `requests = posted + rejected + not done + unknown`. `attempts` includes retries and
+//! attempts without a response, so `attempts = posted + rejected + failed`.
 
 use std::collections::BTreeMap;
 
@@ -10,16 +10,16 @@ use serde::Serialize;
 
 use super::trace::TraceId;
 
-/// The longest latency that is told apart from longer ones: an hour. No request stays open half as long.
+/// The histograms' upper bound: one hour, far longer than any request stays open.
 const LATENCY_MAX_US: u64 = 3_600_000_000;
 
-/// Requests that are named because they took longest.
+/// The number of slowest requests to report.
 const SLOWEST: usize = 10;
 
-/// Counters, latencies, and how both went second by second.
+/// Counters and latencies, in total and per second.
 #[derive(Debug)]
 pub(super) struct Tally {
-    /// Answers to requests, failures included.
+    /// Completed attempts, including failed ones.
     pub(super) attempts: u64,
     /// Requests that moved money.
     pub(super) posted: u64,
@@ -27,27 +27,28 @@ pub(super) struct Tally {
     pub(super) retries: u64,
     /// Requests without a final outcome.
     pub(super) unknown: u64,
-    /// Requests that no log ever held.
+    /// Requests that certainly had no effect.
     pub(super) not_done: u64,
-    /// When nothing was open any more, in nanoseconds after the beginning.
+    /// When the last open request ended, in nanoseconds after the start.
     pub(super) ended_at: u64,
-    /// The longest time for which a shard answered nobody who waited, in microseconds; known when all is over.
+    /// The longest time for which a shard left waiting requests unanswered. Set at the end of the
+    /// run.
     pub(super) pause_max_us: u64,
-    /// From when a request should have been sent to its final outcome, in microseconds.
+    /// From a request's scheduled start to its final outcome, in microseconds.
     pub(super) latency: Histogram<u64>,
-    /// The same of those that did not pay the merchant whom most pay, if there is one.
+    /// The latency of transfers that did not pay the hot merchant, if there is one.
     pub(super) latency_beside: Histogram<u64>,
-    /// The same of a flood's requests, which count in no part.
+    /// The latency of a flood's requests, which count in no phase.
     pub(super) latency_flood: Histogram<u64>,
-    /// The same of those that should have been sent while nothing was broken on purpose, and nobody waited because something had been.
+    /// The latency of requests that no fault delayed.
     pub(super) latency_calm: Histogram<u64>,
-    /// The same of each part of the run, if requests begin on time.
+    /// The latency in each phase of an open loop.
     pub(super) parts: Vec<Histogram<u64>>,
-    /// The same, of the requests that count in `latency_calm`.
+    /// The latency in each phase, of requests that no fault delayed.
     pub(super) calm_parts: Vec<Histogram<u64>>,
-    /// Those that took longest, the slowest first.
+    /// The slowest requests, slowest first.
     pub(super) slowest: Vec<Slow>,
-    /// What envelopes gave, in minor units.
+    /// The total of the claimed envelope shares, in minor units.
     pub(super) shared: u64,
     rejected: BTreeMap<String, u64>,
     failed: BTreeMap<String, u64>,
@@ -56,16 +57,16 @@ pub(super) struct Tally {
     now_latency: Histogram<u64>,
 }
 
-/// A request that took long.
+/// One of the slowest requests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Slow {
-    /// Its number: `run.json` says what it asked for, and under which key.
+    /// Its number, from which the request and its key can be regenerated with `run.json`.
     pub(super) request: u64,
-    /// When it should have been sent, in milliseconds after the beginning.
+    /// The scheduled start, in milliseconds after the start of the run.
     pub(super) at_ms: u64,
-    /// From then to its final outcome, in microseconds.
+    /// From the scheduled start to the final outcome.
     pub(super) took_us: u64,
-    /// The trace of the attempt that was answered, if frames were traced.
+    /// The trace of the last attempt, if frames were traced.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) trace: Option<TraceId>,
 }
@@ -73,41 +74,32 @@ pub(super) struct Slow {
 /// One second of a run.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Second {
-    /// When it ended, in milliseconds after the beginning.
+    /// The end of the interval, in milliseconds after the start of the run.
     pub(super) at_ms: u64,
-    /// How long it was, in milliseconds.
     pub(super) length_ms: u64,
-    /// Answers to requests.
     pub(super) attempts: u64,
-    /// Requests that moved money.
     pub(super) posted: u64,
-    /// Requests that the ledger refused.
     pub(super) rejected: u64,
-    /// Attempts that failed.
     pub(super) failed: u64,
-    /// Half of the final outcomes came within so many microseconds.
     pub(super) p50_us: u64,
-    /// 99 of 100.
     pub(super) p99_us: u64,
-    /// All.
     pub(super) max_us: u64,
 }
 
-/// What is known of a final outcome beside how long it took.
+/// Selects the histograms in which a latency is recorded.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Took {
-    /// Whether it did not pay the merchant whom most pay.
+    /// Whether the run has a hot merchant, and this transfer paid another account.
     pub(super) is_beside: bool,
-    /// Whether it belongs to a flood.
     pub(super) is_flood: bool,
-    /// In which part of the run it should have begun.
+    /// The phase of its scheduled start.
     pub(super) part: Option<usize>,
-    /// Whether nothing was broken on purpose then.
+    /// Whether no fault delayed it.
     pub(super) is_calm: bool,
 }
 
 impl Tally {
-    /// Nothing yet, of a run with so many parts.
+    /// `parts` is the number of phases.
     pub(super) fn new(parts: usize) -> Self {
         let histogram = |digits| {
             Histogram::new_with_bounds(1, LATENCY_MAX_US, digits)
@@ -137,25 +129,22 @@ impl Tally {
         }
     }
 
-    /// Adds a part to the run.
     pub(super) fn add_part(&mut self) {
         self.parts.push(Histogram::new_from(&self.latency));
         self.calm_parts.push(Histogram::new_from(&self.latency));
     }
 
-    /// Counts a rejection.
     pub(super) fn count_rejected(&mut self, code: &str) {
         count(&mut self.rejected, code);
         self.now.rejected = self.now.rejected.saturating_add(1);
     }
 
-    /// Counts a failed attempt.
     pub(super) fn count_failed(&mut self, code: &str) {
         count(&mut self.failed, code);
         self.now.failed = self.now.failed.saturating_add(1);
     }
 
-    /// Counts how long a final outcome took, in microseconds.
+    /// Records the latency of a final outcome.
     pub(super) fn took(&mut self, micros: u64, Took { is_beside, is_flood, part, is_calm }: Took) {
         self.latency.saturating_record(micros);
         if is_beside {
@@ -177,7 +166,7 @@ impl Tally {
         self.now_latency.saturating_record(micros);
     }
 
-    /// Remembers a request, if few took longer.
+    /// Records a request if it is among the slowest.
     pub(super) fn note(&mut self, slow: Slow) {
         let last = self.slowest.last().map_or(0, |last| last.took_us);
         if self.slowest.len() >= SLOWEST && slow.took_us <= last {
@@ -203,7 +192,7 @@ impl Tally {
         &self.seconds
     }
 
-    /// Ends a second.
+    /// Closes the current second, and returns it.
     pub(super) fn tick(&mut self, now_ms: u64) -> Second {
         let sum = |field: fn(&Second) -> u64, of: &[Second]| of.iter().map(field).sum::<u64>();
         let before = self.seconds.last().map_or(0, |second| second.at_ms);
@@ -232,7 +221,7 @@ fn count(codes: &mut BTreeMap<String, u64>, code: &str) {
     codes.insert(code.to_owned(), 1);
 }
 
-/// So many in so many milliseconds, as so many a second.
+/// Converts a count over `ms` milliseconds to a rate per second.
 pub(super) fn per_second(count: u64, ms: u64) -> u64 {
     let scaled = u128::from(count).saturating_mul(1_000);
     u64::try_from(scaled.checked_div(u128::from(ms)).unwrap_or(0)).unwrap_or(u64::MAX)

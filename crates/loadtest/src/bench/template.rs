@@ -1,7 +1,8 @@
-//! One request's protobuf, made ahead: what differs between requests is laid into it.
+//! Encodes requests by filling in a prebuilt protobuf template.
 //!
-//! Every request of a run has fields of the same lengths, but for the amount, whose number takes one byte or two. So
-//! the protobuf library encodes one request of each length, and the loader only copies: no allocation, no measuring.
+//! All requests of a run have fields of the same lengths, except for the amount, whose varint takes
+//! one or two bytes. So one request of each length is encoded in advance, and the load generator
+//! only copies bytes, without allocating or computing lengths.
 
 use ledger::AccountId;
 use prost::Message;
@@ -11,12 +12,12 @@ use wire::proto::v1;
 
 use super::keys::KEY_BYTES;
 
-/// What every run pays in.
+/// The currency of every run.
 pub(super) const CURRENCY: &str = "CNY";
 
 const ID_DIGITS: usize = 32;
 
-/// From here on an amount takes two bytes.
+/// Amounts from this value on take two bytes.
 const SHORT_AMOUNT_END: u64 = 128;
 
 /// An encoded transfer, for one length of amount.
@@ -44,32 +45,24 @@ pub(super) struct Template {
     claim: EncodedClaim,
 }
 
-/// One transfer to be encoded.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Transfer {
-    /// Its key.
     pub(super) key: [u8; KEY_BYTES],
-    /// Who pays.
     pub(super) debit: AccountId,
-    /// Who is paid.
     pub(super) credit: AccountId,
-    /// How much: 1 to 1,000.
+    /// From 1 to 1,000.
     pub(super) amount: u64,
 }
 
-/// One claim to be encoded.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Claim {
-    /// Its key.
     pub(super) key: [u8; KEY_BYTES],
-    /// What is claimed.
     pub(super) envelope: EnvelopeId,
-    /// For whom.
     pub(super) receiver: AccountId,
 }
 
 impl Template {
-    /// A request as one of a session frame's requests.
+    /// Encodes each request as an element of a session frame.
     pub(super) fn framed() -> Self {
         let frame = |command| {
             let requests = vec![v1::Request { command: Some(command) }];
@@ -81,7 +74,7 @@ impl Template {
         )
     }
 
-    /// A request as a message of its own.
+    /// Encodes each request as a standalone message.
     pub(super) fn single() -> Self {
         Self::of(|transfer| transfer.encode_to_vec(), |claim| claim.encode_to_vec())
     }
@@ -128,7 +121,7 @@ fn put_digits(id: u128, to: &mut Vec<u8>) {
 }
 
 impl EncodedTransfer {
-    /// Cuts an encoded model at the places where requests differ. The amount is the last of all.
+    /// Splits an encoded sample at the variable fields. The amount is the last field.
     fn of(encode: impl Fn(v1::TransferRequest) -> Vec<u8>, amount: u64) -> Self {
         let (key, debit, credit) =
             ("K".repeat(KEY_BYTES), "D".repeat(ID_DIGITS), "C".repeat(ID_DIGITS));
@@ -152,7 +145,7 @@ impl EncodedTransfer {
 }
 
 impl EncodedClaim {
-    /// Cuts an encoded model at the places where requests differ. The receiver is the last of all.
+    /// Splits an encoded sample at the variable fields. The receiver is the last field.
     fn of(encode: impl Fn(v1::ClaimEnvelopeRequest) -> Vec<u8>) -> Self {
         let (key, envelope, receiver) =
             ("K".repeat(KEY_BYTES), "E".repeat(ID_DIGITS), "R".repeat(ID_DIGITS));
@@ -169,11 +162,11 @@ impl EncodedClaim {
     }
 }
 
-/// What stands before a model's field, and what after it.
+/// The bytes before and after `field`.
 fn cut<'a>(model: &'a [u8], field: &[u8]) -> (Vec<u8>, &'a [u8]) {
     let at = model.windows(field.len()).position(|window| window == field);
     let (before, rest) = model.split_at(at.expect("the model has the field"));
-    (before.to_vec(), rest.strip_prefix(field).expect("it was found there"))
+    (before.to_vec(), rest.strip_prefix(field).expect("the field starts here"))
 }
 
 #[cfg(test)]
@@ -184,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_laid_together_reads_as_what_was_meant() {
+    fn a_templated_transfer_decodes_correctly() {
         for amount in [1, 127, 128, 1_000] {
             let transfer = Transfer {
                 key: *b"0199c2f0-0000-7000-8000-00000000002a",
@@ -216,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn claims_are_laid_together_too() {
+    fn a_templated_claim_decodes_correctly() {
         let order = OrderId::new(AccountKind::Envelope, 7 << 80, Slot::new(5).unwrap());
         let envelope = EnvelopeId::from(order);
         let claim = Claim {

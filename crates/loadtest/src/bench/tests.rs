@@ -1,4 +1,5 @@
-//! The whole bench against a door of our own: what an honest ledger gets, and what each kind of lie gets.
+//! Runs the whole bench against a fake gateway. A correct ledger must pass, and each planted bug
+//! must be found.
 
 mod fake_gateway;
 
@@ -44,7 +45,8 @@ fn plan(address: &str) -> Plan {
     }
 }
 
-/// Runs a plan against a door that lies in one way; gives what came of it, as the exit code sees it.
+/// Runs a plan against a gateway with one planted bug. Returns the summary, its JSON and the run
+/// directory.
 fn run(
     lie: Lie,
     change: impl FnOnce(&mut Plan),
@@ -126,7 +128,7 @@ fn a_run_too_long_for_a_history_is_checked_again_offline() {
         "both sides of every transfer"
     );
 
-    // Request 7's caller was told what request 8's was.
+    // Overwrite request 7's outcome with that of request 8.
     let mut told = std::fs::read(files.told()).unwrap();
     told.copy_within(64..72, 56);
     std::fs::write(files.told(), &told).unwrap();
@@ -142,7 +144,7 @@ fn an_open_loop_keeps_its_rate() {
     });
     assert!(summary.verdict.ok, "{:#?}", summary.verdict.lines());
     assert_eq!(json["posted"], 3_000);
-    // None begins before its time, and most begin soon after: whoever begins late has waited.
+    // No request starts early, and most start on time. A late start counts as latency.
     assert!(json["duration_s"].as_f64().unwrap() >= 1.499, "{json}");
     assert!(json["latency_us"]["p50"].as_u64().unwrap() < 500_000, "{json}");
     assert_eq!(json["loop"], "open");

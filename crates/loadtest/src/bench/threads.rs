@@ -15,7 +15,7 @@ pub(super) struct Threads {
 }
 
 impl Threads {
-    /// As the flags say, or else an equal share of this machine's cores.
+    /// The flags' values, or else an equal share of this machine's cores.
     pub(super) fn of(args: &Args, nodes: u8) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
         let each = share(cores, nodes);

@@ -1,20 +1,20 @@
-//! With `--trace` every frame of a session asks to be traced, under a name that the report can say again.
+//! `--trace`: gives every session frame a trace id that the report can refer to.
 
 use std::fmt;
 use std::num::NonZeroU64;
 
 use serde::{Serialize, Serializer};
 
-/// A trace's id, by W3C's Trace Context: the run's seed, and which frame it was.
+/// A W3C Trace Context id, made of the run's seed and a frame number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct TraceId {
     pub(super) seed: u64,
-    /// One more than the number of its first request: an id of nothing but zeros is none.
+    /// The number of the frame's first request plus one, because an all-zero id is invalid.
     pub(super) frame: NonZeroU64,
 }
 
 impl TraceId {
-    /// The `traceparent` that asks for it.
+    /// The `traceparent` value, with the sampled flag set.
     pub(super) fn parent(self) -> String {
         format!("00-{self}-{:016x}-01", self.frame)
     }

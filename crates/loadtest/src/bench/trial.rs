@@ -1,11 +1,11 @@
-//! The trial balance of each shard, and the money in its channels.
+//! Checks each shard's trial balance, and that no money is left in its channels.
 //!
-//! Every shard keeps balanced books of its own: what its customers have and what it owes its peers is what its opening
-//! account owes it and what its peers do. Once every request has its final outcome nothing is under way, so what a
-//! shard owes a peer is what the peer says it is owed.
+//! Each shard's books balance on their own: customer balances plus what it owes its peers equal its
+//! opening account plus what its peers owe it. Once every request is final, nothing is in transit,
+//! so what a shard owes a peer equals what that peer has booked as owed.
 //!
-//! On a cluster that was there before, only what the run itself has changed is compared: its shards' own accounts are
-//! read before and after.
+//! On an existing cluster, the system accounts are read before and after the run, and only the
+//! changes are compared.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use ledger::{AccountId, AccountKind, Currency, Shards};
 use super::statements::Reader;
 use crate::verify::{Check, Verdict};
 
-/// What the shards' own accounts had before the run.
+/// The balances of the shards' system accounts before the run.
 #[derive(Clone, Debug)]
 pub(super) struct Before {
     shards: Shards,
@@ -23,18 +23,15 @@ pub(super) struct Before {
 }
 
 impl Before {
-    /// Nothing: the cluster is the run's own.
+    /// All zero, for a new cluster.
     ///
     /// # Errors
-    /// When there cannot be so many shards.
+    /// When the number of shards is invalid.
     pub(super) fn nothing(shards: u16) -> anyhow::Result<Self> {
         Ok(Self { shards: Shards::new(shards).context("1 to 64 shards")?, had: BTreeMap::new() })
     }
 
-    /// What they have now.
-    ///
-    /// # Errors
-    /// When nobody can say so.
+    /// Reads the current balances.
     pub(super) async fn read(reader: &Reader, shards: u16) -> anyhow::Result<Self> {
         let mut before = Self::nothing(shards)?;
         for shard in 0..shards {
@@ -56,12 +53,12 @@ impl Before {
     }
 }
 
-/// One of a shard's own accounts.
+/// The id of one of a shard's system accounts.
 fn own(shards: Shards, kind: AccountKind, shard: u16) -> AccountId {
     kind.system_id(Currency::CNY, shards.first_slot(shard))
 }
 
-/// Compares what the accounts of each shard have with what its own accounts say.
+/// Compares the total of each shard's customer accounts with its system accounts.
 pub(super) async fn balance(
     reader: &Reader,
     before: &Before,
@@ -69,7 +66,7 @@ pub(super) async fn balance(
     verdict: &mut Verdict,
 ) {
     let shards = before.shards;
-    let unread = Check::of("every shard's own accounts could be read");
+    let unread = Check::of("every shard's system accounts could be read");
     let mut books = Books { reader, before, unread };
     let mut trial = Check::of("the trial balance of every shard is zero");
     let mut channels = Check::of("no money is left in a channel between two shards");
@@ -94,13 +91,13 @@ pub(super) async fn balance(
             channels.looked_at(1);
             if due_to != due_from {
                 channels.broken(|| {
-                    format!("shard {shard} owes {peer} {due_to}, which says {due_from}")
+                    format!("shard {shard} owes {peer} {due_to}, but the peer has booked {due_from}")
                 });
             }
         }
         trial.looked_at(1);
         if owes != owed {
-            trial.broken(|| format!("shard {shard} owes {owes}, and is owed {owed}"));
+            trial.broken(|| format!("shard {shard} owes {owes}, but is owed {owed}"));
         }
     }
     let all_read = books.unread.violations == 0;
@@ -118,7 +115,8 @@ struct Books<'a> {
 }
 
 impl Books<'_> {
-    /// What has come to a shard's own account. One that was never used is not there, and has nothing.
+    /// The change of a system account during the run. An unused one does not exist, and counts as
+    /// zero.
     async fn has(&mut self, kind: AccountKind, shard: u16) -> i128 {
         self.unread.looked_at(1);
         let id = own(self.before.shards, kind, shard);

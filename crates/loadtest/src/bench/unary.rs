@@ -1,4 +1,5 @@
-//! Single calls: every caller has one open at a time. Over gRPC several callers share a connection.
+//! Sends requests as unary calls, one at a time per caller. Over gRPC, several callers share a
+//! connection.
 
 use std::rc::Rc;
 
@@ -11,19 +12,18 @@ use super::lane::{Lane, RECONNECT_AFTER};
 use super::load::{SharedLoad, Turn};
 use super::template::{Template, Transfer};
 
-/// The door.
 pub(super) const PATH: &str = "/paycore.v1.Payments/Transfer";
 
-/// One transfer's message takes so many bytes.
+/// The buffer size for one encoded transfer.
 pub(super) const MESSAGE_BYTES: usize = 192;
 
-/// Who makes single calls.
+/// Makes one call at a time.
 pub(super) trait Caller {
-    /// Asks for a transfer, and hears what became of it.
+    /// Makes one attempt at a transfer.
     async fn call(&mut self, transfer: &Transfer) -> Heard;
 }
 
-/// Calls until there is nothing to ask any more.
+/// Makes calls until the run ends.
 pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Caller) {
     let clock = load.borrow().clock;
     loop {
@@ -36,7 +36,7 @@ pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Cal
                 let failed = matches!(heard, Heard::Failed { .. });
                 load.borrow_mut().answered(item, &heard, clock.now());
                 if failed {
-                    // A gateway that refuses or is gone is not asked again at once.
+                    // Back off from a gateway that refuses or is down.
                     tokio::time::sleep(RECONNECT_AFTER).await;
                 }
             }
@@ -45,7 +45,7 @@ pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Cal
                 if load.borrow_mut().is_over() {
                     return;
                 }
-                // Others' calls are open; what becomes of them may have to be sent again.
+                // Other callers still have open requests, which may be handed back for a retry.
                 tokio::time::sleep(RECONNECT_AFTER).await;
             }
         }

@@ -1,4 +1,4 @@
-//! What is looked at while a run goes on: once a second the counters, and how the nodes say they do.
+//! Samples the run's counters and the nodes' status once a second.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,45 +18,42 @@ use super::tally::{Second, per_second};
 use crate::verify::Check;
 use app::output::Screen;
 
-/// How often.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// What was seen.
+/// The observations of a run.
 #[derive(Debug, Default)]
 pub(super) struct Seen {
-    /// Who led shard 0, from when on.
+    /// The successive leaders of shard 0.
     pub(super) leaders: Vec<Leader>,
-    /// Checkpoints that were finished while somebody looked, on all nodes together.
+    /// Checkpoints that were observed to finish, on all nodes together.
     pub(super) checkpoints: u64,
-    /// Lines that the run has written to customers' statements, and that could be read when its clock stopped. Unknown
-    /// where nodes are killed or not ours, or a shard changed its leader.
+    /// Statement lines that the run wrote, and that were readable when it ended. `None` with
+    /// faults, on an existing cluster, or after a leader change.
     pub(super) history_indexed: Option<u64>,
-    /// How far each node was whenever it answered.
+    /// Each node's progress at each sample.
     pub(super) applied: Vec<Applied>,
-    /// The replicas of shard 0 at the last look, by node; `None` for one that did not answer.
+    /// The replicas of shard 0 at the last sample, by node. `None` for one that did not respond.
     pub(super) replicas: BTreeMap<u64, Option<Progress>>,
-    /// Who was killed or started again, and when, in milliseconds after the beginning.
+    /// Kills and restarts, with their times in milliseconds after the start.
     pub(super) blows: Vec<(u64, String)>,
-    /// What audits found while the run went on, if any was made.
+    /// The results of the audits during the run, if there were any.
     pub(super) audits: Option<Check>,
-    /// What nodes and gateway have measured themselves.
+    /// The metrics of the nodes and the gateway.
     pub(super) histograms: Histograms,
     /// Each replica's newest checkpoint, by node and group.
     newest: BTreeMap<(u64, GroupId), u64>,
-    /// Each replica's applied index, when it was first seen and last.
+    /// Each replica's first and latest observed applied index.
     indexes: BTreeMap<(u64, GroupId), (u64, u64)>,
 }
 
 /// A leader of shard 0.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Leader {
-    /// When it was first seen, in milliseconds after the beginning.
+    /// When it was first observed, in milliseconds after the start.
     pub(super) at_ms: u64,
-    /// The node.
     pub(super) node: u64,
-    /// Its term.
     pub(super) term: u64,
-    /// The group that it leads. Terms begin again in each new group.
+    /// The group that it leads. Terms restart in each new group.
     #[serde(rename = "shards", serialize_with = "shards_of")]
     pub(super) group: GroupId,
 }
@@ -65,26 +62,26 @@ fn shards_of<S: Serializer>(group: &GroupId, to: S) -> Result<S::Ok, S::Error> {
     to.collect_str(group)
 }
 
-/// How far a node was.
+/// One sample of a node's progress.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(super) struct Applied {
-    /// When, in milliseconds after the beginning.
+    /// Milliseconds after the start.
     at_ms: u64,
     node: u64,
-    /// Entries that it had applied while it was watched, in all its groups.
+    /// Entries applied since the first sample, in all its groups.
     entries: u64,
 }
 
-/// How far a replica is in its log.
+/// A replica's log position.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Progress {
-    /// The last entry that it knows a majority holds.
+    /// The commit index.
     pub(super) committed: u64,
-    /// The last that it has applied.
+    /// The applied index.
     pub(super) applied: u64,
 }
 
-/// Ends a second every second, and says what it was like, until dropped: in a line of its own, or drawn over the last.
+/// Closes each second and prints it, as a new line or in the live view. Runs until it is dropped.
 pub(super) async fn seconds(
     load: SharedLoad,
     seen: &RefCell<Seen>,
@@ -124,13 +121,13 @@ fn line(second: &Second, open: u64, leader: Option<u64>) -> String {
     )
 }
 
-/// Microseconds as milliseconds with one digit behind the point.
+/// Formats microseconds as milliseconds with one decimal.
 pub(super) fn ms(micros: u64) -> String {
     format!("{}.{}", micros / 1_000, micros % 1_000 / 100)
 }
 
-/// Asks the nodes every second, if they are the run's own, until dropped. A node that does not answer is asked again later.
-/// Their metrics cost them more, and are read only for somebody who looks on.
+/// Polls the nodes of the run's own cluster every second, until it is dropped. Metrics cost the
+/// nodes more, so they are scraped only for the live view.
 pub(super) async fn nodes(
     cluster: Option<&Cluster>,
     shards: u16,
@@ -154,9 +151,9 @@ pub(super) async fn nodes(
 }
 
 impl Seen {
-    /// An audit was made while the run went on.
+    /// Records an audit made during the run.
     pub(super) fn audited(&mut self, found: &v1::AuditResponse) {
-        let claim = "while money moved, the books added up at every audit";
+        let claim = "the books balanced at every audit during the run";
         let audits = self.audits.get_or_insert_with(|| Check::of(claim));
         audits.looked_at(1);
         if let Some(first) = found.discrepancies.first() {
@@ -187,7 +184,8 @@ impl Seen {
     }
 
     fn leads(&mut self, leader: Leader) {
-        // Two may believe that they lead. The later group is right, and within a group the later term.
+        // Two nodes may both claim to lead. The later group wins, and within a group the later
+        // term.
         let rank = |leader: &Leader| (leader.group.epoch(), leader.term);
         if self.leaders.last().is_none_or(|last| rank(last) < rank(&leader)) {
             self.leaders.push(leader);
@@ -196,7 +194,8 @@ impl Seen {
 
     fn checkpoint(&mut self, replica: (u64, GroupId), index: u64) {
         let before = self.newest.insert(replica, index);
-        // What was there when we first looked was not made now; a node that restarted may have gone back to an older.
+        // The checkpoint at the first sample predates the run, and a restarted node may have gone
+        // back to an older one.
         if before.is_some_and(|before| index > before) {
             self.checkpoints = self.checkpoints.saturating_add(1);
         }

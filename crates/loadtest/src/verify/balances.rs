@@ -1,12 +1,13 @@
-//! Every balance is what the record makes of it, none is negative, and their sum is what there was.
+//! Checks that every balance equals the sum of its postings, that none is negative, and that their
+//! total is unchanged.
 
 use super::facts::Line;
 use super::verdict::{Check, Verdict};
 
-/// Compares balances with the lines that led to them.
+/// Compares balances with their statement lines.
 #[derive(Debug)]
 pub(crate) struct Balances {
-    /// What each account should have, from its opening balance and its lines.
+    /// Each account's opening balance plus its lines so far.
     expected: Vec<i64>,
     may_be_negative: bool,
     follows: Check,
@@ -17,13 +18,12 @@ pub(crate) struct Balances {
 }
 
 impl Balances {
-    /// Accounts with their opening balances.
     pub(crate) fn new(openings: Vec<i64>, may_be_negative: bool) -> Self {
         let total_expected = openings.iter().copied().map(i128::from).sum();
         Self {
             expected: openings,
             may_be_negative,
-            follows: Check::of("every balance is what its statement adds up to"),
+            follows: Check::of("every balance equals the sum of its statement"),
             positive: Check::of("no balance is below zero"),
             total: 0,
             total_expected,
@@ -31,7 +31,7 @@ impl Balances {
         }
     }
 
-    /// Takes a line.
+    /// Applies a statement line.
     pub(crate) fn moved(&mut self, line: &Line) {
         let Some(balance) =
             usize::try_from(line.account).ok().and_then(|a| self.expected.get_mut(a))
@@ -39,17 +39,17 @@ impl Balances {
             self.follows.broken(|| format!("account {} is not one of the run's", line.account));
             return;
         };
-        // A sum outside 64 bits is no balance an account can have; the comparison will say so.
+        // A change beyond 64 bits cannot be right, and the final comparison reports it.
         let change = i64::try_from(line.change()).unwrap_or(i64::MIN);
         *balance = balance.saturating_add(change);
     }
 
-    /// What an account should have, as far as its lines are known.
+    /// An account's expected balance, from the lines so far.
     pub(crate) fn expected(&self, account: u32) -> Option<i64> {
         usize::try_from(account).ok().and_then(|account| self.expected.get(account)).copied()
     }
 
-    /// Takes an account's balance at the end.
+    /// Checks an account's final balance.
     pub(crate) fn stands(&mut self, account: u32, balance: i128) {
         self.follows.looked_at(1);
         self.positive.looked_at(1);
@@ -58,19 +58,19 @@ impl Balances {
         let expected = self.expected(account);
         if expected.map(i128::from) != Some(balance) {
             self.follows
-                .broken(|| format!("account {account} has {balance}, its lines make {expected:?}"));
+                .broken(|| format!("account {account} has {balance}, expected {expected:?}"));
         }
         if balance < 0 && !self.may_be_negative {
             self.positive.broken(|| format!("account {account} has {balance}"));
         }
     }
 
-    /// Accounts whose balance was not taken.
+    /// The number of accounts without a final balance.
     pub(crate) fn unread(&self) -> u64 {
         u64::try_from(self.expected.len()).unwrap_or(u64::MAX).saturating_sub(self.stood)
     }
 
-    /// Adds what was found to a verdict. A sum is only compared when every balance was taken.
+    /// Adds the findings to a verdict. The total is compared only if every balance was read.
     pub(crate) fn report(self, verdict: &mut Verdict) {
         let mut read = Check::of("every account could be read");
         read.looked_at(u64::try_from(self.expected.len()).unwrap_or(u64::MAX));
@@ -78,13 +78,13 @@ impl Balances {
         verdict.add(read, |verdict| &mut verdict.undecided);
         let off = self.total.abs_diff(self.total_expected);
         if self.unread() == 0 {
-            let mut sum = Check::of("the sum of all balances is what there was at the beginning");
+            let mut sum = Check::of("the sum of all balances equals the opening total");
             sum.looked_at(self.stood);
             if off > 0 {
                 let (total, expected) = (self.total, self.total_expected);
-                sum.broken(|| format!("the sum is {total}, and was {expected}"));
+                sum.broken(|| format!("the sum is {total}, expected {expected}"));
             }
-            // The number is by how much, not how often.
+            // `imbalance` is an amount, not a count of violations.
             verdict.imbalance =
                 verdict.imbalance.saturating_add(u64::try_from(off).unwrap_or(u64::MAX));
             verdict.checks.push(sum);
@@ -128,14 +128,14 @@ mod tests {
     }
 
     #[test]
-    fn money_may_not_be_made_even_if_the_record_says_so() {
+    fn created_money_is_found_even_if_it_is_posted() {
         let made = Line { account: 1, counter: 0, amount: 5, is_debit: false };
         let verdict = verdict(&[100, 0], &[made], &[100, 5]);
         assert_eq!((verdict.imbalance, verdict.broken_books, verdict.ok), (5, 0, false));
     }
 
     #[test]
-    fn nobody_is_below_zero() {
+    fn a_negative_balance_is_found() {
         let verdict = verdict(&[100, 0], &paid(101), &[-1, 101]);
         assert_eq!((verdict.negative, verdict.imbalance, verdict.ok), (1, 0, false));
     }

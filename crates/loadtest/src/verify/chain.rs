@@ -1,7 +1,7 @@
-//! Every line of a statement continues the one before.
+//! Checks that every line of a statement continues the previous one.
 //!
-//! A statement is read newest first. Each line says the balance after it, so the line before it must say that balance
-//! less what the newer one did. The walk ends at the account's opening balance.
+//! A statement is read newest first. Each line shows the balance after it, so the previous line
+//! must show that balance less this line's change. The walk ends at the account's opening.
 
 use super::facts::{Line, TransferNumber};
 
@@ -9,19 +9,20 @@ use super::facts::{Line, TransferNumber};
 #[derive(Debug, Default)]
 pub(crate) struct Chain {
     newest: Option<i128>,
-    /// What the next older line must leave as the balance.
+    /// The balance that the next older line must show.
     must_be: Option<i128>,
     older_than: Option<TransferNumber>,
     has_transactions: bool,
 }
 
 impl Chain {
-    /// Transactions are named when they begin and posted when they are decided, so their names are in no order.
+    /// Transactions get their ids when they begin, but are posted when they are decided. So with
+    /// transactions, the order of ids is not checked.
     pub(crate) fn new(has_transactions: bool) -> Self {
         Self { has_transactions, ..Self::default() }
     }
 
-    /// Takes the next older line, with the balance after it. Says what is wrong with it.
+    /// Checks the next older line. `balance` is the balance after it.
     pub(crate) fn line(
         &mut self,
         transfer: TransferNumber,
@@ -40,7 +41,7 @@ impl Chain {
                 transfer.unpack(),
             ));
         }
-        // I4 holds after every entry, and not only at the end.
+        // I4 holds after every entry, not only at the end.
         if balance < 0 {
             return Err(format!(
                 "account {}: {} leaves {balance}",
@@ -48,7 +49,7 @@ impl Chain {
                 transfer.unpack()
             ));
         }
-        // Lines of one shard's log stand in the log's order.
+        // Lines from one shard must be in log order.
         let out_of_order = older_than.is_some_and(|newer| {
             newer.unpack().shard == transfer.unpack().shard && newer < transfer
         });
@@ -58,7 +59,7 @@ impl Chain {
         Ok(())
     }
 
-    /// The statement has been walked to its end, where the account had nothing. Returns its balance.
+    /// Checks that the oldest line started from zero, and returns the final balance.
     pub(crate) fn finish(&self, account: u32) -> Result<i128, String> {
         match self.must_be {
             None | Some(0) => Ok(self.newest.unwrap_or(0)),
@@ -83,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_statement_ends_where_nothing_was() {
+    fn a_complete_statement_starts_from_zero() {
         assert_eq!(walk(&[(9, true, 30, 80), (5, false, 10, 110), (1, false, 100, 100)]), Ok(80));
         assert_eq!(walk(&[]), Ok(0));
     }

@@ -1,4 +1,4 @@
-//! The command: finds the run, reads what it kept, checks it.
+//! `paycore verify`: reads a run's saved files, and checks them.
 
 use std::collections::HashSet;
 use std::fs::File;
@@ -35,7 +35,7 @@ pub struct Args {
 /// Checks a run.
 ///
 /// # Errors
-/// When the run breaks a claim, or nothing can be said about it.
+/// When the run violates a check, is inconclusive, or cannot be read.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure> {
     let files = Files::open(&args.dir)?;
     let crashed =
@@ -45,7 +45,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), exit::Failure> {
     conclude(&verdict)
 }
 
-/// A verdict as the command's success or failure.
+/// Converts a verdict into the command's result.
 pub(crate) fn conclude(verdict: &Verdict) -> Result<(), exit::Failure> {
     if verdict.is_violated() {
         let why = "the run violated a ledger invariant; see the failed checks";
@@ -58,7 +58,7 @@ pub(crate) fn conclude(verdict: &Verdict) -> Result<(), exit::Failure> {
     Ok(())
 }
 
-/// What `verify` shows.
+/// The output of `verify`.
 #[derive(Serialize)]
 struct Report<'a> {
     run: &'a Path,
@@ -72,7 +72,7 @@ impl Show for Report<'_> {
     }
 }
 
-/// Checks the folder of a run.
+/// Checks a run directory.
 pub(crate) fn check(files: &Files) -> anyhow::Result<Verdict> {
     if files.history().exists() {
         let file = File::open(files.history()).context("opening the history")?;
@@ -88,7 +88,6 @@ pub(crate) fn check(files: &Files) -> anyhow::Result<Verdict> {
     }
 }
 
-/// Checks a history.
 fn check_history(history: History) -> Verdict {
     let mut verdict = Verdict::default();
     let total = history.openings.iter().copied().map(i128::from).sum();
@@ -101,7 +100,7 @@ fn check_history(history: History) -> Verdict {
     }
     verdict.add(history.well_formed.clone(), |verdict| &mut verdict.undecided);
     verdict.add(history.answers_agree.clone(), |verdict| &mut verdict.wrong);
-    let mut ended = Check::of("the history ends with the books");
+    let mut ended = Check::of("the history ends with the final books");
     ended.looked_at(1);
     if history.end.is_none() {
         ended.broken(|| "no `final` line".to_owned());
@@ -111,17 +110,17 @@ fn check_history(history: History) -> Verdict {
     verdict.closed()
 }
 
-/// Compares what callers were told with the books at the end.
+/// Compares the callers' outcomes with the final books.
 fn check_end(mut history: History, verdict: &mut Verdict) {
     let Some(end) = history.end.take() else { return };
     check_empty(&history, &end, verdict);
-    // Nobody was told the amount of a share whose claimer has no answer: it is what the books say.
+    // If a claim got no response, its share is taken from the books.
     for entry in &end.journal {
         history.transfers.got(&entry.id, entry.amount);
     }
     let mut once = Once::new(&history.transfers);
     let mut balances = Balances::new(history.openings, history.overdraft);
-    let mut known = Check::of("the books name only accounts of the run");
+    let mut known = Check::of("the books contain only the run's accounts");
     let number = |name: &String| history.accounts.get(name).copied();
     for (place, entry) in (0_u64..).zip(&end.journal) {
         known.looked_at(1);
@@ -149,9 +148,9 @@ fn check_end(mut history: History, verdict: &mut Verdict) {
     balances.report(verdict);
 }
 
-/// Whoever heard that an envelope is empty must be right.
+/// An envelope that rejected a claim as empty must be empty at the end.
 fn check_empty(history: &History, end: &End, verdict: &mut Verdict) {
-    let mut late = Check::of("nobody was refused while there were shares left");
+    let mut late = Check::of("no claim was rejected while shares were left");
     let with_money = end.balances.iter().filter(|(_, balance)| **balance > 0);
     let with_money: HashSet<u32> =
         with_money.filter_map(|(name, _)| history.accounts.get(name).copied()).collect();
@@ -189,11 +188,11 @@ fn check_kept(record: &RunRecord, files: &Files) -> anyhow::Result<Verdict> {
     Ok(verdict.closed())
 }
 
-/// Checks the binary files of a rush.
+/// Checks the binary files of an envelope run.
 fn check_rush(record: &RunRecord, files: &Files) -> anyhow::Result<Verdict> {
     let kept = Kept::read(record.intents(), &files.told())?;
     let told = read_shares(&files.shares())?;
-    ensure!(kept.count() == u64::try_from(told.len())?, "not one share for each claim");
+    ensure!(kept.count() == u64::try_from(told.len())?, "the numbers of shares and claims differ");
     let RushRecord { envelopes, balances: stands } = read_envelopes(&files.envelopes())?;
     let mut balances = Shares::balances(record.openings(), envelopes.len());
     let mut shares = Shares::new(&kept, &told);
@@ -209,9 +208,9 @@ fn check_rush(record: &RunRecord, files: &Files) -> anyhow::Result<Verdict> {
     Ok(verdict.closed())
 }
 
-/// Adds to a verdict whether two callers were told the same transfer.
+/// Adds the check that no two requests got the same transfer id.
 pub(crate) fn report_shared(index: &TransferIndex, requests: u64, verdict: &mut Verdict) {
-    let mut check = Check::of("no two requests were answered with the same transfer");
+    let mut check = Check::of("no two requests got the same transfer id");
     check.looked_at(requests);
     for n in &index.shared {
         check.broken(|| format!("request {n} shares its transfer with an earlier one"));

@@ -1,7 +1,7 @@
-//! What the checkers compare: what was asked, what callers were told, what the ledger's record says.
+//! The facts that the checkers compare: requests, their outcomes, and statement lines.
 //!
-//! Accounts and requests go by their numbers in the run, transfers by their place in the log: a checker holds millions
-//! of each, so everything here is a few bytes.
+//! Accounts and requests are identified by their numbers in the run, and transfers by their log
+//! positions. A checker holds millions of each, so every type takes only a few bytes.
 
 use ledger::TransferId;
 
@@ -11,14 +11,16 @@ const INDEX_BITS: u32 = SHARD_SHIFT - INDEX_SHIFT;
 const SHARD_MAX: u16 = 63;
 const POSITION_MAX: u16 = (1 << INDEX_SHIFT) - 1;
 
-/// A transfer's name in 62 bits: shard 6, log index 44, position 12. Within a shard, the order is the log's.
+/// A transfer id packed into 62 bits: shard 6, log index 44, position 12. Within a shard, it sorts
+/// in log order.
 ///
-/// A restored cluster's indexes are longer. Their low 44 bits are kept, which tell the transfers of one run apart.
+/// A restored cluster's indexes are longer. Their low 44 bits are kept, which is enough to
+/// distinguish the transfers of one run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct TransferNumber(u64);
 
 impl TransferNumber {
-    /// Packs a name; `None` for one that no cluster of today can have given.
+    /// Returns `None` if the shard or the position is out of range.
     pub(crate) fn pack(id: TransferId) -> Option<Self> {
         let fits = id.shard <= SHARD_MAX && id.position <= POSITION_MAX;
         let index = id.index & ((1 << INDEX_BITS) - 1);
@@ -27,7 +29,6 @@ impl TransferNumber {
         fits.then_some(Self(bits))
     }
 
-    /// The name.
     pub(crate) fn unpack(self) -> TransferId {
         let part = |shift: u32, mask: u64| (self.0 >> shift) & mask;
         TransferId {
@@ -37,22 +38,20 @@ impl TransferNumber {
         }
     }
 
-    /// Its shard and log index, which name the batch.
+    /// The shard and log index, which identify the batch.
     pub(crate) const fn batch(self) -> u64 {
         self.0 >> INDEX_SHIFT
     }
 
-    /// Its place in the batch.
+    /// The position within the batch.
     pub(crate) const fn position(self) -> u64 {
         self.0 & ((1 << INDEX_SHIFT) - 1)
     }
 
-    /// As a number.
     pub(crate) const fn to_u64(self) -> u64 {
         self.0
     }
 
-    /// Takes a number as it was kept.
     pub(crate) const fn from_u64(bits: u64) -> Self {
         Self(bits & ((1 << KIND_SHIFT) - 1))
     }
@@ -60,21 +59,21 @@ impl TransferNumber {
 
 const KIND_SHIFT: u32 = 62;
 
-/// What a caller was told at last.
+/// A request's final result, as its caller saw it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// The ledger did it.
+    /// Posted as this transfer.
     Posted(TransferNumber),
-    /// The ledger said no, for the reason of this number in the run's list of codes.
+    /// Rejected by the ledger. The number indexes the run's error codes.
     Rejected(u16),
-    /// No log ever held it; the last attempt failed for the reason of this number.
+    /// Certainly never proposed. The number is the last attempt's error code.
     NotDone(u16),
-    /// Nothing final.
+    /// No final outcome.
     Unknown,
 }
 
 impl Ending {
-    /// In 8 bytes, two bits of which say which.
+    /// Packs it into 64 bits. The top two hold the variant.
     pub(crate) fn to_u64(self) -> u64 {
         match self {
             Self::Posted(transfer) => transfer.to_u64(),
@@ -84,7 +83,7 @@ impl Ending {
         }
     }
 
-    /// Reads 8 bytes. Whatever is no ending was never told to anybody: unknown.
+    /// The inverse of [`Self::to_u64`].
     pub(crate) fn from_u64(bits: u64) -> Self {
         let code = u16::try_from(bits & u64::from(u16::MAX)).expect("16 bits fit");
         match bits >> KIND_SHIFT {
@@ -96,32 +95,28 @@ impl Ending {
     }
 }
 
-/// What a request asked for: one transfer.
+/// The transfer that a request asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Wanted {
-    /// Who pays.
     pub(crate) debit: u32,
-    /// Who is paid.
     pub(crate) credit: u32,
-    /// How much, in minor units.
+    /// In minor units.
     pub(crate) amount: u64,
 }
 
 /// One line of an account's statement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Line {
-    /// Whose statement.
     pub(crate) account: u32,
-    /// The account on the other side.
+    /// The counterparty.
     pub(crate) counter: u32,
-    /// How much, in minor units.
+    /// In minor units.
     pub(crate) amount: u64,
-    /// Whether the account paid.
     pub(crate) is_debit: bool,
 }
 
 impl Line {
-    /// The transfer that it is one side of.
+    /// The transfer of which this line is one side.
     pub(crate) const fn transfer(&self) -> Wanted {
         let Self { account, counter, amount, is_debit } = *self;
         if is_debit {
@@ -131,20 +126,17 @@ impl Line {
         }
     }
 
-    /// What it does to the account's balance.
+    /// The line's effect on the account's balance.
     pub(crate) fn change(&self) -> i128 {
         let amount = i128::from(self.amount);
         if self.is_debit { amount.wrapping_neg() } else { amount }
     }
 }
 
-/// A run's requests, by number from 0 on.
+/// A run's requests and their outcomes, numbered from 0.
 pub(crate) trait Requests {
-    /// How many there were.
     fn count(&self) -> u64;
-    /// What one asked for.
     fn wanted(&self, n: u64) -> Wanted;
-    /// What its caller was told.
     fn ending(&self, n: u64) -> Ending;
 }
 

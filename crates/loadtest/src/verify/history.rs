@@ -1,4 +1,4 @@
-//! `history.jsonl`: what callers did and were told, line by line, and what the books said at the end.
+//! `history.jsonl`: every call and its outcome, one event per line, followed by the final books.
 //!
 //! ```text
 //! {"type":"meta","accounts":{"A":100},"overdraft":false}
@@ -7,8 +7,8 @@
 //! {"type":"final","balances":{},"journal":[{"id":"t1","from":"A","to":"B","amount":5}]}
 //! ```
 //!
-//! Who claims a share of a red envelope makes a `grab`. The envelopes stand in the first line: they were sent before. Each has an
-//! account, named `env:` and its id; a share's id in the journal is its envelope's and its claimer's.
+//! A claim on a red envelope is a `grab`. The envelopes were sent beforehand, and are listed in the
+//! first line. Each has an account named `env:ID`. A share's id in the journal is `ID/RECEIVER`.
 //!
 //! ```text
 //! {"type":"meta","accounts":{"A":100,"B":0},"overdraft":false,"envelopes":{"e1":{"from":"A","total":9,"count":2}}}
@@ -18,8 +18,9 @@
 //!  {"id":"e1/B","from":"env:e1","to":"B","amount":4}]}
 //! ```
 //!
-//! Times are nanoseconds and never go back; a process has one call open at a time, and is not heard of again after an
-//! `info`, which says that nobody knows. `fail` says that nothing was done; the same id may be tried again.
+//! Times are monotonic nanoseconds. A process has one call open at a time. `info` means that the
+//! outcome is unknown, and retires the process. `fail` means that the call had no effect, and the
+//! same id may be retried.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::BufRead;
@@ -35,9 +36,8 @@ use super::verdict::Check;
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "lowercase")]
 pub(crate) enum Event {
-    /// The accounts, with what they began with.
+    /// The accounts and their opening balances.
     Meta {
-        /// Opening balances.
         accounts: BTreeMap<String, i64>,
         /// Whether balances may be below zero.
         overdraft: bool,
@@ -45,50 +45,46 @@ pub(crate) enum Event {
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         envelopes: BTreeMap<String, Sent>,
     },
-    /// A call begins.
+    /// A call starts.
     Invoke(Call),
-    /// It was done.
+    /// The call succeeded.
     Ok(Call),
-    /// It was not done.
+    /// The call had no effect.
     Fail(Call),
-    /// Nobody knows.
+    /// The call's outcome is unknown.
     Info(Call),
-    /// The books, when all was quiet.
+    /// The books after all calls have ended.
     Final {
-        /// What each account has.
         balances: BTreeMap<String, i64>,
         /// Every transfer, in the order of the log.
         journal: Vec<JournalLine>,
     },
 }
 
-/// One end of a call.
+/// The start or the end of a call.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Call {
-    /// Who calls.
     pub(crate) process: u64,
-    /// What.
+    /// The operation, such as `transfer`.
     pub(crate) f: String,
-    /// With what, or what came of it.
+    /// The arguments in an `invoke`, and otherwise the result.
     #[serde(default)]
     pub(crate) value: Value,
-    /// Why not.
+    /// The error code of a `fail` or an `info`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) error: Option<String>,
-    /// When, in nanoseconds.
+    /// In nanoseconds.
     pub(crate) time: u64,
 }
 
-/// A transfer, as a caller asks for it, and as the journal shows it.
+/// A transfer, in a request or in the journal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct JournalLine {
-    /// The caller's name for it.
+    /// The id that the caller gave it.
     pub(crate) id: String,
-    /// Who pays.
     pub(crate) from: String,
-    /// Who is paid.
     pub(crate) to: String,
-    /// How much, in minor units.
+    /// In minor units.
     pub(crate) amount: u64,
 }
 
@@ -98,20 +94,17 @@ pub(crate) type TransferValue = JournalLine;
 /// A red envelope as it was sent.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Sent {
-    /// Who sent it.
     pub(crate) from: String,
-    /// What was in it, in minor units.
+    /// In minor units.
     pub(crate) total: u64,
-    /// Into how many shares it is divided.
+    /// The number of shares.
     pub(crate) count: u16,
 }
 
 /// What a grab's `invoke` carries.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Grab {
-    /// The envelope's id.
     pub(crate) env: String,
-    /// Who claims a share.
     pub(crate) user: String,
 }
 
@@ -127,7 +120,7 @@ pub(crate) fn envelope_account(id: &str) -> String {
     format!("env:{id}")
 }
 
-/// A history, read.
+/// A parsed history.
 #[derive(Debug)]
 pub(super) struct History {
     pub(super) accounts: HashMap<String, u32>,
@@ -137,7 +130,7 @@ pub(super) struct History {
     pub(super) reads: Reads,
     pub(super) well_formed: Check,
     pub(super) answers_agree: Check,
-    /// Calls of kinds that nothing here checks, by kind.
+    /// The number of calls of each kind that is not checked.
     pub(super) unchecked: BTreeMap<String, u64>,
     pub(super) end: Option<End>,
     open: HashMap<u64, Open>,
@@ -151,8 +144,8 @@ pub(super) struct End {
     pub(super) journal: Vec<JournalLine>,
 }
 
-/// The transfers that were asked for, by number in the order of their first call. A claim of a red envelope is one too, whose amount
-/// is 0 until somebody was told it.
+/// The requested transfers, numbered in the order of their first call. An envelope claim is one
+/// too, with the amount 0 until a response reveals it.
 #[derive(Debug, Default)]
 pub(super) struct Transfers {
     by_id: HashMap<String, u64>,
@@ -160,7 +153,7 @@ pub(super) struct Transfers {
     codes: Vec<String>,
 }
 
-/// A call that has begun. A process that nobody knows the end of stays here for ever.
+/// An open call. One with an unknown outcome is never removed.
 #[derive(Debug)]
 struct Open {
     f: String,
@@ -170,10 +163,10 @@ struct Open {
 }
 
 impl History {
-    /// Reads a history to its end.
+    /// Reads a whole history.
     ///
     /// # Errors
-    /// When a line cannot be read, or is no event.
+    /// When a line cannot be read or parsed.
     pub(super) fn read(lines: impl BufRead) -> anyhow::Result<Self> {
         let mut history = Self {
             accounts: HashMap::new(),
@@ -182,7 +175,7 @@ impl History {
             transfers: Transfers::default(),
             reads: Reads::new(),
             well_formed: Check::of("the history is well formed"),
-            answers_agree: Check::of("a request asked again is answered as before"),
+            answers_agree: Check::of("a retried request keeps its outcome"),
             unchecked: BTreeMap::new(),
             end: None,
             open: HashMap::new(),
@@ -194,7 +187,7 @@ impl History {
                 continue;
             }
             let event = serde_json::from_str(&line)
-                .map_err(|error| anyhow::anyhow!("line {number} is no event: {error}"))?;
+                .map_err(|error| anyhow::anyhow!("line {number} is not a valid event: {error}"))?;
             history.take(event, number);
         }
         Ok(history)
@@ -256,7 +249,7 @@ impl History {
     fn asked(&mut self, value: TransferValue, line: u64) -> Option<u64> {
         let number = |name| self.accounts.get(name).copied();
         let Some((debit, credit)) = number(&value.from).zip(number(&value.to)) else {
-            self.well_formed.broken(|| format!("line {line}: no transfer between known accounts"));
+            self.well_formed.broken(|| format!("line {line}: not a transfer between known accounts"));
             return None;
         };
         let wanted = Wanted { debit, credit, amount: value.amount };
@@ -300,13 +293,13 @@ impl History {
         }
     }
 
-    /// Whoever claims a share again hears of the same.
+    /// Records a claim's share. A repeated claim must return the same amount.
     fn told_amount(&mut self, asked: &Value, answer: &Value, line: u64) {
         let id = Grab::deserialize(asked).map(|grab| grab.id()).unwrap_or_default();
         match answer.get("amount").and_then(Value::as_u64) {
             Some(amount) if self.transfers.got(&id, amount) => {}
-            Some(amount) => self.answers_agree.broken(|| format!("{id} got {amount}, too")),
-            None => self.well_formed.broken(|| format!("line {line}: a share has an amount")),
+            Some(amount) => self.answers_agree.broken(|| format!("{id} also got {amount}")),
+            None => self.well_formed.broken(|| format!("line {line}: the share has no amount")),
         }
     }
 
@@ -317,7 +310,7 @@ impl History {
             How::Fail | How::Info => self.transfers.refusal(error.unwrap_or_default()),
         };
         if !self.transfers.told(n, ending) {
-            self.answers_agree.broken(|| format!("transfer {n} was answered in two ways"));
+            self.answers_agree.broken(|| format!("transfer {n} got two different outcomes"));
         }
     }
 
@@ -337,7 +330,7 @@ enum How {
 }
 
 impl Transfers {
-    /// The number of a transfer by the caller's name for it.
+    /// A transfer's number, by its id.
     pub(super) fn number(&self, id: &str) -> Option<u64> {
         self.by_id.get(id).copied()
     }
@@ -354,7 +347,8 @@ impl Transfers {
         (n, same)
     }
 
-    /// Notes what somebody got whose request did not say how much. `false` when it was another amount before.
+    /// Records the amount of a request that did not specify one. Returns `false` if a different
+    /// amount was recorded before.
     pub(super) fn got(&mut self, id: &str, amount: u64) -> bool {
         let n = self.number(id).and_then(|n| usize::try_from(n).ok());
         let Some((wanted, _)) = n.and_then(|n| self.asked.get_mut(n)) else { return true };
@@ -364,7 +358,7 @@ impl Transfers {
         wanted.amount == amount
     }
 
-    /// Those that the ledger refused for this reason.
+    /// The transfers that the ledger rejected with this code.
     pub(super) fn refused(&self, code: &str) -> impl Iterator<Item = Wanted> {
         let code = self.codes.iter().position(|known| known == code);
         let code = code.and_then(|code| u16::try_from(code).ok()).map(Ending::Rejected);
@@ -374,7 +368,7 @@ impl Transfers {
             .map(|(wanted, _)| *wanted)
     }
 
-    /// A refusal by the ledger is final; one by anybody else is not.
+    /// A rejection by the ledger is final. Any other error is not.
     fn refusal(&mut self, error: &str) -> Ending {
         let code = error.to_uppercase().replace('-', "_");
         let entry = wire::catalogue::find(&code);
@@ -390,7 +384,7 @@ impl Transfers {
         }
     }
 
-    /// Notes an answer. `false` when it contradicts an earlier final one.
+    /// Records an outcome. Returns `false` if it contradicts an earlier final one.
     fn told(&mut self, n: u64, ending: Ending) -> bool {
         let Some((_, before)) = usize::try_from(n).ok().and_then(|n| self.asked.get_mut(n)) else {
             return false;

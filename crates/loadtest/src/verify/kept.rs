@@ -1,16 +1,18 @@
-//! The binary files of a run that is too long for a history: what callers were told, and the ledger's record.
+//! The binary files of a run that is too large for a history: the callers' outcomes, and the
+//! ledger's record.
 //!
 //! ```text
-//! told.bin        8 bytes a request, little-endian, by number: its ending
-//! shares.bin      2 bytes a claim, little-endian, by number: what its caller was told to have got, 0 for nothing
-//! statements.bin  account · balance · number of lines, then the lines, newest first:
-//!                 transfer's number less the line's before it · amount × 2 + 1 for a debit · counter account
-//! envelopes.bin   for each envelope, in the order in which they were sent: 1 · what is left · number of shares, then of each
-//!                 its receiver · its amount; then for each account that was read: 0 · account · balance
+//! told.bin        8 bytes per request, little-endian, by number: its ending
+//! shares.bin      2 bytes per claim, little-endian, by number: the share it returned, or 0
+//! statements.bin  account · balance · number of lines, then each line, newest first:
+//!                 delta of the transfer number · amount × 2, + 1 for a debit · counterparty
+//! envelopes.bin   for each envelope, in sending order: 1 · remainder · number of shares,
+//!                 then each share's receiver · amount;
+//!                 then for each account that was read: 0 · account · balance
 //! ```
 //!
-//! What a request asked for is not kept: it follows from the run's seed and the request's number. Numbers in
-//! `statements.bin` are protobuf's varints; those that may be negative are zigzagged.
+//! Requests are not stored, because they follow from the run's seed and their number. The last two
+//! files use protobuf varints, with zigzag encoding for numbers that may be negative.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -24,7 +26,7 @@ use super::facts::{Ending, Line, Requests, TransferNumber, Wanted};
 use super::shares::Envelope;
 use crate::bench::Intents;
 
-/// What callers were told, by request.
+/// The outcomes that callers received, by request number.
 #[derive(Debug)]
 pub(crate) struct Kept {
     intents: Intents,
@@ -32,12 +34,10 @@ pub(crate) struct Kept {
 }
 
 impl Kept {
-    /// What requests made from these intents were told.
     pub(crate) const fn new(intents: Intents, told: Vec<u64>) -> Self {
         Self { intents, told }
     }
 
-    /// What requests were made from.
     pub(crate) const fn intents(&self) -> Intents {
         self.intents
     }
@@ -94,12 +94,12 @@ pub(super) fn read_shares(path: &Path) -> anyhow::Result<Vec<u16>> {
     Ok(shares.iter().map(|share| u16::from_le_bytes(*share)).collect())
 }
 
-/// What the ledger says at the end of a rush.
+/// The ledger's state at the end of an envelope run.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct RushRecord {
     /// Every envelope, in the order in which they were sent.
     pub(crate) envelopes: Vec<Envelope>,
-    /// What each account has that could be read.
+    /// The balance of each account that could be read.
     pub(crate) balances: Vec<(u32, i64)>,
 }
 
@@ -157,7 +157,6 @@ pub(crate) struct StatementWriter {
 }
 
 impl StatementWriter {
-    /// Begins the file.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
         let file = File::create(path).with_context(|| format!("creating {}", path.display()))?;
         Ok(Self { file: BufWriter::new(file) })
@@ -185,7 +184,6 @@ impl StatementWriter {
         Ok(self.file.write_all(&bytes)?)
     }
 
-    /// Ends the file.
     pub(crate) fn finish(mut self) -> anyhow::Result<()> {
         Ok(self.file.flush()?)
     }
@@ -254,7 +252,7 @@ mod tests {
         let first = [
             (transfer(900 << 12 | 7), line(3, 4_000_000_000, 1_000, true)),
             (transfer(2 << 12), line(3, 0, 1, false)),
-            // Another shard's log: not in falling order.
+            // From another shard, so the numbers do not descend.
             (transfer(1 << 56 | 5 << 12), line(3, 9, 10_u64.pow(15), false)),
         ];
         let mut writer = StatementWriter::create(&path).unwrap();

@@ -21,7 +21,8 @@ impl<'a> Legs<'a> {
         Self { kept, is_marketplace: kept.intents().is_marketplace }
     }
 
-    /// Hands a statement's line to the checker. `owner` is the request that was told the transfer's name.
+    /// Passes a statement line to the checker. `owner` is the request whose response had the
+    /// transfer's id.
     pub(crate) fn take(
         &self,
         once: &mut Once<'_, Self>,

@@ -1,14 +1,17 @@
-//! `paycore verify`: re-checks what a run kept, without a cluster.
+//! `paycore verify`: rechecks a run's saved files, without a cluster.
 //!
-//! A run keeps two kinds of facts: what its callers were *told* ([`facts::Ending`]), and what the ledger's own record
-//! *says* ([`facts::Line`], balances). The checkers are plain values that compare the two; `bench` feeds them while it
-//! reads the ledger, `verify` feeds them from files, and both get the same [`Verdict`].
+//! A run saves two kinds of facts: the outcomes that callers received ([`facts::Ending`]), and the
+//! ledger's own record ([`facts::Line`] and balances). The checkers compare the two, without IO.
+//! `bench` feeds them while it reads the ledger, `verify` feeds them from files, and both get the
+//! same [`Verdict`].
 //!
-//! - [`once`]: each acknowledged request is found exactly once, as it was asked; no refused one is found.
-//! - [`balances`]: every balance is what the record makes of it, none is negative, and their sum is what there was.
-//! - [`chain`]: every line of a statement continues the one before.
-//! - [`shares`]: everybody has the share of an envelope that he was told of, and nobody two.
-//! - [`history`]: the same for a `history.jsonl`, and what reads in between saw.
+//! - [`once`]: each acknowledged request is posted exactly once and as requested, and no refused
+//!   one is posted.
+//! - [`balances`]: every balance equals the sum of its postings, none is negative, and their total
+//!   is unchanged.
+//! - [`chain`]: every line of a statement continues the previous one.
+//! - [`shares`]: every acknowledged envelope share exists, and no account has two of one envelope.
+//! - [`history`]: the same checks for a `history.jsonl`, plus checks of its reads.
 
 mod balances;
 mod chain;

@@ -1,16 +1,17 @@
-//! Each acknowledged request is found exactly once, as it was asked; no refused one is found.
+//! Checks that each acknowledged request is posted exactly once and as requested, and that no
+//! refused one is posted.
 //!
-//! Lines arrive in any order, each with the number of the request that it answers, if that is known: a caller who was
-//! told a transfer's name knows whose it is. A line of a transfer that nobody was told about is a *stranger*. It may
-//! be the work of a request whose outcome stayed unknown; then one with the same accounts and amount is among the
-//! unknown. Otherwise money moved that nobody was told about, and whom it doubles is found by the same comparison.
+//! Statement lines arrive in any order. A line belongs to the request whose response had its
+//! transfer id. A transfer that no response mentioned is a *stranger*. It is legitimate if a
+//! request with an unknown outcome has the same accounts and amount. Otherwise it is a violation,
+//! and the same matching identifies the request that it duplicates, if any.
 
 use std::collections::{BTreeMap, HashMap};
 
 use super::facts::{Ending, Line, Requests, Wanted};
 use super::verdict::{Check, Verdict};
 
-/// Transfers without a request that are looked into: past this, what goes on is plain enough.
+/// Maximum strangers to match. Any further ones count as unexplained.
 const STRANGERS_MAX: usize = 100_000;
 
 const DEBIT: u8 = 1;
@@ -31,7 +32,7 @@ struct Stranger {
     sides: u8,
 }
 
-/// What was found.
+/// The checker's results.
 #[derive(Debug)]
 pub(crate) struct Found {
     present: Check,
@@ -39,31 +40,30 @@ pub(crate) struct Found {
     as_asked: Check,
     refused: Check,
     explained: Check,
-    /// Requests whose outcome nobody told, and which were carried out.
+    /// Requests with an unknown outcome that were applied.
     pub(crate) unknown_applied: u64,
-    /// Requests whose outcome nobody told, and which were not carried out.
+    /// Requests with an unknown outcome that were not applied.
     pub(crate) unknown_absent: u64,
 }
 
 impl<'a, R: Requests> Once<'a, R> {
-    /// Nothing has been found yet.
     pub(crate) fn new(requests: &'a R) -> Self {
         let count = usize::try_from(requests.count()).expect("a run's requests fit in memory");
         let found = Found {
             present: Check::of("every acknowledged transfer is in the ledger, on both sides"),
             single: Check::of("no transfer is in the ledger twice"),
             as_asked: Check::of(
-                "every transfer has the accounts and the amount that were asked for",
+                "every transfer has the accounts and the amount that were requested",
             ),
             refused: Check::of("no refused request moved money"),
-            explained: Check::of("every transfer in the ledger was asked for"),
+            explained: Check::of("every transfer in the ledger was requested"),
             unknown_applied: 0,
             unknown_absent: 0,
         };
         Self { requests, seen: vec![0; count], strangers: BTreeMap::new(), found }
     }
 
-    /// Takes one line of request `n`.
+    /// Records one line of request `n`.
     pub(crate) fn known(&mut self, n: u64, line: &Line) {
         self.found.single.looked_at(1);
         self.found.as_asked.looked_at(1);
@@ -87,7 +87,7 @@ impl<'a, R: Requests> Once<'a, R> {
         *seen |= side;
     }
 
-    /// Takes one line of a transfer that no caller was told about. `transfer` only tells strangers apart.
+    /// Records one line of a transfer that no response mentioned. `transfer` only has to be unique.
     pub(crate) fn stranger(&mut self, transfer: u64, line: &Line) {
         self.found.single.looked_at(1);
         self.found.explained.looked_at(1);
@@ -100,7 +100,7 @@ impl<'a, R: Requests> Once<'a, R> {
         if stranger.sides & side(line) != 0 {
             self.found
                 .single
-                .broken(|| format!("a transfer nobody was told of stands twice: {line:?}"));
+                .broken(|| format!("an unacknowledged transfer is posted twice: {line:?}"));
         }
         if stranger.wanted != wanted {
             self.found.as_asked.broken(|| format!("the two sides differ: {wanted:?}"));
@@ -108,7 +108,7 @@ impl<'a, R: Requests> Once<'a, R> {
         stranger.sides |= side(line);
     }
 
-    /// Everything has been taken: compares.
+    /// Runs the final comparison, after all lines are recorded.
     pub(crate) fn finish(mut self) -> Found {
         for n in 0..self.requests.count() {
             self.close(n);
@@ -136,7 +136,7 @@ impl<'a, R: Requests> Once<'a, R> {
             Ending::Rejected(_) | Ending::NotDone(_) => {
                 found.refused.looked_at(1);
                 if seen != 0 {
-                    found.refused.broken(|| format!("request {n} was refused and moved money"));
+                    found.refused.broken(|| format!("request {n} was refused but moved money"));
                 }
             }
             Ending::Unknown => match seen {
@@ -147,8 +147,9 @@ impl<'a, R: Requests> Once<'a, R> {
         }
     }
 
-    /// A stranger is the work of a request of unknown outcome, a second effect of one that was answered (or its only
-    /// one, under another name than its caller was told), the effect of one that was refused, or nobody's.
+    /// Matches each stranger, in this order, with: a request with an unknown outcome; an
+    /// acknowledged request, as a duplicate or under a wrong id; a refused request. The rest are
+    /// unexplained.
     fn explain_strangers(&mut self) {
         let mut open: HashMap<Wanted, u64> = HashMap::new();
         for (transfer, stranger) in &self.strangers {
@@ -174,24 +175,25 @@ impl<'a, R: Requests> Once<'a, R> {
             if self.seen_of(n) == WHOLE {
                 self.found
                     .single
-                    .broken(|| format!("request {n} was carried out under another name too"));
+                    .broken(|| format!("request {n} was also posted under another transfer id"));
             } else {
                 self.found
                     .as_asked
-                    .broken(|| format!("request {n} was told another transfer's name"));
+                    .broken(|| format!("request {n} got the id of another transfer"));
             }
         }
         for n in self.matches(&mut open, refused) {
-            self.found.refused.broken(|| format!("request {n} was refused and carried out"));
+            self.found.refused.broken(|| format!("request {n} was refused but posted"));
         }
         for (wanted, count) in open {
             for _ in 0..count {
-                self.found.explained.broken(|| format!("nobody asked for {wanted:?}"));
+                self.found.explained.broken(|| format!("no request matches {wanted:?}"));
             }
         }
     }
 
-    /// Takes out of `open` what requests of a kind asked for, and names these requests.
+    /// Removes the transfers from `open` that match requests of one kind, and returns those
+    /// requests.
     fn matches(&self, open: &mut HashMap<Wanted, u64>, kind: fn(&Ending) -> bool) -> Vec<u64> {
         let mut requests = Vec::new();
         for n in 0..self.requests.count() {
@@ -219,7 +221,7 @@ const fn side(line: &Line) -> u8 {
 
 const fn missing(seen: u8) -> &'static str {
     match seen {
-        0 => "and is not in the ledger",
+        0 => "but is not in the ledger",
         DEBIT => "its debit is in the ledger, its credit is not",
         CREDIT => "its credit is in the ledger, its debit is not",
         _ => "and is in the ledger",
@@ -227,8 +229,8 @@ const fn missing(seen: u8) -> &'static str {
 }
 
 impl Found {
-    /// Adds what was found to a verdict. When not every statement was read, a line that was not found may stand on one
-    /// of the others: nothing is known to be lost then, and nothing is known not to be.
+    /// Adds the findings to a verdict. If some statements could not be read, a missing line counts
+    /// as undecided rather than lost.
     pub(crate) fn report(self, was_all_read: bool, verdict: &mut Verdict) {
         if was_all_read {
             verdict.add(self.present, |verdict| &mut verdict.lost);

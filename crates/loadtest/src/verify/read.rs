@@ -1,4 +1,5 @@
-//! What reads in between saw. These checks ask for sums and for names, not for real-time order between clients.
+//! Checks the reads in a history. It checks sums and ids, but not the real-time order between
+//! clients.
 
 use std::collections::{HashMap, HashSet};
 
@@ -23,7 +24,7 @@ impl Reads {
         Self { singles: Vec::new(), wholes: Vec::new(), statements: Vec::new(), unreadable: 0 }
     }
 
-    /// Takes the answer to one read.
+    /// Records the result of one read.
     pub(super) fn take(&mut self, f: &str, _asked: &Value, answer: Value) {
         let taken = match f {
             "read" => number(&answer).map(|available| self.singles.push(available)),
@@ -40,7 +41,7 @@ impl Reads {
         }
     }
 
-    /// Adds what the reads saw to a verdict. `total` is what all accounts began with.
+    /// Adds the findings to a verdict. `total` is the sum of the opening balances.
     pub(super) fn report(
         &self,
         transfers: &Transfers,
@@ -52,7 +53,7 @@ impl Reads {
         self.report_wholes(total, overdraft, verdict);
         self.report_statements(transfers, verdict);
         if self.unreadable > 0 {
-            let mut check = Check::of("every read's answer can be understood");
+            let mut check = Check::of("every read's result can be parsed");
             check.looked_at(self.unreadable);
             check.violations = self.unreadable;
             verdict.add(check, |verdict| &mut verdict.undecided);
@@ -63,7 +64,7 @@ impl Reads {
         if self.singles.is_empty() || overdraft {
             return;
         }
-        let mut check = Check::of("no read shows less than nothing");
+        let mut check = Check::of("no read shows a negative balance");
         for available in &self.singles {
             check.looked_at(1);
             if *available < 0 {
@@ -77,8 +78,8 @@ impl Reads {
         if self.wholes.is_empty() {
             return;
         }
-        let mut sums = Check::of("every whole read adds up to what there was at the beginning");
-        let mut signs = Check::of("no whole read shows less than nothing");
+        let mut sums = Check::of("every full read adds up to the opening total");
+        let mut signs = Check::of("no full read shows a negative balance");
         for whole in &self.wholes {
             sums.looked_at(1);
             let sum = whole.values().fold(0_i128, |sum, has| sum.saturating_add(*has));
@@ -98,8 +99,8 @@ impl Reads {
         if self.statements.is_empty() {
             return;
         }
-        let mut single = Check::of("no statement names a transfer twice");
-        let mut asked = Check::of("every transfer on a statement was asked for and not refused");
+        let mut single = Check::of("no statement lists a transfer twice");
+        let mut asked = Check::of("every transfer on a statement was requested and not refused");
         for statement in &self.statements {
             let mut named = HashSet::new();
             for id in statement {

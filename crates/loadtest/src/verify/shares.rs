@@ -1,5 +1,5 @@
-//! Envelopes: each who was told that he has a share has it, once and as told; nobody else has one; and what is in an envelope is
-//! what was claimed and what is left.
+//! Checks envelopes. Every acknowledged share exists once and with its amount, no rejected claim
+//! has a share, and the shares and the remainder add up to the total.
 
 use products::envelope::SHARE_MAX;
 
@@ -8,23 +8,24 @@ use super::kept::Kept;
 use super::verdict::{Check, Verdict};
 use super::{Balances, Claim, Intents};
 
-/// An envelope as the ledger has it. Money in minor units, people by their number.
+/// The ledger's record of an envelope. Amounts are in minor units, and accounts are given by
+/// number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Envelope {
-    /// What nobody has claimed.
+    /// The unclaimed amount.
     pub(crate) remaining: u64,
-    /// Who has how much, in the order of the claims.
+    /// Receivers and amounts, in claim order.
     pub(crate) shares: Vec<(u32, u64)>,
 }
 
-/// Compares envelopes with what claimers were told.
+/// Compares envelopes with the outcomes of their claims.
 #[derive(Debug)]
 pub(crate) struct Shares<'a> {
     intents: Intents,
     kept: &'a Kept,
-    /// What each claimer was told to have got; 0 for nothing.
+    /// The share that each claim returned, or 0.
     told: &'a [u16],
-    /// What each was found to have.
+    /// Each claim's share in the ledger.
     found: Vec<u64>,
     /// By envelope, whether every share was claimed.
     emptied: Vec<bool>,
@@ -35,7 +36,6 @@ pub(crate) struct Shares<'a> {
 }
 
 impl<'a> Shares<'a> {
-    /// No envelope has been looked at.
     pub(crate) fn new(kept: &'a Kept, told: &'a [u16]) -> Self {
         Self {
             intents: kept.intents(),
@@ -43,22 +43,23 @@ impl<'a> Shares<'a> {
             told,
             found: vec![0; told.len()],
             emptied: Vec::new(),
-            whole: Check::of("what was claimed of an envelope and what is left make its amount"),
+            whole: Check::of("each envelope's shares and remainder add up to its amount"),
             bounded: Check::of(
-                "no envelope gives too many shares, an empty one or too large a one",
+                "every envelope stays within the limits for its shares' count and size",
             ),
-            single: Check::of("nobody has two shares of an envelope"),
-            explained: Check::of("every share was claimed by somebody who asked for it"),
+            single: Check::of("no account has two shares of one envelope"),
+            explained: Check::of("every share belongs to a claim that was sent"),
         }
     }
 
-    /// The balances that accounts and, after them, so many envelopes begin with.
+    /// The opening balances of the accounts, followed by a zero for each envelope.
     pub(crate) fn balances(mut openings: Vec<i64>, envelopes: usize) -> Balances {
         openings.resize(openings.len().saturating_add(envelopes), 0);
         Balances::new(openings, false)
     }
 
-    /// Takes the next envelope, and notes what money it moved. Envelopes come in the order in which they were sent.
+    /// Checks the next envelope, and applies its movements to `balances`. Envelopes must come in
+    /// sending order.
     pub(crate) fn envelope(&mut self, envelope: &Envelope, balances: &mut Balances) {
         let Some(rush) = self.intents.rush else { return };
         let number = u32::try_from(self.emptied.len()).expect("fewer than four billion envelopes");
@@ -101,27 +102,27 @@ impl<'a> Shares<'a> {
         *found = amount;
     }
 
-    /// Every envelope has been taken: compares.
+    /// Runs the final comparison, after all envelopes are recorded.
     pub(crate) fn report(self, verdict: &mut Verdict) {
-        let mut present = Check::of("everybody who was told that he got a share has it");
-        let mut as_told = Check::of("every share is as large as its claimer was told");
-        let mut refused = Check::of("nobody who was refused has a share");
-        let mut late = Check::of("nobody was refused while there were shares left");
+        let mut present = Check::of("every acknowledged share is in the ledger");
+        let mut as_told = Check::of("every share has the acknowledged amount");
+        let mut refused = Check::of("no refused claim has a share");
+        let mut late = Check::of("no claim was rejected while shares were left");
         for ((n, told), found) in (0_u64..).zip(self.told).zip(&self.found) {
             match self.kept.ending(n) {
                 Ending::Posted(_) => {
                     present.looked_at(1);
                     as_told.looked_at(1);
                     if *found == 0 {
-                        present.broken(|| format!("claim {n} was told to have got {told}"));
+                        present.broken(|| format!("claim {n} returned {told}, but has no share"));
                     } else if *found != u64::from(*told) {
-                        as_told.broken(|| format!("claim {n} was told {told}, and has {found}"));
+                        as_told.broken(|| format!("claim {n} returned {told}, but has {found}"));
                     }
                 }
                 Ending::Rejected(_) | Ending::NotDone(_) => {
                     refused.looked_at(1);
                     if *found != 0 {
-                        refused.broken(|| format!("claim {n} was refused, and has {found}"));
+                        refused.broken(|| format!("claim {n} was refused, but has {found}"));
                     }
                 }
                 Ending::Unknown => {}

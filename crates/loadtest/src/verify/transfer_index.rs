@@ -1,25 +1,25 @@
-//! Transfer → the request whose caller was told its name.
+//! Maps a transfer to the request whose response had its id.
 //!
-//! Transfers are named by batch and place, and a run's batches are full of its own requests, so an array in the order
-//! of the log has hardly a gap: four bytes a request, and one look at a short sorted list per look-up.
+//! A transfer id is a batch and a position, and a run's batches are full of its own requests. An
+//! array in log order therefore has few gaps. It takes four bytes per request, and a lookup is one
+//! binary search over the batches.
 
 use std::collections::BTreeMap;
 
 use super::facts::{Ending, Requests, TransferNumber};
 
-/// Whose each transfer is.
+/// The request of each transfer.
 #[derive(Debug, Default)]
 pub(crate) struct TransferIndex {
-    /// Batches in the log's order, each with where its places begin in `owners`.
+    /// Batches in log order, each with its offset in `owners`.
     batches: Vec<(u64, usize)>,
-    /// For each place of each batch the request's number plus one; 0 where no caller was told.
+    /// For each position of each batch, the request's number plus one, or 0.
     owners: Vec<u32>,
-    /// Requests whose callers were told a name that another's was told too.
+    /// Requests that got the same transfer id as an earlier one.
     pub(crate) shared: Vec<u64>,
 }
 
 impl TransferIndex {
-    /// Collects what callers were told.
     pub(crate) fn of(requests: &impl Requests) -> Self {
         let mut places: BTreeMap<u64, u64> = BTreeMap::new();
         for transfer in told(requests).map(|(_, transfer)| transfer) {
@@ -47,7 +47,7 @@ impl TransferIndex {
         index
     }
 
-    /// Whose a transfer is.
+    /// The request that got this transfer id.
     pub(crate) fn owner(&self, transfer: TransferNumber) -> Option<u64> {
         let owner = self.owners.get(self.place(transfer)?)?;
         owner.checked_sub(1).map(u64::from)
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn everyone_finds_their_own() {
+    fn each_transfer_maps_to_its_request() {
         let names = [at(0, 7, 2), at(0, 7, 0), at(0, 9, 2_047), at(1, 7, 0)];
         let mut endings: Vec<_> = names.iter().map(|name| Ending::Posted(*name)).collect();
         endings.push(Ending::Rejected(0));
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn one_transfer_told_to_two_is_noted() {
+    fn a_transfer_id_shared_by_two_requests_is_reported() {
         let index = TransferIndex::of(&Told(vec![Ending::Posted(at(0, 7, 2)); 2]));
         assert_eq!(index.owner(at(0, 7, 2)), Some(0));
         assert_eq!(index.shared, [1]);

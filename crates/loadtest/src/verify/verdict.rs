@@ -1,36 +1,35 @@
-//! What a run's checks came to.
+//! The results of a run's checks.
 
 use serde::Serialize;
 
-/// Examples that one check keeps: enough to begin looking, not so many that nobody reads them.
+/// Maximum examples per check: enough to start an investigation.
 const EXAMPLES_MAX: usize = 10;
 
-/// One check: what it looked at, and what it found.
+/// The result of one check.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Check {
-    /// What holds if it passes.
+    /// The property that holds if it passes.
     pub(crate) claim: &'static str,
-    /// How many facts it compared.
+    /// The number of facts checked.
     pub(crate) facts: u64,
-    /// How many of them break the claim.
+    /// The number of facts that violate the claim.
     pub(crate) violations: u64,
-    /// The first few of those, for a person.
+    /// Descriptions of the first few violations.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) examples: Vec<String>,
 }
 
 impl Check {
-    /// A check that has looked at nothing yet.
     pub(crate) fn of(claim: &'static str) -> Self {
         Self { claim, ..Self::default() }
     }
 
-    /// Notes facts that were compared.
+    /// Counts checked facts.
     pub(crate) fn looked_at(&mut self, facts: u64) {
         self.facts = self.facts.saturating_add(facts);
     }
 
-    /// Notes a violation; the example is only made while there is room for it.
+    /// Counts a violation. `example` is called only for the first few.
     pub(crate) fn broken(&mut self, example: impl FnOnce() -> String) {
         self.violations = self.violations.saturating_add(1);
         if self.examples.len() < EXAMPLES_MAX {
@@ -39,44 +38,43 @@ impl Check {
     }
 }
 
-/// What all checks of a run came to.
+/// The results of all checks of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Verdict {
-    /// By how many minor units the books are off.
+    /// The difference from the opening total, in minor units.
     pub(crate) imbalance: u64,
-    /// Acknowledged, and not found whole.
+    /// Acknowledged, but missing or incomplete in the ledger.
     pub(crate) lost: u64,
-    /// Found more than once.
+    /// Posted more than once.
     pub(crate) doubled: u64,
-    /// Found otherwise than asked, or answered otherwise when asked again.
+    /// Posted differently than requested, or answered differently on a retry.
     pub(crate) wrong: u64,
-    /// Refused, and found all the same.
+    /// Refused, but posted anyway.
     pub(crate) refused_applied: u64,
-    /// Found, and asked for by nobody.
+    /// Posted, but never requested.
     pub(crate) unexplained: u64,
     /// Balances below zero.
     pub(crate) negative: u64,
-    /// Balances and statements that do not follow from the record.
+    /// Balances and statements that are inconsistent.
     pub(crate) broken_books: u64,
-    /// Processes that ended without being told to.
+    /// Processes that exited unexpectedly.
     pub(crate) crashed: u64,
-    /// What could not be decided: accounts that could not be read, requests that nobody would answer for.
+    /// Inconclusive facts, such as unreadable accounts and requests without an outcome.
     pub(crate) undecided: u64,
-    /// Whether nothing is wrong and everything was decided.
+    /// Whether there are no violations and nothing is undecided.
     pub(crate) ok: bool,
-    /// Each check, with how much it looked at.
     pub(crate) checks: Vec<Check>,
 }
 
 impl Verdict {
-    /// Adds a check whose violations count in one of the verdict's numbers.
+    /// Adds a check, and adds its violations to the counter that `number` selects.
     pub(crate) fn add(&mut self, check: Check, number: fn(&mut Self) -> &mut u64) {
         let total = number(self);
         *total = total.saturating_add(check.violations);
         self.checks.push(check);
     }
 
-    /// Whether something is wrong, for certain.
+    /// Whether there is a definite violation.
     pub(crate) const fn is_violated(&self) -> bool {
         self.imbalance > 0
             || self.lost > 0
@@ -89,13 +87,13 @@ impl Verdict {
             || self.crashed > 0
     }
 
-    /// The verdict, closed.
+    /// Sets `ok`, after all checks are added.
     pub(crate) fn closed(mut self) -> Self {
         self.ok = !self.is_violated() && self.undecided == 0;
         self
     }
 
-    /// One line for each check, and one for the whole.
+    /// One line for each check, and a concluding line.
     pub(crate) fn lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for check in &self.checks {
@@ -103,7 +101,7 @@ impl Verdict {
             if *violations == 0 {
                 lines.push(format!("PASS  {claim} ({facts} checked)"));
             } else {
-                lines.push(format!("FAIL  {claim}: {violations} of {facts} do not"));
+                lines.push(format!("FAIL  {claim}: {violations} of {facts} failed"));
                 lines.extend(examples.iter().map(|example| format!("      {example}")));
             }
         }

@@ -1,4 +1,5 @@
-//! Every request is made once more, under its key: whoever made it before hears the same, and the answer names what it made.
+//! Repeats every request under its original key. The outcome must be the same, and the response
+//! gives the id of the order.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -12,28 +13,29 @@ use crate::bench::statements::CONCURRENT;
 use crate::bench::template::Transfer;
 use crate::verify::{Check, Ending};
 
-/// Who makes requests of several calls.
+/// A caller whose requests take several calls.
 pub(super) trait Maker {
-    /// Makes a request, whole. Made again under the same key, it goes on where it ended.
+    /// Makes all calls of a request. A retry under the same key resumes after the last completed
+    /// step.
     async fn make(&self, transfer: &Transfer) -> Made;
 }
 
-/// What became of a request, and what it made.
+/// A request's result, and the order that it created.
 pub(super) struct Made {
     pub(super) heard: Heard,
-    /// `charges/chg_…`, `offers/off_…` or `repayments/rep_…`; empty when nobody has said.
+    /// `charges/chg_…`, `offers/off_…` or `repayments/rep_…`. Empty if unknown.
     pub(super) name: String,
 }
 
-/// A request that was made once more.
+/// The result of a repeated request.
 pub(super) struct Again {
     pub(super) n: u64,
     pub(super) made: Made,
 }
 
-/// Makes every request once more that may have been done.
+/// Repeats every request that may have taken effect.
 pub(super) async fn ask(load: &Load, maker: &impl Maker) -> Vec<Again> {
-    // Once nobody has answered for so long, the others are asked only once.
+    // After one request has timed out, the others get only one attempt.
     let patience = &Cell::new(LIVENESS);
     let endings = load.told().iter().map(|bits| Ending::from_u64(*bits));
     let asked = (0..).zip(endings).filter(|(_, end)| !matches!(end, Ending::NotDone(_)));
@@ -54,10 +56,10 @@ pub(super) async fn ask(load: &Load, maker: &impl Maker) -> Vec<Again> {
     stream::iter(asking).buffered(CONCURRENT).collect().await
 }
 
-/// Whether whoever asks again hears the same, and whether everybody hears something.
+/// Checks that each repeated request got an outcome, and the same one as before.
 pub(super) fn compare(load: &Load, again: &[Again]) -> (Check, Check) {
-    let mut same = Check::of("a request sent again is answered as before");
-    let mut answered = Check::of("every request sent again is answered");
+    let mut same = Check::of("a repeated request gets the same outcome");
+    let mut answered = Check::of("every repeated request gets an outcome");
     for Again { n, made } in again {
         answered.looked_at(1);
         same.looked_at(1);
@@ -79,13 +81,13 @@ pub(super) fn compare(load: &Load, again: &[Again]) -> (Check, Check) {
         };
         if !is_same {
             let heard = &made.heard;
-            same.broken(|| format!("request {n} ended as {before:?}, and is now {heard:?}"));
+            same.broken(|| format!("request {n} first got {before:?}, and now {heard:?}"));
         }
     }
     (same, answered)
 }
 
-/// What the caller of request `n` was told.
+/// The outcome that the caller of request `n` received.
 pub(super) fn ending(told: &[u64], n: u64) -> Ending {
     let told = usize::try_from(n).ok().and_then(|n| told.get(n));
     told.map_or(Ending::Unknown, |bits| Ending::from_u64(*bits))

@@ -1,4 +1,4 @@
-//! One who pays merchants, offers money, or repays cards, one after the other.
+//! A simulated customer, who makes checkouts, offers or card repayments, one at a time.
 
 use std::rc::Rc;
 
@@ -14,7 +14,7 @@ use crate::bench::lane::Lane;
 use crate::bench::template::{CURRENCY, Transfer};
 use crate::bench::unary::Caller;
 
-/// One customer in so many brings back what he has paid for, or has his offer returned: those whose amount is a multiple of it.
+/// A checkout is refunded, or an offer returned, if its amount is a multiple of this.
 const RETURNS: u64 = 10;
 
 /// One of many customers who share a connection.
@@ -39,7 +39,6 @@ struct Methods {
 }
 
 impl Customer {
-    /// One at this connection.
     pub(in crate::bench) fn at(
         lane: &Rc<Lane>,
         (flow, intents): (Flow, Intents),
@@ -75,7 +74,7 @@ impl Customer {
             amount: Some(money(transfer.amount)),
         };
         let paid = self.ask(&self.methods.pay, &pay).await?;
-        // From here on something was done, whatever else is heard.
+        // Money has moved, so any later error leaves the request's outcome unknown.
         if transfer.amount.is_multiple_of(RETURNS) {
             let units_minor = i64::try_from(transfer.amount).map_err(|_| Heard::nonsense())?;
             let refund = v1::RefundChargeRequest {
@@ -91,7 +90,7 @@ impl Customer {
         let settle = v1::SettleChargeRequest { idempotency_key: key, name: name.clone() };
         match self.ask(&self.methods.settle, &settle).await {
             Ok(_) => {}
-            // Its day was over first.
+            // The charge was already settled automatically at the end of its day.
             Err(Heard::Rejected { code, .. }) if code == "SHARING_FINISHED" => {}
             Err(heard) => return Err(doubtful(heard)),
         }
@@ -164,7 +163,7 @@ pub(super) fn heard(posted: &v1::Posted) -> Heard {
     Heard::posted(&posted.transfer, posted.replayed, 0)
 }
 
-/// What is heard after something was done: the whole may have been.
+/// Turns an error after a completed step into an unknown outcome of the whole request.
 pub(super) fn doubtful(heard: Heard) -> Heard {
     match heard {
         Heard::Failed { code, .. } | Heard::Rejected { code, .. } => {

@@ -1,6 +1,8 @@
-//! What became of every checkout, offer or repayment, by the ledger's own record and by the bank's, as a history of transfers.
+//! Verifies a run of checkouts, offers or repayments. The records of the ledger and the bank are
+//! turned into a history of transfers.
 //!
-//! What each request has made is read until it has ended. Then accounts and cards must have what follows from it.
+//! Each request's order is polled until it is final. The balances of accounts and cards must then
+//! match those results.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -33,59 +35,61 @@ use app::config::Topology;
 use app::exit::Failure;
 use bank::{Reconciled, Reconciler};
 
-/// How long banks may take to say for certain what they did: as long as they are asked again and again within minutes.
+/// The timeout for final results from the bank. It covers the period in which the bank is polled
+/// every few minutes or faster.
 pub(super) const BANKS_TAKE: Duration = Duration::from_secs(600);
 
-/// How often what has not ended is looked at.
+/// The polling interval for open orders.
 pub(super) const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
 /// How long a bank may take to make a payment that it has declined.
 const CONTRADICTED_AFTER: Duration = Duration::from_secs(4);
 
-/// What is judged, and by whom.
+/// The inputs of the verification.
 pub(in crate::bench) struct Judge<'a, M> {
     pub(in crate::bench) load: &'a Load,
     pub(in crate::bench) reader: &'a Reader,
-    /// Makes requests once more.
+    /// Repeats requests.
     pub(in crate::bench) maker: M,
     pub(in crate::bench) files: &'a Files,
     /// The run's cluster: its topology, and its gateway's gRPC address.
     pub(in crate::bench) cluster: (&'a Path, &'a str),
 }
 
-/// What it came to.
+/// The result of the verification.
 pub(in crate::bench) struct Judged {
     pub(in crate::bench) verdict: Verdict,
-    /// How many requests ended in which way.
+    /// The number of requests by final state.
     pub(in crate::bench) ended: BTreeMap<&'static str, u64>,
-    /// What the bank's errors have left without cover, in minor units; `None` when it was not reconciled with.
+    /// The coverage gap caused by the bank's faults, in minor units. `None` without a
+    /// reconciliation.
     pub(in crate::bench) gap: Option<i64>,
 }
 
-/// What the bank has paid although the payer had his money back, by its own record.
+/// Payments that the bank made although the payer was refunded, according to the bank's data file.
 #[derive(Clone, Copy, Debug, Default)]
 struct Late {
     count: u64,
-    /// What it had declined of that, in minor units.
+    /// The part of them that the bank had declined, in minor units.
     declined: i64,
 }
 
-/// How a request ended, by the ledger's record.
+/// A request's final state in the ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum End {
-    /// Money has moved for good.
+    /// The money has moved.
     Moved(Wanted),
-    /// It went back.
+    /// The money was returned.
     Returned,
-    /// It is still under way.
+    /// The order is not final yet.
     Open,
 }
 
-/// What callers were told, as it turned out, and what moved.
+/// The callers' outcomes, corrected by the orders' final states, and the resulting transfers.
 struct Reported {
-    /// Each request's ending: one that was refunded came to nothing.
+    /// Each request's outcome. A refunded request counts as rejected.
     endings: Vec<u64>,
-    /// The same, where also those are named whose caller never heard.
+    /// Like `endings`, with the transfer ids of requests whose caller got no outcome.
     known: Vec<u64>,
     codes: Codes,
     journal: Vec<(TransferNumber, Wanted)>,
@@ -93,22 +97,22 @@ struct Reported {
     ended: Check,
 }
 
-/// Judges a run.
+/// Verifies a run.
 ///
 /// # Errors
-/// When the history cannot be written, or the bank not be reconciled with.
+/// When the history cannot be written, or the reconciliation fails.
 pub(in crate::bench) async fn judge(
     judge: Judge<'_, Customer>,
     flow: Flow,
 ) -> anyhow::Result<Judged> {
     let load = judge.load;
-    anyhow::ensure!(load.calls.are_whole(), "too many calls for a history, by which it is judged");
+    anyhow::ensure!(load.calls.are_whole(), "too many calls to keep the history for verification");
     let again = again::ask(load, &judge.maker).await;
     let (same, answered) = again::compare(load, &again);
     let ends = judge.ends(flow, &again).await;
     let tale = Reported::of(load, (&again, &ends), flow)?;
 
-    // While something has no end nobody can say what accounts and cards must have: then they count as not read.
+    // While any order is open, the expected balances are unknown, so the accounts count as unread.
     let is_decided = answered.violations == 0 && tale.ended.violations == 0;
     let balances =
         if is_decided { judge.read_accounts(flow, &tale.journal).await? } else { Vec::new() };
@@ -143,7 +147,7 @@ pub(in crate::bench) async fn judge(
     Ok(Judged { verdict, ended, gap })
 }
 
-/// The events that follow from how requests have ended.
+/// The events that the requests' final states imply.
 fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: Flow) -> Expected {
     let mut expected = Expected::among(load.intents, ends.len().saturating_mul(5));
     for Again { n, made } in again {
@@ -159,7 +163,7 @@ fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: F
                 expected.once(credit, order, "charge.paid");
                 if is_back {
                     expected.once(credit, order, "charge.refunded");
-                    // When its day is over.
+                    // A refunded charge is settled at the end of its day.
                     expected.perhaps(credit, order, "charge.settled");
                 } else {
                     expected.once(credit, order, "charge.settled");
@@ -172,7 +176,7 @@ fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: F
                 expected.once(credit, order, end);
                 expected.once(debit, order, end);
             }
-            // What a bank pays after it has declined changes no state.
+            // A payment that the bank makes after declining it does not change the order's state.
             Flow::Repayment => {
                 let end = if is_back { "repayment.refunded" } else { "repayment.done" };
                 expected.once(debit, order, "repayment.created");
@@ -198,7 +202,7 @@ impl Reported {
             codes,
             journal: Vec::new(),
             counts: BTreeMap::new(),
-            ended: Check::of("every request came to its end"),
+            ended: Check::of("every request reached a final state"),
         };
         for Again { n, made } in again {
             let place = usize::try_from(*n)?;
@@ -206,7 +210,8 @@ impl Reported {
             tale.ended.looked_at(1);
             let what = match end {
                 End::Moved(wanted) => {
-                    // One whose caller heard that it came to nothing has no name, and is found out by that.
+                    // If the caller got a rejection, the transfer has no matching id, and the
+                    // checker reports it.
                     let mut name = TransferNumber::from_u64(*n);
                     if let Heard::Posted { transfer, .. } = made.heard {
                         name = transfer;
@@ -218,7 +223,8 @@ impl Reported {
                 }
                 End::Returned => {
                     let ending = tale.endings.get_mut(place).context("a request")?;
-                    // A bank declines after its payer was told; whoever brings something back hears so at once.
+                    // A bank declines after the payer got a response. Refunds and returns are
+                    // already part of the caller's result.
                     if flow == Flow::Repayment && Ending::from_u64(*ending) != Ending::Unknown {
                         *ending = refunded;
                     }
@@ -239,7 +245,7 @@ impl Reported {
 }
 
 impl Judge<'_, Customer> {
-    /// How each of them ended, once all have, or nobody can wait any longer.
+    /// Polls the orders until all are final or the timeout expires.
     async fn ends(&self, flow: Flow, again: &[Again]) -> BTreeMap<u64, End> {
         let began = Instant::now();
         let mut ends = BTreeMap::new();
@@ -270,11 +276,11 @@ impl Judge<'_, Customer> {
         let minor = |money: &Option<v1::Money>| money.as_ref().map_or(0, |money| money.units_minor);
         match flow {
             Flow::Checkout => {
-                let charge = self.reader.charge(name).await?.context("a charge that was made")?;
+                let charge = self.reader.charge(name).await?.context("a created charge is missing")?;
                 let refunded = minor(&charge.refunded);
                 let is_back = refunded > 0 && refunded == minor(&charge.amount);
                 match charge.state() {
-                    // One that went back whole is settled like all others, when its day is over.
+                    // A fully refunded charge is still settled at the end of its day.
                     v1::ChargeState::Paid | v1::ChargeState::Settled if is_back => {
                         Ok(End::Returned)
                     }
@@ -292,12 +298,12 @@ impl Judge<'_, Customer> {
             Flow::Offer => self.end_of_offer(name).await,
             Flow::Repayment => {
                 let found = self.reader.repayment(name).await?;
-                let found = found.context("a repayment that was made")?;
+                let found = found.context("a created repayment is missing")?;
                 let card = found.card.rsplit_once("tok_").map(|(_, card)| card.parse());
                 match found.state() {
                     v1::RepaymentState::Done => Ok(End::Moved(Wanted {
                         debit: self.account(&found.payer_account)?,
-                        credit: card.context("a card of the run's")??,
+                        credit: card.context("a card from outside the run")??,
                         amount: u64::try_from(minor(&found.amount))?,
                     })),
                     v1::RepaymentState::Refunded => Ok(End::Returned),
@@ -310,7 +316,7 @@ impl Judge<'_, Customer> {
     }
 
     async fn end_of_offer(&self, name: &str) -> anyhow::Result<End> {
-        let offer = self.reader.offer(name).await?.context("an offer that was made")?;
+        let offer = self.reader.offer(name).await?.context("a created offer is missing")?;
         Ok(match offer.state() {
             v1::OfferState::Accepted => End::Moved(Wanted {
                 debit: self.account(&offer.sender_account)?,
@@ -329,7 +335,7 @@ impl Judge<'_, Customer> {
         self.load.intents.number(id).context("an account from outside the run")
     }
 
-    /// Reads what every account has, once that follows from the journal or nobody can wait any longer.
+    /// Polls the balances until they match the journal or the timeout expires.
     async fn read_accounts(
         &self,
         flow: Flow,
@@ -354,8 +360,8 @@ impl Judge<'_, Customer> {
         Ok(known.collect())
     }
 
-    /// Compares the bank's files with the books, and adds what its cards have. Gives whether the two agree, and what the bank
-    /// has paid although the payer had his money back.
+    /// Reconciles the bank's files with the books, and adds the cards' balances to `last`. Returns
+    /// that check, and the payments that the bank made although the payer was refunded.
     async fn compare_bank(
         &self,
         (again, ends): (&[Again], &BTreeMap<u64, End>),
@@ -376,7 +382,7 @@ impl Judge<'_, Customer> {
                 if made_there.get(&(id, Bank::Cards)).is_some_and(|paid| paid.was_declined) {
                     late.declined = late.declined.saturating_add(amount);
                 } else {
-                    agree.broken(|| format!("request {n} was paid, never declined, and refunded"));
+                    agree.broken(|| format!("request {n} was refunded, but the bank paid it"));
                 }
                 continue;
             }
@@ -385,7 +391,7 @@ impl Judge<'_, Customer> {
             *has = has.saturating_add(amount);
         }
         let Event::Final { balances, .. } = last else {
-            return Err(anyhow!("books end a history"));
+            return Err(anyhow!("the history must end with the final books"));
         };
         balances.extend(cards);
 
@@ -394,21 +400,22 @@ impl Judge<'_, Customer> {
         let (owed, waits) = (sum(|sum| sum.banks_minor), sum(|sum| sum.orders_minor));
         agree.looked_at(2);
         if owed != total {
-            agree.broken(|| format!("the bank has paid {total}, and is owed {owed}"));
+            agree.broken(|| format!("the bank paid {total}, but the books owe it {owed}"));
         }
         if waits != 0 {
-            agree.broken(|| format!("{waits} is still on its way to the bank"));
+            agree.broken(|| format!("{waits} is still in transit to the bank"));
         }
         Ok((agree, late))
     }
 }
 
 impl<M> Judge<'_, M> {
-    /// Has the bank's files compared with the books. Gives whether the two agree, and what the files list of each repayment.
+    /// Reconciles the bank's files with the books. Returns that check, and the amount that the
+    /// files list for each repayment.
     pub(super) async fn reconcile(&self) -> anyhow::Result<(Check, BTreeMap<RepaymentId, u64>)> {
         tokio::time::sleep(CONTRADICTED_AFTER).await;
         let Reconciled { differences, paid, .. } = self.all_days().await?;
-        let mut agree = Check::of("the bank's files and the books say the same");
+        let mut agree = Check::of("the bank's files match the books");
         agree.looked_at(u64::try_from(paid.len())?);
         for difference in differences.iter().filter(|difference| difference.what.is_open()) {
             agree.broken(|| format!("{difference:?}"));
@@ -420,7 +427,7 @@ impl<M> Judge<'_, M> {
     async fn all_days(&self) -> anyhow::Result<Reconciled> {
         let (topology, gateway) = self.cluster;
         let topology = Topology::load(topology).map_err(|wrong| Failure::of_problems(&wrong))?;
-        let bank = topology.banks.first().context("the run has a bank")?;
+        let bank = topology.banks.first().context("the run has no bank")?;
         let client = client::Client::connect_lazy(format!("http://{gateway}"))?;
         let reconciler = Reconciler::new(bank, topology.directory(), topology.shards(), client)?;
         let today = BusinessDate::at(Time(u64::try_from(jiff::Timestamp::now().as_millisecond())?));

@@ -1,10 +1,13 @@
-//! `checkout`, `offer` and `repayment`: requests that take several calls, or whose end somebody else decides.
+//! `checkout`, `offer` and `repayment`: workloads whose requests take several calls, or depend on
+//! another party.
 //!
-//! Request `n` is drawn like a transfer: so much from one account to another. At a checkout the other is a merchant, who charges, is paid
-//! and settled with; an offer he accepts; a repayment goes into one of the [`CARDS`] at the run's own bank, which errs as often as it is told to.
-//! Each either moves its money once or comes to nothing: some customers bring everything back, and some banks decline.
+//! Request `n` is generated like a transfer, with a payer, a payee and an amount. In a checkout the
+//! payee is a merchant, whose charge is created, paid and settled. In an offer the payee accepts. A
+//! repayment goes to one of the [`CARDS`] at the run's simulated bank, which injects faults.
 //!
-//! So what a run leaves is a history of transfers, and it is [judged](mod@judge) like one. Where customers do all sorts of things, see [`wallet`].
+//! Each request moves its money either once or not at all: some are refunded in full, and the bank
+//! declines some. A run therefore yields a history of transfers, and is [verified](mod@judge) as
+//! one. For a mixed workload, see [`wallet`].
 
 mod again;
 mod customer;
@@ -18,29 +21,30 @@ use wire::convert::CardNumber;
 pub(super) use customer::Customer;
 pub(super) use judge::{Judge, Judged, judge};
 
-/// Cards that are repaid.
+/// The number of cards that are repaid.
 const CARDS: u32 = 100;
 
-/// What the run's bank is called, and its number in the ledger.
+/// The name and number of the run's bank.
 pub(super) const BANK: (&str, u16) = ("sim", 1);
 
-/// What a request ends with that came to nothing.
+/// The code recorded for a request whose money was returned.
 const REFUNDED: &str = "REFUNDED";
 
-/// What customers do.
+/// The kind of request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Flow {
-    /// They pay merchants.
+    /// Customers pay merchants.
     Checkout,
-    /// They offer one another money.
+    /// Customers send each other offers.
     Offer,
-    /// They repay credit cards.
+    /// Customers repay credit cards.
     Repayment,
 }
 
 impl Flow {
-    /// Whom a history calls the payee of a request that is drawn as a transfer to this account.
+    /// The payee's name in the history, for a request that was generated as a transfer to
+    /// `account`.
     pub(super) fn payee(self, account: u32) -> String {
         match self {
             Self::Checkout | Self::Offer => super::history::name(account),
@@ -48,7 +52,7 @@ impl Flow {
         }
     }
 
-    /// Whom it pays beside the run's accounts. They begin with nothing.
+    /// The payees other than the run's accounts. Their opening balance is zero.
     pub(super) fn others(self) -> Vec<String> {
         match self {
             Self::Checkout | Self::Offer => Vec::new(),
@@ -62,7 +66,7 @@ fn card(account: u32) -> u32 {
     account.checked_rem(CARDS).unwrap_or(0)
 }
 
-/// What its bank calls a card.
+/// The resource name of an account's card.
 fn card_name(account: u32) -> String {
     format!("banks/{}/cards/tok_{}", BANK.0, card(account))
 }

@@ -1,7 +1,7 @@
-//! No more of a charge is refunded than was paid, in [`REFUNDS_MAX`] parts at the most (I9), and exactly what its customer was told.
+//! Checks that a charge's refunds do not exceed its payment or [`REFUNDS_MAX`] parts (I9), and that
+//! they match the responses that the customer got.
 //!
-//! A charge says how much has gone back, and its merchant's events say in which parts. Each charge is read once, and each merchant's
-//! events page by page.
+//! The charge gives the refunded total, and the merchant's events give the individual refunds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use crate::bench::statements::CONCURRENT;
 use crate::bench::template::Transfer;
 use crate::verify::{Check, Verdict};
 
-/// What a merchant hears of each refund.
+/// The merchant's event for a refund.
 const EVENT: &str = "paycore.charge.refunded.v1";
 
 /// A charge that a customer has paid.
@@ -27,7 +27,7 @@ const EVENT: &str = "paycore.charge.refunded.v1";
 pub(super) struct Checkout {
     charge: ChargeId,
     merchant: AccountId,
-    /// What he was told that he has back.
+    /// The refunds that were acknowledged to the customer.
     told: Refunds,
 }
 
@@ -38,12 +38,12 @@ struct Refunds {
     minor: i64,
 }
 
-/// What the ledger says of one charge.
+/// The ledger's record of one charge.
 #[derive(Clone, Copy, Debug)]
 struct Found {
     paid: i64,
     refunded: i64,
-    /// What its merchant has heard of.
+    /// The refunds in the merchant's events.
     reported: Refunds,
 }
 
@@ -53,7 +53,7 @@ struct Checks {
 }
 
 impl Checkout {
-    /// What a request has come to; nothing, when nobody has named its charge.
+    /// Returns `None` if the request's charge is unknown.
     pub(super) fn of(asked: &Transfer, made: &Made) -> Option<Self> {
         let charge = charge_id("name", &made.name).ok()?;
         let is_back = matches!(&made.heard, Heard::Rejected { code, .. } if code == REFUNDED);
@@ -63,7 +63,7 @@ impl Checkout {
     }
 }
 
-/// Reads the refunds through a gateway, and adds to the verdict what is wrong with them.
+/// Reads the refunds through a gateway, and adds the findings to the verdict.
 pub(super) async fn check(gateway: &str, checkouts: &[Checkout], verdict: &mut Verdict) {
     let mut checks = Checks::new();
     let mut read = Check::of("the refunds of all charges could be read");
@@ -79,8 +79,8 @@ pub(super) async fn check(gateway: &str, checkouts: &[Checkout], verdict: &mut V
 impl Checks {
     fn new() -> Self {
         Self {
-            bounded: Check::of("no charge is refunded beyond what was paid, or too often"),
-            as_told: Check::of("every charge is refunded as its customer was told"),
+            bounded: Check::of("refunds stay within each charge's amount and count limits"),
+            as_told: Check::of("each charge's refunds match the acknowledged ones"),
         }
     }
 
@@ -124,7 +124,7 @@ impl Checks {
     }
 }
 
-/// The refunds that a merchant has heard of, by the names of their charges.
+/// The refunds in a merchant's events, by charge.
 async fn reported_to(
     client: &Client,
     merchant: AccountId,
@@ -153,7 +153,8 @@ async fn reported_to(
 mod tests {
     use super::*;
 
-    /// How often the bounds are broken, and how often what was told, by a charge of 100. Refunds are so many, of so much together.
+    /// The violations of the limits and of the acknowledged refunds, for a charge of 100. Refunds
+    /// are given as count and total.
     fn violations(told: (u32, i64), refunded: i64, reported: (u32, i64)) -> (u64, u64) {
         let [told, reported] = [told, reported].map(|(count, minor)| Refunds { count, minor });
         let mut checks = Checks::new();
@@ -162,19 +163,19 @@ mod tests {
     }
 
     #[test]
-    fn too_much_and_too_often_are_found_whatever_was_told() {
+    fn excess_amounts_and_counts_are_found_even_if_acknowledged() {
         assert_eq!(violations((50, 100), 100, (50, 100)), (0, 0));
         assert_eq!(violations((51, 100), 100, (51, 100)), (1, 0));
         assert_eq!(violations((1, 101), 101, (1, 101)), (1, 0));
-        assert_eq!(violations((1, 100), 100, (2, 200)), (1, 1), "the charge has forgotten one");
+        assert_eq!(violations((1, 100), 100, (2, 200)), (1, 1), "the charge omits one refund");
     }
 
     #[test]
-    fn a_refund_is_there_when_it_was_told_and_only_then() {
+    fn a_refund_exists_if_and_only_if_it_was_acknowledged() {
         assert_eq!(violations((0, 0), 0, (0, 0)), (0, 0));
         assert_eq!(violations((1, 100), 100, (1, 100)), (0, 0));
         assert_eq!(violations((1, 100), 0, (0, 0)), (0, 1), "lost");
-        assert_eq!(violations((0, 0), 100, (1, 100)), (0, 1), "told to nobody");
+        assert_eq!(violations((0, 0), 100, (1, 100)), (0, 1), "never acknowledged");
         assert_eq!(violations((1, 100), 99, (1, 100)), (0, 1), "another amount");
         assert_eq!(violations((1, 100), 100, (2, 100)), (0, 1), "in two parts");
     }

@@ -6,7 +6,7 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 
 use crate::verify::Check;
 
-/// Requests in a batch, which every batch call allows, and batches at a time.
+/// Requests per batch, within the limit of every batch call, and batches in flight.
 const BATCH: usize = 1_000;
 const BATCHES: usize = 4;
 
@@ -14,7 +14,7 @@ const BATCHES: usize = 4;
 const SAMPLE_MAX: usize = 10_000;
 const READS: usize = 64;
 
-/// What each wallet begins with, in fen.
+/// Each wallet's opening balance, in fen.
 const OPENING: u64 = 10_000;
 
 /// Wallets that take no part in the run's transfers.
@@ -31,7 +31,7 @@ impl Customers {
         let send = async |batch: Vec<Request>| client.send_batch(&batch).await;
         let batches = stream::iter(0..count).map(open).chunks(BATCH).map(send);
         let opened = batches.buffer_unordered(BATCHES).flat_map(stream::iter);
-        let wallets = opened.map(|it| it?.account.context("an opened account has an id"));
+        let wallets = opened.map(|it| it?.account.context("the opened account has no id"));
         let wallets = wallets.try_collect().await?;
         Ok(Self { client, wallets })
     }
@@ -45,7 +45,7 @@ impl Customers {
         sending.buffer_unordered(BATCHES).try_collect().await
     }
 
-    /// Checks a claim on an evenly spaced sample. `fault` says what is wrong with a customer, if anything.
+    /// Checks a claim on an evenly spaced sample. `fault` returns a customer's violation, if any.
     pub(super) async fn check_sample(
         &self,
         claim: &'static str,

@@ -26,20 +26,21 @@ const EVENT_MAX: Duration = Duration::from_secs(1_800);
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// The CPU time between two looks below which the cluster is at rest.
+/// The cluster counts as idle if it uses less CPU time than this between two samples.
 const REST_CPU_MS: u64 = 150;
 
-/// With fewer orders, a node's memory differs more by chance than by them.
+/// With fewer orders, noise outweighs their effect on a node's memory.
 const MEASURABLE: u32 = 100_000;
 
-/// Well below what an order's turn takes, so that a fault after this much for each strikes within the event.
+/// The fault's delay per order. It is well below the time to process one, so that the fault hits
+/// during the event.
 const FAULT_AFTER_EACH: Duration = Duration::from_micros(5);
 
 /// Metrics, and the label that selects their series.
 const AWAKE: (&str, &str) = ("paycore_ledger_open_orders", "place=\"memory\"");
 const FAILED_STEPS: (&str, &str) = ("paycore_ledger_failed_steps_total", "");
 
-/// What comes due.
+/// The kind of mass event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::bench) enum MassKind {
     Billing,
@@ -120,7 +121,7 @@ impl<'a> MassEvent<'a> {
         Ok(Self { plan, cluster, customers, resident_before, report: report.into() })
     }
 
-    /// Brings the event about at its time, and keeps the transfers going until it is over.
+    /// Triggers the event at its time, and keeps the transfers going until it has finished.
     pub(in crate::bench) async fn run(&self, load: &SharedLoad) -> anyhow::Result<()> {
         let clock = load.borrow().clock;
         clock.sleep_until(self.plan.begins.as_nanos().try_into()?).await;
@@ -129,7 +130,7 @@ impl<'a> MassEvent<'a> {
         load.borrow_mut().is_prolonged = true;
         let advanced = tokio::select! {
             advanced = self.advance() => advanced,
-            () = self.watch_memory() => unreachable!("it looks until it is dropped"),
+            () = self.watch_memory() => unreachable!("runs until it is dropped"),
         };
         self.report.borrow_mut().took_ms = clock.now_ms().saturating_sub(began_ms);
         load.borrow_mut().begin_part("after");
@@ -155,7 +156,8 @@ impl<'a> MassEvent<'a> {
         }
     }
 
-    /// Adds the event's checks to the verdict, and measures the memory of what is idle again.
+    /// Adds the event's checks to the verdict, and measures the memory of the orders once they are
+    /// idle again.
     pub(in crate::bench) async fn judge(
         &self,
         verdict: &mut Verdict,
@@ -182,9 +184,9 @@ impl<'a> MassEvent<'a> {
         })
     }
 
-    /// A failed step is put off for a day, so the advance would not have waited for it.
+    /// A failed step is postponed by a day, so the clock advance would not have waited for it.
     async fn check_steps(&self) -> Check {
-        let mut check = Check::of("no node has seen an order fail at its deadline");
+        let mut check = Check::of("no order's deadline step failed on any node");
         for node in self.cluster.nodes().map(Role::Node) {
             let failed = stages::gauge(self.cluster, node, FAILED_STEPS).await;
             check.looked_at(failed.is_some().into());

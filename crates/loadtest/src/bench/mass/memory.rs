@@ -20,7 +20,7 @@ const EAGER_CHECKPOINTS: &str = "[store]\ncheckpoint_behind_bytes = 1\n";
 /// Makes the allocator return freed pages at once.
 const NO_FREED_PAGES: &[(&str, &str)] = &[("MIMALLOC_PURGE_DELAY", "0")];
 
-/// How long a restart and a checkpoint may take, and how often the node is asked.
+/// The timeout for a restart or a checkpoint, and the polling interval.
 const WAIT_MAX: Duration = Duration::from_secs(300);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 

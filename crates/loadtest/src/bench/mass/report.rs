@@ -2,29 +2,30 @@
 
 use serde::Serialize;
 
-/// A mass event in numbers.
+/// The measurements of a mass event.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(in crate::bench) struct MassReport {
     /// How many lines or scores came due.
     pub(super) due: u32,
     /// How long it took to open them and their wallets.
     pub(super) setup_ms: u64,
-    /// From the instant until the last of them was done.
+    /// From the start of the event until the last order was processed.
     pub(super) took_ms: u64,
-    /// The faults that struck in that time.
+    /// The faults injected in that time.
     pub(super) faults: usize,
     /// The most orders that a node had in memory, sampled once a second.
     pub(super) awake_max: u64,
-    /// The transfers' p99 in that time, as a percentage of their p99 before. Without those that a fault delayed.
+    /// The transfers' p99 in that time, as a percentage of their p99 before. Transfers that a fault
+    /// delayed are excluded.
     pub(in crate::bench) p99_percent: Option<u64>,
     /// A node's memory with the wallets alone, and at the end.
     pub(super) resident_bytes: Option<[u64; 2]>,
-    /// The difference for each line or score.
+    /// The memory growth per line or score.
     pub(in crate::bench) idle_bytes: Option<u64>,
 }
 
 impl MassReport {
-    /// Its part of the summary.
+    /// The event's lines in the summary.
     pub(in crate::bench) fn lines(&self) -> Vec<String> {
         let Self { due, setup_ms, took_ms, faults, awake_max, .. } = self;
         let event = format!(

@@ -36,7 +36,7 @@ pub(super) async fn waive_verification(client: &Client) -> anyhow::Result<()> {
 pub(super) async fn open(customers: &Customers) -> anyhow::Result<()> {
     let (client, price) = (&customers.client, fen(100)?);
     let shop = client.send(&Request::open_account(price.currency)).await?;
-    let shop = shop.account.context("an opened account has an id")?;
+    let shop = shop.account.context("the opened account has no id")?;
     let inputs =
         v1::ScoreInputs { social: Some(SOCIAL), assets: Some(ASSETS), ..Default::default() };
     let open_and_pay = async |wallets: &[AccountId]| {

@@ -1,4 +1,4 @@
-//! What a run's callers were told, against what the ledger says.
+//! Verifies a run: compares the outcomes that callers received with the ledger.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -22,12 +22,13 @@ use crate::verify::{
     Check, Kept, RushRecord, StatementWriter, Verdict, write_envelopes, write_shares,
 };
 
-/// Accounts of a run of transfers that is kept as a history at the most: its last line names every balance, and is made in
-/// memory, where a million take about 100 MB.
+/// Maximum accounts of a run that keeps a full history. The history's last line lists every
+/// balance, and is built in memory. A million balances take about 100 MB.
 const HISTORY_ACCOUNTS_MAX: u32 = 1_000_000;
 
 impl Stage<'_> {
-    /// Compares what customers were told with what became of it, and keeps both; nothing, of a run of transfers or envelopes.
+    /// Verifies a checkout, offer, repayment or wallet run, and writes its history. Returns `None`
+    /// for other workloads.
     pub(super) async fn judge_flow(
         &self,
         load: &Load,
@@ -42,7 +43,7 @@ impl Stage<'_> {
             RunRecord::new(load.intents, load.keys.clone(), load.codes.clone(), load.count());
         self.files.write_json("run.json", &record)?;
         if flow == Some(Flow::Repayment) || is_wallet {
-            // Nothing is broken any more while everything comes to its end.
+            // Turn off the bank's faults, so that the open orders can finish.
             cluster.calm_bank()?;
         }
         let (topology, lane) = (cluster.topology(), Lane::to(scene.gate));
@@ -52,14 +53,15 @@ impl Stage<'_> {
             let maker = Customer::at(&lane, (flow, load.intents))?;
             Box::pin(flow::judge(flow::Judge { load, reader, maker, files, cluster }, flow)).await?
         } else {
-            let maker = Holder::at(&lane, (&wallets.context("cards were bound")?, load.intents))?;
+            let maker = Holder::at(&lane, (&wallets.context("no cards were bound")?, load.intents))?;
             Box::pin(wallet::judge(flow::Judge { load, reader, maker, files, cluster })).await?
         };
         judged.verdict.add(self.all_ended(load), |verdict| &mut verdict.undecided);
         Ok(Some(judged))
     }
 
-    /// Compares what callers were told with what the ledger says, and keeps both. Tells the summary what became of envelopes.
+    /// Verifies a run of transfers or envelopes, and stores the evidence. Adds the envelopes'
+    /// results to the summary.
     pub(super) async fn judge(
         &self,
         load: &Load,
@@ -88,7 +90,7 @@ impl Stage<'_> {
             summary.share_sizes_expected = rush::sizes_expected(rush, &record);
             let mut events = rush::reported((load.intents, rush), &load.envelopes, &record);
             if self.plan.is_festival() {
-                self.screen.say(format_args!("expiry: the last envelopes are left to run out …"));
+                self.screen.say(format_args!("expiry: waiting for the last envelopes to expire …"));
                 let api = (scene.gate, &scene.reader);
                 let expiry = rush::expire(api, load.intents, &record, &mut events, &mut verdict);
                 summary.expiry = Box::pin(expiry).await?;
@@ -118,7 +120,8 @@ impl Stage<'_> {
         Ok(verdict)
     }
 
-    /// Keeps what claimers were told and what the ledger says: as a history, unless there were too many.
+    /// Stores the claims' outcomes and the ledger's record, as a full history if the run is small
+    /// enough.
     fn keep_rush(
         &self,
         rush: Rush,
@@ -137,9 +140,9 @@ impl Stage<'_> {
         write_envelopes(&self.files.envelopes(), record)
     }
 
-    /// What was surely not done has come to its end, too, when it is not sent again.
+    /// With `--no-retries`, a request that certainly had no effect also counts as finished.
     fn all_ended(&self, load: &Load) -> Check {
-        let mut answered = Check::of("every request came to a final outcome while the run went on");
+        let mut answered = Check::of("every request got a final outcome during the run");
         answered.looked_at(load.count());
         let not_done = if self.plan.retries { load.tally.not_done } else { 0 };
         answered.violations = load.tally.unknown.saturating_add(not_done);
@@ -147,7 +150,7 @@ impl Stage<'_> {
     }
 }
 
-/// What everybody was told.
+/// The outcomes that all callers received.
 fn told(load: &Load) -> Told<'_> {
     Told {
         intents: load.intents,

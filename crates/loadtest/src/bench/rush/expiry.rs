@@ -1,8 +1,10 @@
-//! The end of New Year's Eve: envelopes that are not emptied expire, and their rest goes back to their senders.
+//! The last step of `spring-festival`: checks that an envelope with unclaimed shares expires, and
+//! that the remainder returns to its sender.
 //!
-//! Nobody can move a cluster's clock, and an envelope of the rush must outlast its claims however slow the machine is: those keep their 24
-//! hours. So when the rush is judged, some of its people send one more each, which is open for seconds. The next of them claims one share,
-//! and the sender comes for another when it is too late.
+//! The cluster runs on the real clock, and the run's envelopes keep their 24 hours so that they
+//! outlast their claims on any machine. So after the verification, some accounts each send one more
+//! envelope that is open for seconds. The next account claims one share, and the sender tries to
+//! claim another after the expiry.
 
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -27,44 +29,44 @@ use crate::verify::{Check, RushRecord, Verdict};
 
 const CLAIM_PATH: &str = "/paycore.v1.Envelopes/ClaimEnvelope";
 
-/// Envelopes at the most: as many as one connection carries at a time in a rush.
+/// Maximum envelopes: one default frame of the envelope workloads.
 const ENVELOPES: usize = 64;
 
-/// Shares of each, and what is in it, in minor units.
+/// Each envelope's shares, and its total in minor units.
 const SHARES: u32 = 10;
 const TOTAL: i64 = 8_888;
 
-/// Seconds for which each is open. A claim that takes longer is refused, and then everything goes back.
+/// Each envelope's lifetime. If the claim takes longer, it is rejected and the whole amount is
+/// refunded.
 const OPEN_S: i64 = 2;
 
-/// How often an envelope is looked at that is still open.
+/// The polling interval for an open envelope.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
-/// What became of the envelopes that were left to expire. Money in minor units.
+/// The totals of the expired envelopes. Amounts are in minor units.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(in crate::bench) struct Expiry {
-    /// How many.
     pub(in crate::bench) envelopes: u64,
-    /// What was claimed of them in time.
+    /// Claimed before the expiry.
     pub(in crate::bench) claimed: i64,
-    /// What was left.
+    /// Returned to the senders.
     pub(in crate::bench) refunded: i64,
 }
 
-/// One envelope, as those saw it who sent and claimed it.
+/// The observed results of one envelope.
 #[derive(Debug)]
 struct Life {
     sender: u32,
     receiver: u32,
-    /// What the receiver was told to have got.
+    /// The share that the receiver's claim returned.
     share: i64,
-    /// What was left when it was no longer open.
+    /// The remainder at the expiry.
     rest: i64,
-    /// What somebody got who came after that.
+    /// The share that a claim after the expiry returned.
     late: i64,
 }
 
-/// Whom envelopes are sent to, claimed at, and read from.
+/// The calls that send, claim and read envelopes.
 struct EnvelopeApi<'a> {
     lane: Rc<Lane>,
     send: MethodHead,
@@ -73,11 +75,12 @@ struct EnvelopeApi<'a> {
     intents: Intents,
 }
 
-/// Lets envelopes expire, and adds to the verdict what is wrong with that, and to the events what must be heard of it. Where something is
-/// wrong or undecided already, nobody can say what accounts must have, and nothing is sent.
+/// Lets envelopes expire. Adds the findings to the verdict, and the expected events to `events`. It
+/// is skipped if the verdict is already violated or undecided, because the expected balances are
+/// then unknown.
 ///
 /// # Errors
-/// When the gate's address is none.
+/// When the gateway's address is invalid.
 pub(in crate::bench) async fn expire(
     (gate, reader): (&GatewayAddress, &Reader),
     intents: Intents,
@@ -97,7 +100,7 @@ pub(in crate::bench) async fn expire(
     let ended = join_all(pairs.map(|(sender, receiver)| api.life(sender, receiver))).await;
 
     let mut followed =
-        Check::of("every envelope that was left to expire could be followed to its end");
+        Check::of("every expiring envelope could be tracked until it expired");
     let mut lives = Vec::new();
     for life in ended {
         followed.looked_at(1);
@@ -134,7 +137,7 @@ fn reported(envelope: &str, life: &Life, events: &mut Expected) {
 
 fn closed(lives: &[Life]) -> Check {
     let mut closed =
-        Check::of("an expired envelope has left what nobody claimed, and gives nobody more");
+        Check::of("an expired envelope keeps the unclaimed amount and pays no more shares");
     for life in lives {
         closed.looked_at(1);
         if life.share.checked_add(life.rest) != Some(TOTAL) || life.late != 0 {
@@ -144,7 +147,7 @@ fn closed(lives: &[Life]) -> Check {
     closed
 }
 
-/// What everybody has when the rests are back: only the shares that were claimed have changed hands.
+/// The expected balances after the refunds. Only the claimed shares have changed hands.
 fn expected(mut has: Vec<i64>, lives: &[Life]) -> Vec<i64> {
     for life in lives {
         for (account, change) in
@@ -158,9 +161,9 @@ fn expected(mut has: Vec<i64>, lives: &[Life]) -> Vec<i64> {
     has
 }
 
-/// An account that could not be read was not followed.
+/// An account that could not be read counts against `followed`.
 fn refunded(expected: &[i64], found: &[Option<i64>], followed: &mut Check) -> Check {
-    let mut back = Check::of("the rest of every expired envelope is back with its sender");
+    let mut back = Check::of("every expired envelope's remainder returned to its sender");
     for (account, (expected, found)) in expected.iter().zip(found).enumerate() {
         let Some(found) = found else {
             followed.broken(|| format!("account {account} cannot be read"));
@@ -168,7 +171,7 @@ fn refunded(expected: &[i64], found: &[Option<i64>], followed: &mut Check) -> Ch
         };
         back.looked_at(1);
         if found != expected {
-            back.broken(|| format!("account {account} has {found}, and not {expected}"));
+            back.broken(|| format!("account {account} has {found}, expected {expected}"));
         }
     }
     back
@@ -197,7 +200,7 @@ impl EnvelopeApi<'_> {
         made(&answer.map_err(|status| anyhow!("account {sender} cannot send: {status}"))?)
     }
 
-    /// What somebody gets: nothing, when it has expired.
+    /// Claims a share. Returns 0 if the envelope has expired.
     async fn claim(&self, envelope: EnvelopeId, receiver: u32) -> anyhow::Result<i64> {
         let request = v1::ClaimEnvelopeRequest {
             idempotency_key: format!("claim of {receiver}"),
@@ -215,12 +218,12 @@ impl EnvelopeApi<'_> {
         bail!("account {receiver} cannot claim {envelope}: {status}")
     }
 
-    /// What is left when it has expired.
+    /// Waits for the expiry, and returns the remainder.
     async fn rest(&self, envelope: EnvelopeId) -> anyhow::Result<i64> {
         let began = Instant::now();
         loop {
             let found = self.reader.envelope(envelope).await?;
-            let found = found.context("an envelope that was sent is not there")?;
+            let found = found.context("a sent envelope is missing")?;
             if found.state() == v1::EnvelopeState::Expired {
                 return Ok(found.remaining.map_or(0, |money| money.units_minor));
             }
@@ -235,7 +238,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rest_that_is_not_back_and_a_share_that_came_late_are_seen() {
+    fn missing_refunds_and_late_shares_are_found() {
         let life = |share, rest, late| Life { sender: 0, receiver: 1, share, rest, late };
         assert_eq!(closed(&[life(88, 8_800, 0), life(0, TOTAL, 0)]).violations, 0);
         assert_eq!(closed(&[life(88, TOTAL, 0), life(88, 8_800, 1)]).violations, 2);

@@ -1,4 +1,4 @@
-//! A rush as a history: what was sent, who claimed what, and the books at the end.
+//! Writes an envelope run as a history: the envelopes, the claims and the final books.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use crate::bench::history::name;
 use crate::bench::intents::Intents;
 use crate::verify::{Event, Grab, JournalLine, RushRecord, Sent, envelope_account};
 
-/// A claim, as a history has it.
+/// A claim in the history's format.
 pub(in crate::bench) fn grab(Claim { envelope, receiver }: Claim) -> Grab {
     Grab { env: id(envelope), user: name(receiver) }
 }
@@ -22,7 +22,7 @@ pub(in crate::bench) fn sent(rush: Rush, intents: Intents, count: usize) -> BTre
     (0..).take(count).map(|envelope| (id(envelope), sent(envelope))).collect()
 }
 
-/// What the ledger said at the end, for a history's last line: each envelope's journal is in the order of its claims.
+/// The final books, for a history's last line. Each envelope's journal is in claim order.
 pub(in crate::bench) fn ended(
     rush: Rush,
     intents: Intents,

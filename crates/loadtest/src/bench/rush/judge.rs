@@ -1,4 +1,4 @@
-//! The ledger's own record of a rush, read back through the public door: every envelope, and every account's balance.
+//! Verifies an envelope run by reading every envelope and every balance through the public API.
 
 use std::collections::BTreeMap;
 
@@ -15,20 +15,15 @@ use crate::bench::statements::{self, CONCURRENT, Reader, Whose};
 use crate::bench::trial;
 use crate::verify::{Balances, Check, Envelope, Kept, RushRecord, Shares, Verdict};
 
-/// What a rush is judged by.
+/// The inputs of the verification.
 pub(in crate::bench) struct Judge<'a> {
-    /// Whose record it is.
     pub(in crate::bench) whose: Whose<'a>,
-    /// What claimers were told.
+    /// The outcomes that the claims returned.
     pub(in crate::bench) kept: &'a Kept,
-    /// What is known of the envelopes.
     pub(in crate::bench) envelopes: &'a Envelopes,
 }
 
-/// Reads the record, and adds to the verdict what is wrong with it. What cannot be read counts as undecided.
-///
-/// # Errors
-/// When the run has more accounts than can be.
+/// Reads the ledger, and adds the findings to the verdict. Anything unreadable counts as undecided.
 pub(in crate::bench) async fn check(
     Judge { whose, kept, envelopes }: Judge<'_>,
     verdict: &mut Verdict,
@@ -44,7 +39,8 @@ pub(in crate::bench) async fn check(
     let mut reading = stream::iter(reading).buffered(CONCURRENT);
     while let Some(envelope) = reading.next().await {
         readable.looked_at(1);
-        // One that cannot be read is taken for untouched, which its receivers' balances then contradict.
+        // An unreadable envelope is treated as unclaimed, which its receivers' balances then
+        // contradict.
         let envelope = envelope.unwrap_or_else(|why| {
             readable.broken(|| format!("{why:#}"));
             Envelope::default()
@@ -65,7 +61,7 @@ pub(in crate::bench) async fn check(
     Ok(record)
 }
 
-/// The events that follow from the record.
+/// The events that the record implies.
 pub(in crate::bench) fn reported(
     (intents, rush): (Intents, Rush),
     envelopes: &Envelopes,
@@ -91,13 +87,13 @@ pub(in crate::bench) fn reported(
 }
 
 async fn read(reader: &Reader, intents: Intents, id: EnvelopeId) -> anyhow::Result<Envelope> {
-    let found = reader.envelope(id).await?.context("an envelope that was sent is not there")?;
+    let found = reader.envelope(id).await?.context("a sent envelope is missing")?;
     let minor = |money: Option<v1::Money>| -> anyhow::Result<u64> {
         Ok(u64::try_from(money.map_or(0, |money| money.units_minor))?)
     };
     let shares = found.shares.into_iter().map(|share| {
         let id = share.account.strip_prefix("accounts/").unwrap_or(&share.account).parse()?;
-        let receiver = intents.number(id).context("somebody from outside the run has a share")?;
+        let receiver = intents.number(id).context("an account from outside the run has a share")?;
         anyhow::Ok((receiver, minor(share.amount)?))
     });
     Ok(Envelope {
@@ -106,7 +102,7 @@ async fn read(reader: &Reader, intents: Intents, id: EnvelopeId) -> anyhow::Resu
     })
 }
 
-/// Reads what everybody has; gives what the accounts of each shard have together.
+/// Reads all balances, and returns their total for each shard.
 async fn read_accounts(
     reader: &Reader,
     intents: Intents,

@@ -1,10 +1,10 @@
-//! `envelope-rush`: far more people than there are shares claim red envelopes, many envelopes at the same time, and look at who
-//! got what.
+//! `envelope-rush`: many red envelopes are open at once, with far more claims than shares, while
+//! other callers read them.
 //!
-//! Who claims which envelope is a function of the claim's number, as with transfers. The envelopes themselves are [sent](send)
-//! while the rush goes on, always some ahead of those who claim them; [viewers](view) keep pace with what was paid out. At the end
-//! every envelope and every account is [read](judge) and compared with what claimers were told. New Year's Eve then ends with
-//! envelopes that [expire](expiry).
+//! A claim's envelope and receiver are a function of the request number, as with transfers.
+//! Envelopes are [sent](send) during the run, ahead of their claims. [Viewers](view) keep pace with
+//! the shares paid. At the end, every envelope and account is [read back](judge) and compared with
+//! the claims' outcomes. `spring-festival` then also tests [expiry].
 
 mod envelopes;
 mod expiry;
@@ -24,55 +24,56 @@ pub(super) use send::Sender;
 pub(super) use sizes::{sizes, sizes_expected};
 pub(super) use view::Viewer;
 
-/// Envelopes that are claimed at the same time where nobody says otherwise: enough to keep every shard busy.
+/// The default number of envelopes that are claimed concurrently: enough to keep every shard busy.
 pub(super) const TOGETHER: u16 = 64;
 
-/// The sender of the next envelope is so many accounts on: a prime, so that every account has its turn.
+/// The step between the senders of consecutive envelopes. It is prime, so that all accounts take
+/// turns.
 const SENDER_STEP: u64 = 7_919;
 
-/// What is in an envelope for each share, in minor units, before chance divides it.
+/// The mean share, in minor units.
 pub(crate) const EACH: u64 = 1_000;
 
-/// How a rush goes.
+/// The parameters of an envelope workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rush {
     /// Shares in each envelope: 1 to 100.
     pub shares: u16,
-    /// People who claim each of them, at least 1; as many as there are shares get one.
+    /// Claims per share, at least 1.
     pub(crate) claims: u16,
-    /// How often somebody looks at an envelope for each share that is paid out.
+    /// Envelope reads per share paid.
     pub(crate) views: u16,
-    /// Envelopes that are claimed at the same time, in turn: at least 1. The fewer they are, the more evenly shares are paid out.
+    /// Envelopes that are claimed concurrently, round-robin; at least 1. With fewer, shares are
+    /// paid at a more even rate.
     pub(crate) together: u16,
 }
 
-/// One claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Claim {
-    /// Of which envelope, in the order in which they are sent.
+    /// The envelope's number, in sending order.
     pub envelope: u32,
-    /// For whom.
     pub(crate) receiver: u32,
 }
 
 impl Rush {
-    /// People who claim one envelope. There must be more accounts than that.
+    /// Claims per envelope. The run must have more accounts than that.
     pub(super) fn claims_each(self) -> u32 {
         u32::from(self.shares).saturating_mul(u32::from(self.claims)).max(1)
     }
 
-    /// How much is in an envelope, in minor units.
+    /// An envelope's total, in minor units.
     pub(crate) fn total(self) -> u64 {
         u64::from(self.shares).saturating_mul(EACH)
     }
 
-    /// Who sends an envelope.
+    /// The account that sends an envelope.
     pub(crate) fn sender(self, envelope: u32, accounts: u32) -> u32 {
         number(divided(u64::from(envelope).saturating_mul(SENDER_STEP), accounts).1)
     }
 
-    /// What request `n` claims: one of the envelopes in turn, and nobody claims the same envelope twice. Each is replaced when all its
-    /// claims are made, one after the other, so that shares are paid out all the time.
+    /// The claim of request `n`. Requests go round-robin over `together` lanes, each with one open
+    /// envelope, and no account claims an envelope twice. The lanes replace their envelopes at
+    /// staggered times, so that shares are paid continuously.
     pub(crate) fn claim(self, n: u64, accounts: u32) -> Claim {
         let (turns, lane) = divided(n, self.together.into());
         let (round, turn) = divided(turns.saturating_add(self.ahead(lane)), self.claims_each());
@@ -82,12 +83,12 @@ impl Rush {
         Claim { envelope, receiver: number(divided(steps, accounts).1) }
     }
 
-    /// How many claims earlier than in the first lane an envelope is replaced in this one.
+    /// How many claims earlier this lane replaces its envelope than the first lane does.
     fn ahead(self, lane: u64) -> u64 {
         divided(lane.saturating_mul(self.claims_each().into()), self.together.into()).0
     }
 
-    /// Which request claimed an envelope for somebody; `None` if none ever would.
+    /// The inverse of [`Self::claim`]. `None` if no request makes this claim.
     pub(crate) fn request(self, Claim { envelope, receiver }: Claim, accounts: u32) -> Option<u64> {
         let sender = u64::from(self.sender(envelope, accounts));
         let steps = u64::from(receiver).saturating_add(u64::from(accounts)).saturating_sub(sender);
@@ -99,7 +100,7 @@ impl Rush {
         (turn < each).then(|| first.checked_add(lane)).flatten()
     }
 
-    /// Envelopes that must have been sent before so many claims are made: whole rounds.
+    /// The envelopes that must be sent before `claims` claims can be made, in whole rounds.
     pub(super) fn envelopes_for(self, claims: u64) -> u32 {
         let a_round = u64::from(self.claims_each().saturating_mul(self.together.into()));
         let rounds = claims.div_ceil(a_round).saturating_add(1);
@@ -107,7 +108,7 @@ impl Rush {
     }
 }
 
-/// How often a number goes into another, and what is left.
+/// The quotient and the remainder.
 fn divided(this: u64, by: u32) -> (u64, u64) {
     let by = u64::from(by);
     (this.checked_div(by).unwrap_or(0), this.checked_rem(by).unwrap_or(0))
@@ -124,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_claims_twice_and_every_claim_is_known_again() {
+    fn claims_are_unique_and_map_back_to_their_requests() {
         for (shares, claims, accounts) in
             [(100, 20, 10_000), (1, 1, 2), (3, 5, 16), (1, 999, 1_000)]
         {
@@ -138,7 +139,7 @@ mod tests {
                 assert_eq!(rush.request(claim, accounts), Some(n));
             }
             let own = Claim { envelope: 5, receiver: rush.sender(5, accounts) };
-            assert_eq!(rush.request(own, accounts), None, "nobody claims what he sent");
+            assert_eq!(rush.request(own, accounts), None, "a sender never claims its own envelope");
         }
     }
 

@@ -1,4 +1,4 @@
-//! Sends a rush's envelopes.
+//! Sends the envelopes of an envelope workload.
 
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -19,28 +19,25 @@ use crate::bench::load::{LIVENESS, SharedLoad};
 use crate::bench::statements::is_refusal;
 use crate::bench::template::CURRENCY;
 
-/// Where an envelope is made.
 pub(super) const PATH: &str = "/paycore.v1.Envelopes/CreateEnvelope";
 
-/// Envelopes that are sent at a time.
+/// Envelopes in flight.
 const CONCURRENT: usize = 64;
 
-/// How often it is looked whether more are needed.
+/// How often to check whether more envelopes are needed.
 const LOOK_AFTER: Duration = Duration::from_millis(5);
 
-/// Who sends them.
 #[derive(Debug)]
 pub(in crate::bench) struct Sender {
     lane: Rc<Lane>,
     method: MethodHead,
     intents: Intents,
     rush: Rush,
-    /// How many claims there will be at the most.
+    /// An upper bound on the run's claims.
     claims_max: u64,
 }
 
 impl Sender {
-    /// A sender at a door.
     pub(in crate::bench) fn to(
         gate: &GatewayAddress,
         (intents, rush): (Intents, Rush),
@@ -50,18 +47,18 @@ impl Sender {
         Ok(Self { method: lane.method(PATH)?, lane, intents, rush, claims_max })
     }
 
-    /// Sends those that are needed at once.
+    /// Sends the envelopes that the first claims need.
     ///
     /// # Errors
-    /// When one cannot be sent: the run would not mean anything.
+    /// When one cannot be sent, which would invalidate the run.
     pub(in crate::bench) async fn first(&self) -> anyhow::Result<Envelopes> {
         let wanted = Envelopes::wanted(self.rush, 0, self.claims_max);
         let sending = stream::iter(0..wanted).map(|envelope| self.send(envelope));
         Ok(Envelopes::new(sending.buffered(CONCURRENT).try_collect().await?))
     }
 
-    /// Sends more as they are needed, until no claim is open any more. One that cannot be sent is missed by those who would have
-    /// claimed it: the run ends without them.
+    /// Keeps sending envelopes ahead of the claims until the run ends. If one cannot be sent, it
+    /// stops, and the run ends without the remaining claims.
     pub(in crate::bench) async fn keep_ahead(self, load: SharedLoad) {
         let mut next = Envelopes::wanted(self.rush, 0, self.claims_max);
         let mut sending = FuturesOrdered::new();
@@ -85,7 +82,7 @@ impl Sender {
         }
     }
 
-    /// Sends an envelope, however often it takes.
+    /// Sends an envelope, with retries.
     async fn send(&self, envelope: u32) -> anyhow::Result<EnvelopeId> {
         let answer = ask(&self.lane, &self.method, &self.request(envelope)?).await;
         let sent = answer.and_then(|answer| answer.map_err(|status| anyhow!("{status}")));
@@ -110,10 +107,10 @@ impl Sender {
     }
 }
 
-/// Makes a request, however often it takes, until it is posted or refused.
+/// Retries a request until it is posted or refused.
 ///
 /// # Errors
-/// When nobody answers.
+/// When the timeout expires without an outcome.
 pub(super) async fn ask(
     lane: &Lane,
     method: &MethodHead,
@@ -125,14 +122,14 @@ pub(super) async fn ask(
         match lane.call(method, message.clone()).await {
             Ok(answer) => return Ok(Ok(v1::Posted::decode(answer)?)),
             Err(CallError::Status(status)) if is_refusal(status.code()) => return Ok(Err(status)),
-            Err(why) if began.elapsed() >= LIVENESS => bail!("nobody answers: {why}"),
+            Err(why) if began.elapsed() >= LIVENESS => bail!("no response: {why}"),
             Err(_) => tokio::time::sleep(RECONNECT_AFTER).await,
         }
     }
 }
 
-/// The envelope that a request has made.
+/// The id of the envelope that a request created.
 pub(super) fn made(posted: &v1::Posted) -> anyhow::Result<EnvelopeId> {
-    let name = posted.resource.strip_prefix("envelopes/").context("an envelope's name")?;
+    let name = posted.resource.strip_prefix("envelopes/").context("invalid envelope name")?;
     Ok(name.parse()?)
 }

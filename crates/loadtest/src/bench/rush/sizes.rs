@@ -1,11 +1,11 @@
-//! How large shares are: how many have so many tenths of an equal one.
+//! The histogram of share sizes, in tenths of the mean share.
 
 use products::envelope::{SHARE_MAX, lucky_share};
 
 use super::{EACH, Rush};
 use crate::verify::RushRecord;
 
-/// Sizes that are told apart: up to three times an equal share. The last one counts all above.
+/// Buckets up to three times the mean share. The last one also counts all larger shares.
 const SIZES: usize = 31;
 
 /// The sizes of the shares that were paid out.
@@ -14,7 +14,8 @@ pub(in crate::bench) fn sizes(record: &RushRecord) -> Vec<u64> {
     counted(shares.map(|(_, amount)| *amount))
 }
 
-/// The sizes of as many shares of each envelope, drawn here by the same rule: they differ by chance alone, unless the ledger's draws are uneven.
+/// The histogram of as many shares, drawn here by the same rule. It differs from the actual one
+/// only by chance, unless the ledger's draws are biased.
 pub(in crate::bench) fn sizes_expected(rush: Rush, record: &RushRecord) -> Vec<u64> {
     counted(record.envelopes.iter().flat_map(|envelope| drawn(rush).take(envelope.shares.len())))
 }

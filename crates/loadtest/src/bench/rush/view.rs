@@ -1,4 +1,4 @@
-//! People who look at the envelopes while others claim them.
+//! Reads envelopes while they are being claimed.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use crate::bench::lane::{Lane, RECONNECT_AFTER};
 use crate::bench::load::SharedLoad;
 use crate::bench::statements::ENVELOPE_PATH;
 
-/// How long somebody rests when no view is due.
+/// The pause when no view is due.
 const REST: Duration = Duration::from_millis(5);
 
-/// One who looks, again and again.
+/// A task that reads envelopes.
 #[derive(Debug)]
 pub(in crate::bench) struct Viewer {
     lane: Rc<Lane>,
@@ -24,14 +24,14 @@ pub(in crate::bench) struct Viewer {
 }
 
 impl Viewer {
-    /// Viewers who share a connection.
+    /// Creates `count` viewers that share a connection.
     pub(in crate::bench) fn several(lane: &Rc<Lane>, count: usize) -> anyhow::Result<Vec<Self>> {
         let method = Rc::new(lane.method(ENVELOPE_PATH)?);
         let viewer = || Self { lane: Rc::clone(lane), method: Rc::clone(&method) };
         Ok(std::iter::repeat_with(viewer).take(count).collect())
     }
 
-    /// Looks as often as the rush asks for, until it is over.
+    /// Reads envelopes at the workload's rate until the run ends.
     pub(in crate::bench) async fn run(self, load: SharedLoad, rush: Rush) {
         loop {
             let next = load.borrow_mut().take_view(rush);
@@ -49,7 +49,7 @@ impl Viewer {
         }
     }
 
-    /// What an envelope is like; a view that lags a little will do.
+    /// Reads an envelope. A stale read is good enough.
     async fn look(&self, envelope: EnvelopeId) -> Option<v1::Envelope> {
         let question = v1::GetEnvelopeRequest { name: envelope_name(envelope), stale_ok: true };
         let answer = self.lane.call(&self.method, encoded(&question)).await.ok()?;

@@ -1,4 +1,4 @@
-//! A public door over a ledger in memory, on a thread of its own; it can lie.
+//! A fake gateway over an in-memory ledger, on its own thread, with optional planted bugs.
 
 #![allow(clippy::arithmetic_side_effects, reason = "small numbers of a test")]
 
@@ -18,12 +18,11 @@ use wire::proto::v1::admin_server::{Admin, AdminServer};
 use wire::proto::v1::payments_server::{Payments, PaymentsServer};
 use wire::{Failure, Reply, status};
 
-/// What is wrong with a door.
+/// The planted bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lie {
-    /// Nothing.
     None,
-    /// Now and then nobody answers, or the connection breaks, before or after the deed.
+    /// Some calls fail or lose their connection, before or after they take effect.
     Flaky,
     /// One transfer is acknowledged and not made.
     Lose,
@@ -35,20 +34,20 @@ pub(super) enum Lie {
     WrongAmount,
     /// One line is missing from a statement.
     HideLine,
-    /// One account's balance is not what its statement says.
+    /// One account's balance differs from its statement.
     WrongBalance,
-    /// A key that was used is new the next time.
+    /// Idempotency keys are not remembered.
     ForgetKeys,
-    /// Some accounts are not there any more when their statements are asked for.
+    /// Some accounts are missing when their statements are read.
     HideAccounts,
-    /// Its own books do not add up, and it says so when it is audited.
+    /// The audit reports unbalanced books.
     BadBooks,
 }
 
-/// The request that a lie is about, counted over the transfers.
+/// The number of the transfer that the bug affects.
 const LIED_ABOUT: u64 = 1_234;
 
-/// A door that is open until dropped.
+/// Serves until it is dropped.
 pub(super) struct FakeGateway {
     address: String,
     _shutdown: tokio::sync::oneshot::Sender<()>,
@@ -105,7 +104,7 @@ impl Shop {
         Self { lie, books: Arc::new(Mutex::new(state)) }
     }
 
-    /// How a frame ends: well, or as a flaky door has it.
+    /// The fault to inject into the next frame, if any.
     fn mood(&self) -> Mood {
         let mut state = self.books.lock().unwrap();
         state.frames += 1;
@@ -231,7 +230,7 @@ impl Shop {
 type Answers = Pin<Box<dyn Stream<Item = Result<v1::SessionResponse, Status>> + Send>>;
 
 fn absent<T>() -> Result<Response<T>, Status> {
-    Err(Status::unimplemented("not behind this door"))
+    Err(Status::unimplemented("not served by the fake gateway"))
 }
 
 #[tonic::async_trait]
@@ -249,14 +248,14 @@ impl Admin for Shop {
         &self,
         _: Request<v1::ListUnclaimedRequest>,
     ) -> Result<Response<v1::ListUnclaimedResponse>, Status> {
-        Err(Status::unimplemented("no benchmark asks for it"))
+        Err(Status::unimplemented("not used by the bench"))
     }
 
     async fn release_unclaimed(
         &self,
         _: Request<v1::ReleaseUnclaimedRequest>,
     ) -> Result<Response<v1::Posted>, Status> {
-        Err(Status::unimplemented("no benchmark asks for it"))
+        Err(Status::unimplemented("not used by the bench"))
     }
 
     async fn audit(
@@ -354,7 +353,7 @@ impl Payments for Shop {
         if self.lie == Lie::HideAccounts && account.to_u128() >> 12 & 7 == 3 {
             return Err(status::rejection(&Rejection::AccountNotFound, false));
         }
-        // A page is small here, so that every statement has several.
+        // Small pages, so that every statement has several.
         let limit = usize::try_from(limit).unwrap().min(37);
         let before = asked.page_token.split_once('-').map(|(index, line)| PostingKey {
             account,
@@ -383,7 +382,8 @@ impl Payments for Shop {
     ) -> Result<Response<v1::BatchListPostingsResponse>, Status> {
         let v1::BatchListPostingsRequest { parents, page_size, .. } = call.into_inner();
         let mut statements = Vec::new();
-        // Only the first ones are answered here, as under a rate, so that the others are asked for again.
+        // Answer only the first accounts, as under a rate limit, so that the bench must request the
+        // rest again.
         for parent in parents.into_iter().take(13) {
             let one = v1::ListPostingsRequest { parent, page_size, ..Default::default() };
             let page = match self.list_postings(Request::new(one)).await {

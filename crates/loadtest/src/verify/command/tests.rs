@@ -1,4 +1,4 @@
-//! Planted histories: each is wrong in one way, and the verdict must say which.
+//! Histories with one planted error each, which the verdict must identify.
 
 use super::*;
 
@@ -32,7 +32,7 @@ fn verdict(lines: &[String]) -> Verdict {
     check_history(History::read(text.as_bytes()).unwrap())
 }
 
-/// t1 was done, t2 refused for want of money, nobody knows about t3.
+/// t1 succeeded, t2 was rejected for insufficient funds, and t3 is unknown.
 fn told() -> Vec<String> {
     vec![
         invoke(1, "t1", 60, 1),
@@ -83,7 +83,7 @@ fn money_that_appears_is_seen() {
 }
 
 #[test]
-fn what_nobody_asked_for_is_seen() {
+fn an_unrequested_transfer_is_seen() {
     let verdict = verdict_with(journal(&[("t1", 60), ("t9", 7)], 33, 67));
     assert_eq!(verdict.unexplained, 1);
 }
@@ -115,7 +115,7 @@ fn without_the_books_nothing_is_decided() {
 }
 
 #[test]
-fn a_history_that_is_none_decides_nothing() {
+fn a_malformed_history_is_undecided() {
     let goes_back =
         verdict(&[invoke(1, "t1", 1, 9), ended("ok", 1, "", 8), journal(&[("t1", 1)], 99, 1)]);
     assert_eq!((goes_back.undecided, goes_back.is_violated()), (1, false));
@@ -157,7 +157,8 @@ fn reads_in_between_are_checked() {
 
 const ENVELOPE: &str = r#"{"type":"meta","accounts":{"A":100,"B":0,"C":0},"overdraft":false,"envelopes":{"e1":{"from":"A","total":9,"count":1}}}"#;
 
-/// Of one envelope with one share, B was told to have got it and C that there was none left; `got` is what B heard the second time.
+/// One envelope with one share: B got it, and C was rejected. `got` is the amount that B's repeated
+/// claim returned.
 fn rush(got: u64, balances: &str, journal: &[(&str, &str, &str, u64)]) -> Verdict {
     let grab = |process, user, time| {
         format!(
@@ -196,7 +197,7 @@ fn shares_of_envelopes_are_checked_like_transfers() {
     assert!(rush(8, right, &[SENT, share(0, 9)]).wrong > 0, "told two amounts");
 
     let kept = rush(9, r#""A":91,"B":0,"C":0,"env:e1":9"#, &[SENT]);
-    assert!(kept.lost > 0 && kept.wrong > 0, "B has nothing, and C was refused all the same");
+    assert!(kept.lost > 0 && kept.wrong > 0, "B has nothing, but C was refused");
     let other = rush(9, r#""A":91,"B":0,"C":9,"env:e1":0"#, &[SENT, share(1, 9)]);
     assert!(other.lost > 0 && other.refused_applied > 0);
     let twice = rush(9, r#""A":91,"B":18,"C":0,"env:e1":-9"#, &[SENT, share(0, 9), share(0, 9)]);

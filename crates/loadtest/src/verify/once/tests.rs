@@ -1,4 +1,4 @@
-//! Planted runs: each is wrong in one way, and the check must say which.
+//! Runs with one planted error each, which the check must identify.
 
 #![allow(clippy::arithmetic_side_effects, reason = "small numbers of a test")]
 
@@ -34,7 +34,7 @@ fn sides(wanted: Wanted) -> [Line; 2] {
     ]
 }
 
-/// What the ledger shows: the whole transfers of requests, by number.
+/// Checks a ledger that has both lines of the `known` requests and of the `strangers`.
 fn verdict(endings: Vec<Ending>, known: &[u64], strangers: &[Wanted]) -> (Verdict, u64, u64) {
     let planted = Planted(endings);
     let mut once = Once::new(&planted);
@@ -56,7 +56,7 @@ fn verdict(endings: Vec<Ending>, known: &[u64], strangers: &[Wanted]) -> (Verdic
 }
 
 #[test]
-fn what_was_told_and_found_once_passes() {
+fn acknowledged_transfers_that_are_posted_once_pass() {
     let (verdict, ..) = verdict(vec![posted(0), Ending::Rejected(0), posted(2)], &[0, 2], &[]);
     assert!(verdict.ok, "{verdict:?}");
     assert!(verdict.checks.iter().all(|check| check.facts > 0), "{verdict:?}");
@@ -140,7 +140,7 @@ fn an_unknown_outcome_may_turn_out_either_way_but_only_once() {
 }
 
 #[test]
-fn what_nobody_asked_for_is_unexplained() {
+fn an_unrequested_transfer_is_unexplained() {
     let (verdict, ..) =
         verdict(vec![posted(0)], &[0], &[Wanted { debit: 2, credit: 1, amount: 9 }]);
     assert_eq!((verdict.unexplained, verdict.doubled), (1, 0));

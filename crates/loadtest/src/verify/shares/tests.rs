@@ -8,7 +8,7 @@ const ACCOUNTS: u32 = 10;
 
 const RUSH: Rush = Rush { shares: 2, claims: 2, views: 0, together: 64 };
 
-/// What a claimer was told: his share, that there is none left, or nothing.
+/// A claim's outcome: a share, a rejection because the envelope is empty, or unknown.
 #[derive(Clone, Copy)]
 enum Told {
     Got(u16),
@@ -16,10 +16,10 @@ enum Told {
     Nothing,
 }
 
-/// A rush after one envelope; who comes first is told first. Envelope 0 is account 0's, and 1 to 4 claim it.
+/// Checks a run with one envelope. Account 0 sends it, and accounts 1 to 4 claim it in that order.
 fn verdict(told: [Told; 4], shares: &[(u32, u64)], remaining: u64) -> Verdict {
     let intents = Intents { accounts: ACCOUNTS, rush: Some(RUSH), ..Intents::default() };
-    // Others' envelopes are claimed in between, and refuse everybody.
+    // The requests in between claim other envelopes, and stay unknown.
     let last = RUSH.request(Claim { envelope: 0, receiver: 4 }, ACCOUNTS).unwrap();
     let claims = usize::try_from(last).unwrap().saturating_add(1);
     let transfer = TransferNumber::pack(TransferId { shard: 0, index: 1, position: 0 }).unwrap();
@@ -59,7 +59,7 @@ fn two_of_four_get_a_share() {
     let fine = verdict([Got(700), Late, Got(1_300), Late], &[(3, 1_300), (1, 700)], 0);
     assert!(fine.ok, "{:#?}", fine.lines());
     let unknown = verdict([Got(700), Nothing, Nothing, Nothing], &[(1, 700), (3, 1_300)], 0);
-    assert!(unknown.ok, "who was told nothing may have one: {:#?}", unknown.lines());
+    assert!(unknown.ok, "an unknown claim may have a share: {:#?}", unknown.lines());
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! One who holds a wallet: the calls of each deed, his merchant's among them.
+//! A simulated wallet holder. It makes the calls of each operation, including those of the
+//! merchant.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -47,7 +48,7 @@ const METHODS: [&str; 12] = [
     PAYROLL,
 ];
 
-/// One of many who share a connection.
+/// One of many holders that share a connection.
 #[derive(Clone, Debug)]
 pub(in crate::bench) struct Holder {
     lane: Rc<Lane>,
@@ -57,7 +58,6 @@ pub(in crate::bench) struct Holder {
 }
 
 impl Holder {
-    /// One at this connection.
     pub(in crate::bench) fn at(
         lane: &Rc<Lane>,
         (wallets, intents): (&Rc<Wallets>, Intents),
@@ -118,7 +118,7 @@ impl Holder {
         self.ask(REPAY, &repayment).await
     }
 
-    /// The payment, and the name of its charge.
+    /// Returns the payment, and the name of its charge.
     async fn pay_merchant(
         &self,
         operation: &Operation,
@@ -159,7 +159,8 @@ impl Holder {
         Ok((paid, name))
     }
 
-    /// Two codes that one payer is given in the same millisecond are one, and pay once.
+    /// Two codes issued to one payer in the same millisecond are identical and pay only once, so a
+    /// duplicate is retried.
     async fn payment_code(&self, payer: u32, key: &str) -> Result<String, Heard> {
         if let Some(code) = self.wallets.codes.borrow().by_key.get(key) {
             return Ok(code.clone());
@@ -176,7 +177,7 @@ impl Holder {
         Ok(code)
     }
 
-    /// What a merchant does with a charge that is paid.
+    /// The merchant's steps after a charge is paid: refund, profit sharing and settlement.
     async fn settle(&self, operation: &Operation, (key, name): (&str, &str)) -> Result<(), Heard> {
         let keyed = |step: &str| (format!("{key}/{step}"), name.to_owned());
         if operation.refund() > 0 {
@@ -206,13 +207,13 @@ impl Holder {
             .ask::<v1::Posted>(SETTLE, &v1::SettleChargeRequest { idempotency_key, name })
             .await
         {
-            // Its day was over first.
+            // The charge was already settled automatically at the end of its day.
             Err(Heard::Rejected { code, .. }) if code == "SHARING_FINISHED" => Ok(()),
             settled => settled.map(drop),
         }
     }
 
-    /// What is heard of the first row, once every one is paid.
+    /// Submits a payroll. Returns the first row's result if all rows were paid.
     async fn pay_all(&self, operation: &Operation, batch: String) -> Result<Heard, Heard> {
         let row = |(account, amount): (u32, u64)| v1::PayrollRow {
             id: account.to_string(),

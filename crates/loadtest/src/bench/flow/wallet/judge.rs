@@ -1,4 +1,5 @@
-//! What became of every deed, by the ledger's record and by the bank's, as a history of transfers.
+//! Verifies a `wallet` run. The records of the ledger and the bank are turned into a history of
+//! transfers.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -24,40 +25,41 @@ use crate::bench::statements::{CONCURRENT, balances};
 use crate::verify::{Check, Ending, Event, JournalLine, Verdict};
 use bank::sim::{self, Paid};
 
-/// What a history says that all cards have at first, in fen: more than a run can take.
+/// The opening balance of all cards in the history, in fen. It is more than a run can spend.
 const BANK_OPENING: i64 = 1_000_000_000_000;
 
-/// Why a request may be refused: a customer is at his limit, or his code has waited for a leader.
+/// The expected rejections: a customer reached a limit, or a payment code expired during an
+/// election.
 const REFUSALS: [&str; 2] = ["LIMIT_EXCEEDED", "CODE_EXPIRED"];
 
-/// What the bank has paid.
+/// The bank's payments.
 type Payments = BTreeMap<(RepaymentId, Bank), Paid>;
 
-/// A request, and how it has ended.
+/// A request and its final state.
 #[derive(Debug)]
 pub(super) struct Case {
     n: u64,
     pub(super) operation: Operation,
-    /// Of its charge or repayment.
+    /// The name of its charge or repayment.
     name: String,
     pub(super) end: End,
-    /// Whether a card has paid for it, by its bank's own record: in time or not.
+    /// Whether the bank's data file shows that a card funded it, even if too late.
     is_funded: bool,
 }
 
-/// How a request has ended, by the ledger's record.
+/// A request's final state in the ledger.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// Its money has moved for good.
+    /// The money has moved.
     Done {
-        /// The day on which a bank was first asked, if one was.
+        /// The day of the first request to a bank, if there was one.
         on: Option<BusinessDate>,
     },
-    /// A bank has said no.
+    /// A bank declined it.
     Declined,
-    /// The ledger has, with this code.
+    /// The ledger rejected it with this code.
     Refused(String),
-    /// Nobody knows yet.
+    /// Not final yet.
     Open,
 }
 
@@ -81,26 +83,26 @@ impl Case {
         payments.get(&(repayment_id("name", &self.name).ok()?, side)).copied()
     }
 
-    /// All that it would move, each with whether it has.
+    /// All movements of the operation, each with whether it happened.
     fn moves(&self) -> impl Iterator<Item = (Move, bool)> {
         let funding = self.operation.funding().map(|funding| (funding, self.is_funded));
         funding.into_iter().chain(self.operation.moves().into_iter().map(|it| (it, self.is_done())))
     }
 }
 
-/// Judges a run.
+/// Verifies a run.
 ///
 /// # Errors
-/// When the history cannot be written, or the bank not be reconciled with.
+/// When the history cannot be written, or the reconciliation fails.
 pub(in crate::bench) async fn judge(judge: Judge<'_, Holder>) -> anyhow::Result<Judged> {
     let load = judge.load;
-    anyhow::ensure!(load.calls.are_whole(), "too many calls for a history, by which it is judged");
+    anyhow::ensure!(load.calls.are_whole(), "too many calls to keep the history for verification");
     let again = again::ask(load, &judge.maker).await;
     let (same, answered) = again::compare(load, &again);
     let mut cases: Vec<Case> = again.into_iter().map(|again| Case::of(&judge, again)).collect();
     let (ended, as_asked) = read_ends(&judge, &mut cases).await;
 
-    // While something has no end nobody can say what accounts must have: then they count as not read.
+    // While any order is open, the expected balances are unknown, so the accounts count as unread.
     let is_decided = answered.violations == 0 && ended.violations == 0;
     let (mut counts, mut checks) = (counts(&cases), Vec::new());
     let (mut has, mut gap) = (BTreeMap::new(), None);
@@ -131,11 +133,12 @@ pub(in crate::bench) async fn judge(judge: Judge<'_, Holder>) -> anyhow::Result<
     Ok(Judged { verdict, ended: counts, gap })
 }
 
-/// Reads what each has made until all have ended, or nobody can wait any longer. Says whether they have, and whether their records are right.
+/// Polls the orders until all are final or the timeout expires. Returns the checks that they are
+/// final, and that their amounts are right.
 async fn read_ends(judge: &Judge<'_, Holder>, cases: &mut [Case]) -> (Check, Check) {
-    let mut ended = Check::of("every request came to its end");
+    let mut ended = Check::of("every request reached a final state");
     let mut as_asked =
-        Check::of("amounts, fees, refunds and shares are as asked for and as the rules say");
+        Check::of("amounts, fees, refunds and shares match the requests and the rules");
     let waits = |case: &Case| case.end == End::Open && !case.name.is_empty();
     let began = Instant::now();
     loop {
@@ -156,7 +159,7 @@ async fn read_ends(judge: &Judge<'_, Holder>, cases: &mut [Case]) -> (Check, Che
             ];
             as_asked.looked_at(1);
             if found != asked {
-                as_asked.broken(|| format!("{} has {found:?}, and not {asked:?}", case.name));
+                as_asked.broken(|| format!("{} has {found:?}, expected {asked:?}", case.name));
             }
             case.end = end;
         }
@@ -177,7 +180,8 @@ async fn read_ends(judge: &Judge<'_, Holder>, cases: &mut [Case]) -> (Check, Che
     (ended, as_asked)
 }
 
-/// How it has ended, if it has; and its amount, its fee, what was refunded and what is shared.
+/// An order's final state, with its amount, fee, refunded amount and shared amount. `None` while it
+/// is open.
 async fn read_end(
     judge: &Judge<'_, Holder>,
     case: &Case,
@@ -185,12 +189,12 @@ async fn read_end(
     let minor =
         |money: Option<v1::Money>| money.map_or(0, |money| money.units_minor.unsigned_abs());
     if case.operation.kind.is_charge() {
-        let charge = judge.reader.charge(&case.name).await?.context("a charge that was made")?;
+        let charge = judge.reader.charge(&case.name).await?.context("a created charge is missing")?;
         let is_settled = charge.state() == v1::ChargeState::Settled;
         let found = [charge.amount, charge.fee, charge.refunded, charge.shared].map(minor);
         return Ok(is_settled.then_some((End::Done { on: None }, found)));
     }
-    let found = judge.reader.repayment(&case.name).await?.context("a repayment that was made")?;
+    let found = judge.reader.repayment(&case.name).await?.context("a created repayment is missing")?;
     let asked = found.progress.first().and_then(|first| read_time(first.reach_time.as_ref()?));
     let end = match found.state() {
         v1::RepaymentState::Done => End::Done { on: asked.map(BusinessDate::at) },
@@ -204,7 +208,8 @@ async fn read_end(
     Ok(Some((end, [minor(found.amount), minor(found.fee), 0, 0])))
 }
 
-/// Notes what cards have paid for. Says how often the bank has paid out what its payer has back, and how much that is.
+/// Marks the cases that a card funded. Returns the count and total of payouts that the bank made
+/// although the payer was refunded.
 fn compare_bank(cases: &mut [Case], payments: &Payments, agree: &mut Check) -> (u64, i64) {
     let (mut late, mut late_minor) = (0_u64, 0_i64);
     for case in cases.iter_mut().filter(|case| case.operation.kind.asks_bank()) {
@@ -218,7 +223,7 @@ fn compare_bank(cases: &mut [Case], payments: &Payments, agree: &mut Check) -> (
         };
         agree.looked_at(1);
         if !is_sound {
-            agree.broken(|| format!("{case:?}, and the bank has paid out {paid_out:?}"));
+            agree.broken(|| format!("{case:?}, but the bank paid out {paid_out:?}"));
         }
         if let Some(paid) = paid_out.filter(|_| !case.is_done()) {
             (late, late_minor) = (late.saturating_add(1), late_minor.saturating_add(paid.minor));
@@ -227,8 +232,8 @@ fn compare_bank(cases: &mut [Case], payments: &Payments, agree: &mut Check) -> (
     (late, late_minor)
 }
 
-/// What accounts have, once that follows from what has moved or nobody can wait any longer; what the fees have; and what the bank says that
-/// cards have, but for what it has paid in error.
+/// The final balances: of the accounts, polled until they match or the timeout expires; of the fee
+/// account; and of the cards according to the bank, without what it paid in error.
 async fn read_balances(
     judge: &Judge<'_, Holder>,
     cases: &[Case],
@@ -260,7 +265,8 @@ async fn read_balances(
     Ok(has)
 }
 
-/// Each move is a transfer that was asked for with its request. Whoever was told yes is told by the order whether it came to something.
+/// Writes each movement as a transfer of its request. For an acknowledged request, the order's
+/// final state decides whether the transfer succeeded.
 fn write_history(
     judge: &Judge<'_, Holder>,
     cases: &[Case],
@@ -300,7 +306,7 @@ fn name(party: Party) -> String {
     }
 }
 
-/// How many of each kind are done, and how many of all were declined, refused, or have no end.
+/// Counts completed requests by kind, and the others as declined, refused or open.
 fn counts(cases: &[Case]) -> BTreeMap<&'static str, u64> {
     let mut counts: BTreeMap<&'static str, u64> = BTreeMap::new();
     for Case { operation, end, .. } in cases {
@@ -316,7 +322,7 @@ fn counts(cases: &[Case]) -> BTreeMap<&'static str, u64> {
     counts
 }
 
-/// The events that follow from how a request has ended.
+/// Adds the events that a request's final state implies.
 fn reported(case: &Case, expected: &mut Expected) {
     let Case { operation: Operation { kind, payer, others: [merchant, ..], .. }, name, .. } = case;
     if name.is_empty() {
@@ -347,7 +353,7 @@ fn reported(case: &Case, expected: &mut Expected) {
     for word in words {
         expected.once(hearer, name, &format!("{order}.{word}"));
     }
-    // Its card may have paid in time, and the other one's bank have declined.
+    // The debit card may have paid in time, and the credit card's bank then declined.
     if *kind == Kind::RepaymentByCard && !case.is_done() && case.is_funded {
         for word in ["repayment.under_way", "repayment.refunded"] {
             expected.perhaps(*payer, name, word);

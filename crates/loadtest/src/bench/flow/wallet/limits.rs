@@ -1,5 +1,5 @@
-//! What counts against a customer's limits is what he has paid, repaid and withdrawn (I8); nobody gets past his own, and nobody is stopped who is
-//! near none.
+//! Checks that a customer's limit counters equal their payments, repayments and withdrawals (I8).
+//! No customer may exceed their own limit, or be rejected while below every limit.
 
 use std::collections::BTreeMap;
 
@@ -14,28 +14,28 @@ use crate::bench::load::LIVENESS;
 use crate::bench::statements::CONCURRENT;
 use crate::verify::Check;
 
-/// One customer in so many lets himself spend so much in a day, in fen.
+/// One customer in this many sets a daily limit of this many fen.
 const CAREFUL: (u32, u64) = (10, 15_000);
 
-/// The lowest limit that everybody has, in fen: that of printed codes.
+/// The lowest limit that applies to all customers, in fen: that for static QR codes.
 const COMMON_MIN: u64 = 50_000;
 
-/// What a customer lets himself spend in a day, in fen.
+/// A customer's own daily limit, in fen.
 pub(super) fn own_limit(account: u32) -> Option<u64> {
     let (one_in, day_max) = CAREFUL;
     account.is_multiple_of(one_in).then_some(day_max)
 }
 
-/// What one customer has done, in fen.
+/// One customer's totals, in fen.
 #[derive(Debug, Default)]
 struct Spent {
-    /// Out of his account, to merchants.
+    /// Paid from the account to merchants.
     paid: u64,
-    /// To his cards, by the day on which he asked for it.
+    /// Paid to the customer's cards, by the day of the request.
     repaid: BTreeMap<BusinessDate, u64>,
-    /// All that has counted against his own limit for good.
+    /// All completed operations that count against the customer's own limit.
     out: u64,
-    /// All that he has asked for and that would have, whatever came of it.
+    /// All requested operations that would count against it, whatever their outcome.
     asked: u64,
     was_stopped: bool,
 }
@@ -57,27 +57,24 @@ impl Spent {
         }
     }
 
-    /// What is wrong, of a run that has lasted over so many business days.
+    /// The violation, if any, for a run that spanned `days` business days.
     fn wrong(&self, own_limit: Option<u64>, days: u64) -> Option<&'static str> {
         if own_limit.is_some_and(|limit| self.out > limit.saturating_mul(days)) {
-            return Some("has spent more than he lets himself");
+            return Some("spent more than their own limit");
         }
         let is_near = self.asked > own_limit.unwrap_or(COMMON_MIN);
-        (self.was_stopped && !is_near).then_some("was stopped below every limit")
+        (self.was_stopped && !is_near).then_some("was rejected although below every limit")
     }
 }
 
-/// Reads the customers of a run whose requests have all ended.
-///
-/// # Errors
-/// When the cluster cannot be asked.
+/// Checks the customers of a run whose requests are all final.
 pub(super) async fn check(
     gateway: &str,
     intents: Intents,
     cases: &[Case],
 ) -> anyhow::Result<[Check; 2]> {
-    let mut counted = Check::of("what counts against a customer's limits is what he has spent");
-    let mut kept = Check::of("limits stop those who would pass them, and nobody else");
+    let mut counted = Check::of("each customer's limit counters equal their spending");
+    let mut kept = Check::of("limits reject only the requests that would exceed them");
     let mut all: BTreeMap<u32, Spent> = BTreeMap::new();
     for Case { operation, end, .. } in cases {
         all.entry(operation.payer).or_default().take(*operation, end);
@@ -119,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_is_neither_passed_nor_stops_anybody_early() {
+    fn exceeded_limits_and_early_rejections_are_found() {
         let (done, stopped) = (End::Done { on: None }, End::Refused("LIMIT_EXCEEDED".to_owned()));
         let paid = (Kind::Online, 60, &done);
         let is_sound = |more, days| spent(&[paid, more]).wrong(Some(100), days).is_none();

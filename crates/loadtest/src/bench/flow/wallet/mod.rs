@@ -1,8 +1,11 @@
-//! `wallet`: what customers do with bound cards, codes and merchants, under limits and with fees, at a bank that errs.
+//! `wallet`: a mix of operations with bound cards, QR codes and merchants, with limits, fees and a
+//! bank that injects faults.
 //!
-//! Request `n` is drawn like a transfer, and its amount says which [deed](operation::Deed) it is. What that must move, fees included, is worked out here by the
-//! rules and not by the products' code. So the run's history has several transfers for each request, among its accounts, the bank and the
-//! fees; it ends with what the ledger says of the accounts and the fees, and the bank of itself.
+//! Request `n` is generated like a transfer, and its amount selects the [kind of
+//! operation](operation::Kind). The expected movements, including fees, are computed here without
+//! the products' code. The run's history thus has several transfers for each request, among the
+//! accounts, the bank and the fee account. It ends with the ledger's balances of the accounts and
+//! fees, and the bank's own balance.
 
 mod holder;
 mod judge;
@@ -25,14 +28,14 @@ pub(in crate::bench) use operation::{ACCOUNTS_MIN, MERCHANT_FEE_PPM};
 use super::{BANK, card_number};
 use crate::bench::intents::Intents;
 
-/// Customers who are made ready at a time, and how long one call may take.
+/// Customers that are set up concurrently, and the timeout of one call.
 const AT_ONCE: usize = 256;
 const CALL_MAX: Duration = Duration::from_secs(60);
 
-/// What the customers of a run have beside their money.
+/// The cards and payment codes of a run's customers.
 #[derive(Debug)]
 pub(in crate::bench) struct Wallets {
-    /// By account.
+    /// Indexed by account number.
     cards: Vec<Cards>,
     codes: RefCell<Shown>,
 }
@@ -44,7 +47,7 @@ struct Cards {
     credit: String,
 }
 
-/// The payment codes that were shown. A request that is made again shows the same one.
+/// The issued payment codes. A retried request reuses its code.
 #[derive(Debug, Default)]
 struct Shown {
     by_key: HashMap<String, String>,
@@ -52,10 +55,7 @@ struct Shown {
 }
 
 impl Wallets {
-    /// Binds two cards to each of the run's accounts, and has some customers set themselves a limit.
-    ///
-    /// # Errors
-    /// When the cluster does not do that.
+    /// Binds two cards to each of the run's accounts, and sets a daily limit for some customers.
     pub(in crate::bench) async fn fill(gateway: &str, intents: Intents) -> anyhow::Result<Self> {
         let client = &Client::connect(format!("http://{gateway}")).await?.with_timeout(CALL_MAX);
         let one = |number: u32| async move {
@@ -63,7 +63,7 @@ impl Wallets {
             let bind = async |which: u64| {
                 let card = card_number(u64::from(number).saturating_mul(2).saturating_add(which));
                 let bound = client.bind_card(&NewCard::new(account, BANK.0, card)).await?.card;
-                let (account, card) = bound.context("a card that was bound has a name")?;
+                let (account, card) = bound.context("the bound card has no name")?;
                 anyhow::Ok(card_name(account, card))
             };
             let cards = Cards { debit: bind(0).await?, credit: bind(1).await? };

@@ -1,37 +1,36 @@
-//! What a request is, and which money it must move. The rules are written down here a second time, so that an error in the products' is not made
-//! twice.
+//! The operations of the `wallet` workload, and the money that each must move. The rules are
+//! implemented independently of the products, so that a bug there is detected.
 
 use crate::verify::Wanted;
 
-/// Accounts of a run at the least: a payroll has a payer and three others.
+/// A payroll needs a payer and three payees.
 pub(in crate::bench) const ACCOUNTS_MIN: u32 = 4;
 
-/// What merchants are charged: 0.6 %.
+/// The merchant fee: 0.6 %.
 pub(in crate::bench) const MERCHANT_FEE_PPM: u32 = 6_000;
 
-/// What a withdrawal costs, and a repayment from another card: 0.1 %, and 0.10 yuan at the least.
+/// The fee for a withdrawal or a card-funded repayment: 0.1 %, and at least 0.10 yuan.
 const CARD_FEE_PPM: u32 = 1_000;
 const CARD_FEE_MIN: u64 = 10;
 
-/// What a customer does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     TopUp,
     Withdrawal,
-    /// Of his credit card, from his account.
+    /// Repays the credit card from the account.
     Repayment,
-    /// The same from his debit card.
+    /// Repays the credit card from the debit card.
     RepaymentByCard,
-    /// His debit card pays somebody.
+    /// Pays another account from the debit card.
     CardPayment,
-    /// He pays a charge, and has a quarter back.
+    /// Pays a charge, of which a quarter is refunded.
     Online,
     StaticCode,
     DynamicCode,
     PaymentCode,
-    /// He pays a charge, of which a partner gets a fifth and gives half of that back.
+    /// Pays a charge, of which a partner gets a fifth and returns half of that.
     Sharing,
-    /// He pays three others at once.
+    /// Pays three accounts in one batch.
     Payroll,
 }
 
@@ -50,7 +49,7 @@ impl Kind {
         Self::Payroll,
     ];
 
-    /// As a summary has it.
+    /// The name in the run's summary.
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::TopUp => "top_up",
@@ -67,7 +66,7 @@ impl Kind {
         }
     }
 
-    /// Whether a card's bank is asked for the money first.
+    /// Whether a card is debited first.
     pub(super) const fn is_funded(self) -> bool {
         matches!(self, Self::TopUp | Self::RepaymentByCard | Self::CardPayment)
     }
@@ -77,7 +76,7 @@ impl Kind {
         matches!(self, Self::Withdrawal | Self::Repayment | Self::RepaymentByCard)
     }
 
-    /// Whether a bank decides how it ends.
+    /// Whether the outcome depends on a bank.
     pub(super) const fn asks_bank(self) -> bool {
         self.is_funded() || self.is_to_card()
     }
@@ -88,7 +87,7 @@ impl Kind {
     }
 }
 
-/// Who has money.
+/// A holder of money in the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Party {
     Account(u32),
@@ -97,7 +96,7 @@ pub(super) enum Party {
     Fees,
 }
 
-/// Money that moves, in fen.
+/// A movement of money, in fen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Move {
     pub(super) from: Party,
@@ -105,22 +104,23 @@ pub(super) struct Move {
     pub(super) amount: u64,
 }
 
-/// One request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Operation {
     pub(super) kind: Kind,
     pub(super) payer: u32,
-    /// The payee or merchant, his partner, and somebody else: all different, and none of them the payer.
+    /// The payee or merchant, the merchant's partner, and a third account. They differ from each
+    /// other and from the payer.
     pub(super) others: [u32; 3],
     /// In fen: 1.00 to 11.00 yuan, and twenty times that to and from a customer's own cards.
     pub(super) amount: u64,
 }
 
 impl Operation {
-    /// What a request is that was drawn as this transfer, among [`ACCOUNTS_MIN`] accounts or more.
+    /// Derives the operation from a generated transfer. `accounts` must be at least
+    /// [`ACCOUNTS_MIN`].
     pub(super) fn of(Wanted { debit, credit, amount }: Wanted, accounts: u32) -> Self {
         let which = usize::try_from(amount).ok().and_then(|it| it.checked_rem(Kind::ALL.len()));
-        let kind = *which.and_then(|which| Kind::ALL.get(which)).expect("a remainder is a place");
+        let kind = *which.and_then(|which| Kind::ALL.get(which)).expect("the remainder is a valid index");
         let mut round = (credit..accounts).chain(0..credit).filter(|other| *other != debit);
         let others = [(); 3].map(|()| round.next().unwrap_or(credit));
         let times = if kind.is_to_card() || kind == Kind::TopUp { 20 } else { 1 };
@@ -132,23 +132,23 @@ impl Operation {
         }
     }
 
-    /// What its customer has back.
+    /// The amount refunded to the customer.
     pub(super) fn refund(&self) -> u64 {
         if self.kind == Kind::Online { self.amount / 4 } else { 0 }
     }
 
-    /// What a partner is given, and what he gives back.
+    /// The amount shared with the partner, and the amount that the partner returns.
     pub(super) fn share(&self) -> (u64, u64) {
         if self.kind == Kind::Sharing { (self.amount / 5, self.amount / 10) } else { (0, 0) }
     }
 
-    /// Who is paid how much by a payroll.
+    /// A payroll's payees and amounts.
     pub(super) fn rows(&self) -> [(u32, u64); 3] {
         let [first, second, third] = self.others;
         [(first, self.amount), (second, self.amount / 2), (third, self.amount / 3)]
     }
 
-    /// What the service keeps. Of a merchant's fee he has back the part that he refunds.
+    /// The net fee. A refund returns a proportional part of the merchant's fee.
     pub(super) fn fee(&self) -> u64 {
         let part = |ppm: u32| rounded(self.amount.saturating_mul(ppm.into()), 1_000_000);
         if self.kind.is_charge() {
@@ -161,13 +161,14 @@ impl Operation {
         }
     }
 
-    /// What a card pays, if one does. It stays with the payer where nothing else comes of the request.
+    /// The card debit, if there is one. The money stays in the payer's account if the rest of the
+    /// operation fails.
     pub(super) fn funding(&self) -> Option<Move> {
         let (to, amount) = (Party::Account(self.payer), self.amount.saturating_add(self.fee()));
         self.kind.is_funded().then_some(Move { from: Party::Bank, to, amount })
     }
 
-    /// What else has moved in the end, when it is done.
+    /// The other net movements of a completed operation.
     pub(super) fn moves(&self) -> Vec<Move> {
         let [payee, partner, _] = self.others.map(Party::Account);
         let (given, returned) = self.share();
@@ -195,7 +196,7 @@ impl Operation {
     }
 }
 
-/// To the nearest whole number, halves up.
+/// Divides, rounding half up.
 fn rounded(numerator: u64, denominator: u64) -> u64 {
     numerator.saturating_add(denominator / 2).checked_div(denominator).unwrap_or(0)
 }
@@ -227,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_is_drawn_and_nobody_pays_himself() {
+    fn every_kind_is_drawn_and_payees_differ_from_the_payer() {
         let operation =
             |amount| Operation::of(Wanted { debit: 0, credit: 3, amount }, ACCOUNTS_MIN);
         assert_eq!(
