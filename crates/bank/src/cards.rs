@@ -1,5 +1,5 @@
-//! What gateways ask banks about cards: what they call them, and what they want to be repaid. And what banks tell gateways by themselves:
-//! what became of a payment.
+//! The gateway's side of the bank protocol: card tokens, holder checks, card bills, and payment
+//! notifications from banks.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,11 +19,11 @@ use super::protocol::{Answer, Status, read_reference};
 use app::config::BankSpec;
 use app::exit::Failure;
 
-/// The banks, by their numbers.
+/// Bank clients by bank number.
 #[derive(Clone, Debug)]
 struct Banks(Arc<BTreeMap<u16, BankClient>>);
 
-/// Who asks a gateway's banks about cards; nobody, where there are no banks.
+/// Creates a gateway's bank clients. `None` if no banks are configured.
 ///
 /// # Errors
 /// When a secret cannot be read.
@@ -82,7 +82,8 @@ impl CardBanks for Banks {
     }
 }
 
-/// What a bank's answer says for certain about a payment. The same words have the same key.
+/// Converts a final payment status into an action. Repeated notifications get the same idempotency
+/// key.
 fn said(bank: u16, Answer { reference, status }: &Answer) -> Option<BankNews> {
     let word = match status {
         Status::Paid => Word::Paid,

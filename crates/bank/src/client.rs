@@ -107,7 +107,7 @@ impl BankClient {
         said(answer.await, |token: Token| Some(token.card).filter(|card| card != number))
     }
 
-    /// Has the bank check a holder's name or code.
+    /// Asks the bank to verify a holder's name or code.
     pub(super) async fn check_holder(
         &self,
         CheckId(reference): CheckId,
@@ -149,7 +149,7 @@ impl BankClient {
         })
     }
 
-    /// What was paid on a business day, if the bank has a file of it.
+    /// Downloads the bank's file for a business day, if it is available.
     pub(super) async fn file(&self, date: &str) -> Option<Arc<DayFile>> {
         let mut files = self.files.lock().await;
         files.retain(|_, (read, _)| read.elapsed() < FILE_FRESH);
@@ -214,7 +214,7 @@ impl BankClient {
     }
 }
 
-/// What an answer says about a card; `read` says what counts of it.
+/// Parses a response about a card. `read` validates and converts its body.
 fn said<A: DeserializeOwned, T>(
     answer: Option<(StatusCode, Bytes)>,
     read: impl FnOnce(A) -> Option<T>,
@@ -229,7 +229,7 @@ fn said<A: DeserializeOwned, T>(
     }
 }
 
-/// What an answer says about a payment; `None` when it is about none, or another.
+/// Parses a payment's status. `None` if the response is malformed or has another reference.
 fn status(reference: &str, (status, body): &(StatusCode, Bytes)) -> Option<Status> {
     let answer: Answer = serde_json::from_slice(body).ok()?;
     let is_one = matches!(*status, StatusCode::OK | StatusCode::NOT_FOUND);

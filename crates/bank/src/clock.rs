@@ -1,9 +1,8 @@
-//! The time by which bank days begin and end.
+//! The clock that decides when bank days begin and end.
 
 use client::Client;
 use ledger::Time;
 
-/// Where the time comes from.
 #[derive(Clone, Debug)]
 pub enum Clock {
     /// This machine's wall clock.

@@ -18,10 +18,11 @@ use super::protocol::{Payment, Status, reference};
 use app::config::BankSpec;
 use app::exit::Failure;
 
-/// Days of which one payment's files are asked for at the most: it may be made for a day, which may end on the next.
+/// Maximum daily files to search for one payment. Its payment window lasts up to a day, and may
+/// cross midnight.
 const FILES_MAX: usize = 3;
 
-/// The banks, by their numbers.
+/// Bank clients by bank number.
 #[derive(Clone, Debug)]
 pub struct Banks(Arc<BTreeMap<u16, BankClient>>);
 
@@ -51,12 +52,11 @@ impl Banks {
         Ok(Self(Arc::new(clients(banks, directory)?)))
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Asks a bank what an order wants to know.
+    /// Makes the bank calls that an order is waiting for.
     pub async fn run(&self, order: &Order, now: Time) -> Vec<ExternalResult> {
         if order.kind() == AccountKind::Customer {
             return self.bills(order).await;
@@ -79,7 +79,7 @@ impl Banks {
         words.into_iter().filter_map(|word| heard(&errand, word)).collect()
     }
 
-    /// What the cards that a customer has repaid by themselves ask for.
+    /// Fetches the bills of a customer's autopay cards.
     async fn bills(&self, customer: &Order) -> Vec<ExternalResult> {
         let mut heard = Vec::new();
         for (Card { id, bank, token, .. }, asked_at) in bills(customer) {
@@ -125,7 +125,8 @@ async fn ask(bank: &BankClient, errand: &BankCall, tenant: TenantId) -> Vec<Word
     }
 }
 
-/// What the bank's files say about a payment: they are those of the days on which it may have been made, and whole up to its cut-off.
+/// Looks for a payment in the bank's files of the days on which it could have been made. It counts
+/// as missing only if those files are complete up to its cut-off.
 async fn look_up(bank: &BankClient, errand: &BankCall, reference: &str) -> Option<Word> {
     let (first, cut_off) = (errand.payment.asked_at(), errand.payment.cut_off());
     let last = BusinessDate::at(Time(cut_off.0.saturating_sub(1)));
@@ -136,7 +137,7 @@ async fn look_up(bank: &BankClient, errand: &BankCall, reference: &str) -> Optio
         if let Some(listed) = file.payments.get(reference) {
             let is_same = listed.amount_minor == errand.amount.minor()
                 && listed.currency == errand.currency.code();
-            // Another amount is for a person: reconciliation lists it.
+            // A different amount is left to an operator. Reconciliation reports it.
             return is_same.then_some(Word::Paid);
         }
         if file.through_ms < cut_off.min(date.plus_days(1).start()).0 {
@@ -146,7 +147,8 @@ async fn look_up(bank: &BankClient, errand: &BankCall, reference: &str) -> Optio
     Some(Word::NotInFile)
 }
 
-/// The same words about the same inquiry have the same key.
+/// Converts a bank's result into an action. The same result of the same inquiry gets the same
+/// idempotency key.
 fn heard(errand: &BankCall, word: Word) -> Option<ExternalResult> {
     let BankCall { side, reference, payment, .. } = errand;
     let name = format!("errand {reference} {side:?} {} {word:?}", payment.inquiries());

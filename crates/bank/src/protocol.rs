@@ -1,4 +1,4 @@
-//! What is asked of a bank, and what it answers.
+//! The requests, responses and daily file of the bank protocol.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,16 +9,17 @@ use serde::{Deserialize, Serialize};
 use spreadsheet::{Layout, Options, Source, Table};
 use wire::convert::RepaymentId;
 
-/// What an answer shows of who has given it.
+/// The header that carries a response's signature.
 pub(super) const SIGNATURE: &str = "paycore-signature";
 
-/// Bytes of one line of a file at the most, and of any other answer.
+/// Maximum size of a response other than a daily file.
 pub(super) const ANSWER_BYTES_MAX: usize = 4 << 10;
 
-/// Bytes of a file at the most: some million payments.
+/// Enough for a few million payments.
 pub(super) const FILE_BYTES_MAX: usize = 256 << 20;
 
-/// A payment's name at a bank: the repayment's own; and another one where the bank is asked for the money, which may be the same bank.
+/// A payment's reference at a bank: the repayment's id. The funding side gets a prefix, because
+/// both sides may be at the same bank.
 pub(super) fn reference(order: OrderId, side: Bank) -> String {
     match side {
         Bank::Cards => RepaymentId::from(order).to_string(),
@@ -26,7 +27,7 @@ pub(super) fn reference(order: OrderId, side: Bank) -> String {
     }
 }
 
-/// Reads such a name back.
+/// The inverse of [`reference()`].
 pub(super) fn read_reference(text: &str) -> Option<(RepaymentId, Bank)> {
     let (id, side) = match text.strip_prefix(FUNDING) {
         Some(id) => (id, Bank::Payers),
@@ -35,66 +36,61 @@ pub(super) fn read_reference(text: &str) -> Option<(RepaymentId, Bank)> {
     Some((id.parse().ok()?, side))
 }
 
-/// What the names of payments begin with that cards make.
+/// The prefix of references that debit a card.
 pub(super) const FUNDING: &str = "from_";
 
-/// A payment to a card, or from it.
+/// A request to credit or debit a card.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Payment {
-    /// Its name, however often it is asked for.
+    /// The idempotency key, identical in every retry.
     pub(super) reference: String,
-    /// What the bank calls the card.
+    /// The card's token.
     pub(super) card: String,
-    /// How much, in minor units.
     pub(super) amount_minor: u64,
-    /// In what, by ISO 4217.
+    /// An ISO 4217 code.
     pub(super) currency: String,
-    /// Until when it may be made, in milliseconds since 1970; at this very one it may not.
+    /// The bank must not pay at or after this Unix time.
     pub(super) valid_until_ms: u64,
-    /// Whether the card pays, and is not paid.
+    /// Whether the card is debited rather than credited.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_debit: bool,
-    /// Where the bank may say by itself what became of it: it sends an [`Answer`] there, signed as requests are.
+    /// The bank may post an [`Answer`] to this URL, signed like a request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) notify_url: Option<String>,
 }
 
-/// What became of a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub(super) enum Status {
-    /// It was made.
     Paid,
-    /// It was not, and never will be.
+    /// Final: the bank has not paid and never will.
     Declined,
-    /// It is being worked on.
     Processing,
-    /// There is none of this name.
+    /// The bank does not know this reference.
     NotFound,
 }
 
-/// An answer about a payment.
+/// A response or notification with a payment's status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Answer {
-    /// Which payment.
     pub(super) reference: String,
-    /// What became of it.
     pub(super) status: Status,
 }
 
-/// Asks what a bank calls a card. Nothing shows it: the number is in it.
+/// A request for a card's token. It has no `Debug`, so that the number cannot be logged.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Named {
-    /// The card's number, in digits.
+    /// The card number, digits only.
     pub(super) number: String,
 }
 
-/// What a bank calls a card.
+/// The response with a card's token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Token {
-    /// Visible ASCII characters that say nothing about the number, and are the same whenever this card is named.
+    /// Visible ASCII characters that reveal nothing about the number. A card always gets the same
+    /// token.
     pub(super) card: String,
 }
 
@@ -123,39 +119,37 @@ pub(super) enum Verdict {
     Expired,
 }
 
-/// What a bank wants to be repaid for a card.
+/// A card's bill.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Owed {
-    /// Which card.
+    /// The card's token.
     pub(super) card: String,
-    /// All of it, in minor units.
     pub(super) full_minor: u64,
-    /// The least that it asks for, in minor units.
+    /// The minimum payment.
     pub(super) minimum_minor: u64,
-    /// In what, by ISO 4217.
+    /// An ISO 4217 code.
     pub(super) currency: String,
-    /// Until when, as `2026-12-31`.
+    /// Formatted as `2026-12-31`.
     pub(super) due_date: String,
 }
 
-/// What was paid on a business day: a line for each payment, `REFERENCE,AMOUNT_MINOR,CURRENCY`, and a last one that says up to when
-/// payments are listed, `end,MS,COUNT`. A file without it is not whole.
+/// A bank's file of one business day. It has one line per payment,
+/// `REFERENCE,AMOUNT_MINOR,CURRENCY`, and ends with `end,MS,COUNT`, where `MS` is the time up to
+/// which it lists payments. A file without that line is incomplete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct DayFile {
-    /// What was paid, by reference.
+    /// Payments by reference.
     pub(super) payments: BTreeMap<String, Listed>,
-    /// Those that are listed more than once.
+    /// References that are listed more than once.
     pub(super) repeated: BTreeSet<String>,
-    /// Up to when, in milliseconds since 1970.
     pub(super) through_ms: u64,
 }
 
-/// A payment as a file lists it.
+/// One payment in a daily file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Listed {
-    /// How much, in minor units.
     pub(super) amount_minor: u64,
-    /// In what, by ISO 4217.
+    /// An ISO 4217 code.
     pub(super) currency: String,
 }
 
@@ -205,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_is_cut_is_none() {
+    fn a_truncated_file_is_refused() {
         let whole = "rep_1,500,CNY\nrep_2,600,CNY\nend,1771000000000,2\n";
         let read = DayFile::read(whole.as_bytes()).unwrap();
         let saved = format!("\u{feff}reference,amount,currency\n\n{whole}");

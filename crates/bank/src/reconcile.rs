@@ -1,9 +1,17 @@
-//! Reconciliation 对账: a bank's file of a business day beside what the ledger has booked for it.
+//! Reconciliation (对账): compares a bank's file of one business day with the ledger's postings for
+//! that bank.
 //!
-//! Both list the same payments under the same names. Where the bank has paid and the ledger has not heard of it, the ledger is told:
-//! either the card is repaid now; or the payer has his money back already, and what the bank has paid is booked apart, because somebody
-//! owes it. Where the bank lists another amount than was booked, or nothing, the difference goes to suspense (`reconcile/correct.rs`). What
-//! differs then is for a person. Of a day that is over, what the file adds up to is settled through the reserve (`reconcile/settle.rs`).
+//! Payments are matched by reference.
+//!
+//! - If the bank has paid and the ledger has no record of it, the payment is reported to the
+//!   ledger. That completes the repayment. If the payer was already refunded, the amount goes to
+//!   suspense instead.
+//! - If the bank lists a different amount, or omits a booked payment, the difference goes to
+//!   suspense (`reconcile/correct.rs`).
+//! - Any remaining difference is left to an operator.
+//!
+//! Once the day has ended, the file's totals are settled through the reserve
+//! (`reconcile/settle.rs`).
 
 mod correct;
 mod settle;
@@ -30,53 +38,54 @@ use crate::clock::Clock;
 use app::config::BankSpec;
 use app::exit::Failure;
 
-/// Lines of a statement that are read at a time.
+/// Statement lines per page.
 const PAGE: u32 = 1_000;
 
-/// Payments that are looked into at a time.
+/// Differences that are processed concurrently.
 const AT_ONCE: usize = 64;
 
-/// How often a bank is asked for a file, and how long to wait between.
+/// Attempts to download a file, and the pause between them.
 const TRIES: usize = 10;
 const ASK_AGAIN: Duration = Duration::from_millis(200);
 
-/// The bank's clock and the ledger's may be apart: what was booked in a day's last minutes may be listed on the next, and is looked for
-/// then.
+/// Allowance for clock skew between the bank and the ledger. A payment booked in a day's last
+/// minutes may be in the next day's file, and is checked with that day.
 const APART_MS: u64 = 5 * 60 * 1_000;
 
-/// Days before this one whose files a bank must have: a payment may be heard of long after it was made, from somebody who has asked the
-/// bank in person for instance.
+/// Earlier days for which the bank must have files. A payment can be booked long after it was made,
+/// for example when an operator resolves it manually.
 const DAYS_BEFORE: u64 = 7;
 
-/// Older files are looked at while something is missing and the bank has them: a payment is booked as long as its repayment is remembered.
+/// Older files are searched while a payment is missing and the bank has them. A payment can be
+/// booked for as long as its repayment is retained.
 const DAYS_BEFORE_MAX: u64 = RETENTION_MS / DAY_MS;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// A bank, and the ledger.
+/// Reconciles one bank with the ledger.
 #[derive(Debug)]
 pub struct Reconciler {
     bank: BankClient,
     name: String,
     number: u16,
     shards: Shards,
-    /// Asks on behalf of the tenant whose repayments are looked after.
+    /// Acts for the tenant whose repayments are reconciled.
     client: Client,
-    /// Reads the shards' own accounts, which are the operator's.
+    /// Acts as the operator, which owns the shards' system accounts.
     books: Client,
     clock: Clock,
 }
 
-/// What a day's reconciliation came to.
+/// The result of reconciling a day.
 #[derive(Debug, Default, Serialize)]
 pub struct Reconciled {
     /// Payments in the bank's file.
     pub listed: usize,
-    /// How many of them the ledger had booked alike.
+    /// Listed payments that match the ledger.
     pub matched: usize,
-    /// All others, and what only the ledger has.
+    /// All other listed payments, and those that only the ledger has.
     pub differences: Vec<Difference>,
-    /// What the bank has settled; nothing while the day goes on.
+    /// The settled totals. Empty until the day has ended.
     pub settled: Vec<settle::Settled>,
     /// What the bank has paid, in minor units, by repayment.
     #[serde(skip)]
@@ -84,7 +93,7 @@ pub struct Reconciled {
 }
 
 impl Reconciled {
-    /// Adds another day's.
+    /// Adds the result of another day.
     pub fn add(&mut self, day: Self) {
         self.listed = self.listed.saturating_add(day.listed);
         self.matched = self.matched.saturating_add(day.matched);
@@ -94,46 +103,45 @@ impl Reconciled {
     }
 }
 
-/// A payment of which the two sides had said something else.
+/// A payment on which the bank and the ledger disagreed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Difference {
-    /// Its name: `rep_…`, if it is one of ours.
+    /// `rep_…` for a payment that paycore requested.
     pub reference: String,
-    /// How much, in minor units.
+    /// In minor units.
     pub amount: u64,
-    /// In what.
     pub currency: String,
-    /// What is the matter.
     pub what: DifferenceKind,
-    /// Under which name this run has booked the difference to suspense.
+    /// The id under which this run booked the difference to suspense.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suspense: Option<String>,
 }
 
-/// What is the matter with a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DifferenceKind {
-    /// The bank has made it, and the ledger had not heard of it: it is booked now.
+    /// The bank has paid, and the ledger had no record of it. It is now booked.
     Unheard,
     /// The bank has paid after the payer was refunded; booked to suspense.
     Late,
-    /// The bank has paid what was booked before this day, and so perhaps twice.
+    /// The bank has paid, but the ledger booked the payment before this day. It may have been paid
+    /// twice.
     Unbooked,
-    /// The bank has paid what nobody of this tenant has asked it for.
+    /// The bank has made a payment that this tenant did not request.
     Unasked,
-    /// The bank has moved money under a name that is none of ours: it is written down until somebody says whose it is.
+    /// The reference is not one of paycore's. The amount stays in suspense until an operator clears
+    /// it.
     WrittenDown,
-    /// The bank has paid another amount than it was asked for, or in another currency.
+    /// The bank has paid a different amount or currency than requested.
     Altered,
     /// The file lists it more than once.
     Repeated,
-    /// By the ledger the bank has paid, and the bank lists it nowhere.
+    /// The ledger has booked the payment, but no file of the bank lists it.
     Unlisted,
 }
 
 impl DifferenceKind {
-    /// Whether somebody has to see to it.
+    /// Whether an operator has to act on it.
     pub const fn is_open(self) -> bool {
         match self {
             Self::Unheard | Self::Late => false,
@@ -146,7 +154,7 @@ impl DifferenceKind {
         }
     }
 
-    /// In words.
+    /// A description for operators.
     pub const fn text(self) -> &'static str {
         match self {
             Self::Unheard => "paid by the bank but not yet in the ledger; now booked",
@@ -161,7 +169,7 @@ impl DifferenceKind {
     }
 }
 
-/// What the ledger has booked for a bank, by the payments' names there.
+/// The ledger's postings for a bank, by payment reference.
 type Booked = BTreeMap<String, Entry>;
 
 /// A payment in the books.
@@ -170,7 +178,7 @@ struct Entry {
     at: Time,
     amount: u64,
     currency: Currency,
-    /// Whether it takes so much off the bank's account again.
+    /// Whether it reverses an earlier posting on the bank's account.
     is_reversal: bool,
 }
 
@@ -181,7 +189,7 @@ impl Entry {
 }
 
 impl Reconciler {
-    /// A bank of a topology in this directory, and the ledger that the client speaks to, as an operator.
+    /// `directory` is that of the topology. `client` must have operator credentials.
     ///
     /// # Errors
     /// When the bank's secret cannot be read.
@@ -197,7 +205,7 @@ impl Reconciler {
         Ok(Self { bank, name, number, shards, client, books, clock: Clock::Wall })
     }
 
-    /// The same for a cluster with or without a test clock. With one, days end by that clock.
+    /// If the cluster has a test clock, that clock decides when a day ends.
     #[must_use]
     pub fn with_test_clock(self, has_test_clock: bool) -> Self {
         let clock = if has_test_clock {
@@ -208,10 +216,10 @@ impl Reconciler {
         Self { clock, ..self }
     }
 
-    /// Compares a day, and tells the ledger what it had not heard.
+    /// Reconciles a day, and reports missing payments to the ledger.
     ///
     /// # Errors
-    /// When the bank has no whole file of the day, or the ledger cannot be asked.
+    /// When the bank has no complete file of the day, or a call to the ledger fails.
     pub async fn reconcile(&self, date: BusinessDate) -> Result<Reconciled, Failure> {
         let (file, end) = (self.file(date).await?, date.plus_days(1).start());
         let is_over = self.clock.now().await? >= end;
@@ -244,7 +252,7 @@ impl Reconciler {
         Ok(Reconciled { listed: file.payments.len(), matched, differences, settled, paid })
     }
 
-    /// How many of a file's payments were booked alike, and the others.
+    /// Returns the number of listed payments that match the ledger, and the differences.
     fn compare(&self, file: &DayFile, before: &Booked) -> (usize, Vec<Difference>) {
         let (mut matched, mut others) = (0_usize, Vec::new());
         for (reference, listed) in &file.payments {
@@ -272,7 +280,8 @@ impl Reconciler {
         })
     }
 
-    /// The currencies of a file, and all of the books: a file may lack one that an earlier file of its day had.
+    /// The currencies of the file and of the whole ledger. A reissued file may lack a currency that
+    /// the earlier version had.
     async fn currencies(&self, file: &DayFile) -> Result<BTreeSet<Currency>, Failure> {
         let codes: BTreeSet<&str> =
             file.payments.values().map(|listed| listed.currency.as_str()).collect();
@@ -301,7 +310,7 @@ impl Reconciler {
         Ok(booked)
     }
 
-    /// What one shard has booked for the bank since a time: what was paid out by it, or taken in.
+    /// One shard's postings for the bank since a time, on one side: payouts or funding.
     async fn booked_on(
         &self,
         (shard, side): (u16, Bank),
@@ -331,7 +340,7 @@ impl Reconciler {
         }
     }
 
-    /// Tells the ledger that the bank has made a payment, if it is one that this bank was asked for.
+    /// Reports a listed payment to the ledger, if it was requested from this bank.
     async fn tell(&self, other: Difference) -> Result<Difference, Failure> {
         if other.what != DifferenceKind::Unheard {
             return Ok(other);
@@ -362,7 +371,7 @@ impl Reconciler {
             Err(Error::Rejected { .. }) => return Ok(unasked),
             Err(why) => return Err(why.into()),
         }
-        // The bank may have said something else meanwhile: what counts is how it is now.
+        // Another result may have arrived meanwhile, so read the current state.
         let what = match self.client.repayment(id, Freshness::Linearizable).await?.state {
             RepaymentState::Refunded if side == Bank::Cards => DifferenceKind::Late,
             RepaymentState::Unpaid
@@ -373,7 +382,7 @@ impl Reconciler {
         Ok(Difference { what, ..other })
     }
 
-    /// Money that moved under a name that is none of ours is written down, once.
+    /// Books a payment with an unknown reference to suspense. Idempotent.
     async fn write_down(&self, other: Difference) -> Result<Difference, Failure> {
         let unasked = Difference { what: DifferenceKind::Unasked, ..other.clone() };
         let amount = Amount::from_minor(other.amount).ok();
@@ -387,13 +396,14 @@ impl Reconciler {
             Err(why) if why.code() == Some("ORDER_EXISTS") => {
                 Ok(Difference { what: DifferenceKind::WrittenDown, ..other })
             }
-            // A name that the ledger cannot keep.
+            // The ledger does not accept this reference.
             Err(Error::Rejected { .. } | Error::Refused { .. }) => Ok(unasked),
             Err(why) => Err(why.into()),
         }
     }
 
-    /// The name under which a payment stands in the books that was written down, or booked after its repayment had ended.
+    /// The reference under which the ledger books an unknown payment, or one that was made after
+    /// its repayment had ended.
     fn written_as(&self, name: &str) -> String {
         if let Some((id, side)) = read_reference(name) {
             return reference(late_id(id.order(), side), side);
@@ -402,7 +412,8 @@ impl Reconciler {
         reference(unasked_id(TenantId(0), self.number, name), side)
     }
 
-    /// What the ledger was told is in its books now, unless it was there before this day.
+    /// Checks that each reported payment now has a posting. One that has none was booked before
+    /// this day.
     async fn see_whether_booked(
         &self,
         differences: &mut [Difference],
@@ -424,7 +435,8 @@ impl Reconciler {
         Ok(())
     }
 
-    /// What the ledger has booked on this day, and the bank lists neither then nor before.
+    /// Payments that the ledger booked on this day, and that neither this file nor an earlier one
+    /// lists.
     async fn unlisted(
         &self,
         date: BusinessDate,
@@ -474,7 +486,7 @@ impl Reconciler {
     }
 }
 
-/// The names under which a payment's first and second correction stand in the books.
+/// The references of a payment's first and second correction.
 fn corrections(name: &str) -> impl Iterator<Item = String> + use<> {
     let both = |(id, side): (RepaymentId, Bank)| {
         correction_ids(id.order(), side).map(|order| reference(order, side))
@@ -482,7 +494,7 @@ fn corrections(name: &str) -> impl Iterator<Item = String> + use<> {
     read_reference(name).into_iter().flat_map(both)
 }
 
-/// Whether a bank's name for a payment says that a card has paid.
+/// Whether a reference is that of a card debit.
 fn is_taken(name: &str) -> bool {
     name.starts_with(FUNDING)
 }
@@ -505,7 +517,7 @@ mod tests {
     use super::*;
     use crate::{Secret, sim};
 
-    /// Before a bank that has made one payment, and no ledger.
+    /// A reconciler for a bank that has made one payment. No ledger is running.
     async fn reconciler(home: &Path, name: &str, at: Time) -> Reconciler {
         let paid = serde_json::json!({ "reference": name, "card": "tok_1", "amount_minor": 500,
             "currency": "CNY", "is_declined": true, "pays_at_ms": at.0 });

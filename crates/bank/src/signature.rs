@@ -1,13 +1,14 @@
-//! Who has said it: requests to a bank, and its answers, carry a MAC under a secret that both sides have (HMAC-SHA-256, RFC 2104).
+//! Authenticates requests to a bank and its responses, with HMAC-SHA-256 (RFC 2104) under a shared
+//! secret.
 //!
-//! What is signed are lines, each ended by `\n`:
+//! The MAC covers these lines, each terminated by `\n`:
 //!
 //! ```text
 //! request    method · path · time in seconds · nonce · body
-//! answer     the request's nonce · status · body
+//! response   the request's nonce · status · body
 //! ```
 //!
-//! An answer names its request by the nonce, so none can be used for another.
+//! The nonce binds a response to its request, so a response cannot be replayed for another.
 
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -18,19 +19,18 @@ use uuid::Uuid;
 
 use app::exit::Failure;
 
-/// What an authorization begins with.
+/// The prefix of the `Authorization` header.
 const SCHEME: &str = "PAYCORE-HMAC-SHA256 ";
 
-/// How far the clocks of the two sides may be apart, in seconds.
+/// Maximum clock skew between the two sides, in seconds.
 const APART_S_MAX: u64 = 300;
 
 /// Secrets that may be accepted beside the one that signs.
 const ALSO_ACCEPTED_MAX: usize = 7;
 
-/// Bytes of a secret at the least.
 const SECRET_BYTES_MIN: usize = 16;
 
-/// What both sides know. Nothing shows it.
+/// The shared secret. Its `Debug` output is redacted.
 #[derive(Clone)]
 pub struct Secret {
     own: Vec<u8>,
@@ -45,10 +45,10 @@ impl std::fmt::Debug for Secret {
 }
 
 impl Secret {
-    /// Reads a secret from its file, without the white space around it.
+    /// Reads a secret from its file, and trims surrounding whitespace.
     ///
     /// # Errors
-    /// When there is none, or it is too short.
+    /// When the file cannot be read, or the secret is too short.
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let text = app::input::read_bytes(path, app::input::DOCUMENT_BYTES_MAX)
             .map_err(|why| Failure::io(path.display(), &why))?;
@@ -68,7 +68,7 @@ impl Secret {
         Self { own, also_accepted: Vec::new() }
     }
 
-    /// The same, which also accepts signatures under the secrets in these files.
+    /// Also accepts signatures under the secrets in these files.
     pub(crate) fn accepting(self, files: &[PathBuf]) -> Result<Self, Failure> {
         if files.len() > ALSO_ACCEPTED_MAX {
             let what = format!("a bank has more than {ALSO_ACCEPTED_MAX} secrets to also accept");
@@ -89,12 +89,12 @@ impl Secret {
         })
     }
 
-    /// A name for something that says nothing about it to whoever lacks the secret.
+    /// A keyed hash of `of`, which reveals nothing without the secret.
     pub(super) fn name(&self, of: &[u8]) -> String {
         hex(&self.mac(&[b"name", of]).finalize().into_bytes()).chars().take(24).collect()
     }
 
-    /// What a request shows, and its nonce.
+    /// Returns a request's `Authorization` header and its nonce.
     pub(super) fn authorize(&self, (method, path): (&str, &str), body: &[u8]) -> (String, String) {
         let (time, nonce) = (now_s().to_string(), Uuid::now_v7().simple().to_string());
         let lines = [method.as_bytes(), path.as_bytes(), time.as_bytes(), nonce.as_bytes(), body];
@@ -102,7 +102,8 @@ impl Secret {
         (format!("{SCHEME}{time}.{nonce}.{mac}"), nonce)
     }
 
-    /// The nonce of a request that shows this, if it comes from whoever has the secret, and was made just now.
+    /// Verifies a request's `Authorization` header and its timestamp. Returns the nonce if both are
+    /// valid.
     pub(super) fn check(
         &self,
         shown: &str,
@@ -116,13 +117,13 @@ impl Secret {
         (self.accepts(&lines, mac) && apart <= APART_S_MAX).then(|| nonce.to_owned())
     }
 
-    /// What an answer shows.
+    /// A response's signature.
     pub(super) fn sign(&self, nonce: &str, status: u16, body: &[u8]) -> String {
         let status = status.to_string();
         hex(&self.mac(&[nonce.as_bytes(), status.as_bytes(), body]).finalize().into_bytes())
     }
 
-    /// Whether an answer that shows this comes from whoever has the secret, and is this request's.
+    /// Verifies a response's signature against the request's nonce.
     pub(super) fn has_signed(&self, shown: &str, nonce: &str, status: u16, body: &[u8]) -> bool {
         let status = status.to_string();
         self.accepts(&[nonce.as_bytes(), status.as_bytes(), body], shown)
@@ -167,7 +168,7 @@ mod tests {
         assert_eq!(others.check(&shown, at, b"{}"), None);
         assert_eq!(ours.check(&shown, at, b"{ }"), None);
         assert_eq!(ours.check(&shown, ("GET", "/payments"), b"{}"), None);
-        // The same request as it would have been signed a while ago.
+        // The same request, signed with a stale timestamp.
         let time = now_s().saturating_sub(APART_S_MAX * 2).to_string();
         let lines = [at.0, at.1, &time, "once", "{}"].map(str::as_bytes);
         let mac = hex(&ours.mac(&lines).finalize().into_bytes());

@@ -1,7 +1,9 @@
-//! Differences that are certain go to suspense, so that the bank's account in the books says what its files say.
+//! Books definite differences to suspense, so that the bank's account in the ledger agrees with the
+//! bank's files.
 //!
-//! Only a payment that its own repayment has booked as made is corrected. One that is still open, listed twice or in another currency has no
-//! amount by which it differs, and one is missing only once every file that could list it is whole and was read.
+//! Only a payment that its repayment has booked as paid is corrected. One that is still open,
+//! listed twice or in another currency has no definite difference. A payment counts as missing only
+//! after every file that could list it is complete and has been read.
 
 use client::{Error, Freshness};
 use products::BusinessDate;
@@ -12,7 +14,7 @@ use crate::protocol::{DayFile, read_reference};
 use app::exit::Failure;
 
 impl Reconciler {
-    /// Books what is certain of a day's differences, and notes under which names.
+    /// Books a day's definite differences, and records their suspense ids in `differences`.
     pub(super) async fn correct_all(
         &self,
         day: (BusinessDate, &DayFile),
@@ -21,7 +23,8 @@ impl Reconciler {
         for difference in differences {
             match self.correct(day, difference).await {
                 Ok(name) => difference.suspense = name,
-                // Another tenant's, not booked as made, or corrected before.
+                // The payment belongs to another tenant, is not booked as paid, or was already
+                // corrected.
                 Err(Error::Rejected { .. }) => {}
                 Err(why) => return Err(why.into()),
             }
@@ -34,7 +37,7 @@ impl Reconciler {
         (date, file): (BusinessDate, &DayFile),
         Difference { reference, amount, currency, what, .. }: &Difference,
     ) -> Result<Option<String>, Error> {
-        // What is unbooked may have been taken for missing on an earlier day.
+        // An `Unbooked` payment may have been corrected as missing on an earlier day.
         let differs = matches!(
             what,
             DifferenceKind::Unlisted | DifferenceKind::Altered | DifferenceKind::Unbooked
@@ -56,7 +59,7 @@ impl Reconciler {
     }
 }
 
-/// A payment as it stands in the books after its corrections.
+/// A payment's entry after its corrections are applied.
 pub(super) fn corrected(name: &str, entry: Option<Entry>, booked: &Booked) -> Option<Entry> {
     let mut found = corrections(name).map(|name| booked.get(&name).copied());
     let (first, second) = (found.next().flatten(), found.next().flatten());

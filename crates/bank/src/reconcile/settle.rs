@@ -1,4 +1,5 @@
-//! A bank settles what its file of a day adds up to, whether the books agree or not: what differs stays on its clearing accounts.
+//! Settles the totals of a bank's daily file, whether or not the ledger agrees. Any difference
+//! stays on the bank's clearing accounts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,21 +13,21 @@ use super::{Reconciler, is_taken};
 use crate::protocol::DayFile;
 use app::exit::Failure;
 
-/// What one side of a day's file adds up to.
+/// The total of one side of a daily file, in one currency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Settled {
-    /// Whether the bank has taken it from cards, and not paid it out.
+    /// Whether the bank collected the amount from cards rather than paid it out.
     pub is_funding: bool,
-    /// How much, in minor units: 0 when the file has nothing of a side that was settled before.
+    /// In minor units. 0 if the side was settled earlier and this file no longer lists it.
     pub amount: u64,
-    /// In what.
     pub currency: String,
-    /// Whether the books have it so. If not, the day was settled before by a file with another sum: that is for a person.
+    /// False if the day was already settled with a different total, which an operator must resolve.
     pub is_booked: bool,
 }
 
 impl Reconciler {
-    /// Settles a day that is over, what came in first. A file that lists something twice adds up to nothing certain, and waits for a better one.
+    /// Settles a day that has ended, funding first. A file with a repeated reference has no
+    /// reliable total, and is not settled.
     pub(super) async fn settle(
         &self,
         (day, file): (BusinessDate, &DayFile),
@@ -60,7 +61,7 @@ impl Reconciler {
         Ok(settled)
     }
 
-    /// The sides of a day that an earlier file has settled, and of which this one lists nothing.
+    /// The sides of a day that an earlier file settled, and that this file no longer lists.
     async fn dropped(
         &self,
         day: BusinessDate,

@@ -1,4 +1,5 @@
-//! What a simulated bank has promised: each payment once, whatever happens to it.
+//! The simulated bank's record of payments. Each reference is paid at most once, also across
+//! restarts.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -15,31 +16,31 @@ use super::fault_profile::Decision;
 use crate::protocol::{Owed, Payment, Status, read_reference};
 use app::exit::Failure;
 
-/// What was spent with a card, in minor units: this, and a part that follows from its name.
+/// A card's spending, in minor units, is this base plus a part derived from its token.
 const SPENT_MINOR: u64 = 100_000;
 const SPENT_PARTS: u64 = 400_000;
 
-/// What each card has to pay from, in minor units, beside what was paid into it: a million yuan.
+/// Each card's initial funds, in minor units: a million yuan.
 const FUNDS_MINOR: u64 = 100_000_000;
 
-/// The least that is asked for, in minor units, where anything is: 10 yuan.
+/// The lowest minimum payment of a bill, in minor units: 10 yuan.
 const MINIMUM_MINOR: u64 = 1_000;
 
 /// Days until a bill is due.
 const DUE_DAYS: u32 = 9;
 
-/// A payment as the bank keeps it.
+/// A stored payment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Kept {
     #[serde(flatten)]
     payment: Asked,
-    /// Whether it was said to be declined.
+    /// Whether the bank reported it as declined.
     is_declined: bool,
-    /// When it is made, in milliseconds since 1970; never, when absent.
+    /// The Unix time at which it is paid. `None` if it is never paid.
     pays_at_ms: Option<u64>,
 }
 
-/// What was asked for: who asks for something else under the same name is refused.
+/// The request's parameters. A retry with other parameters under the same reference is refused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Asked {
     reference: String,
@@ -62,20 +63,20 @@ impl From<&Payment> for Asked {
     }
 }
 
-/// A card as anybody may look at it.
+/// A card's public summary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Card {
-    /// What was paid into it, in minor units.
+    /// The total that was paid into the card.
     repaid_minor: u64,
-    /// By how many payments.
+    /// The number of those payments.
     payments: usize,
 }
 
-/// The name was used for another payment.
+/// The reference was already used for a different payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Reused;
 
-/// All payments. What is written into the file is on the disk before anybody hears of it.
+/// All payments. Each is synced to the file before the response is sent.
 #[derive(Debug, Default)]
 pub(super) struct Book {
     payments: BTreeMap<String, Kept>,
@@ -83,10 +84,10 @@ pub(super) struct Book {
 }
 
 impl Book {
-    /// Opens a book, with what its file has.
+    /// Loads the book from its file. A torn last line was never acknowledged, and is discarded.
     ///
     /// # Errors
-    /// When the file cannot be read, or something else is in it. A last line that was cut short was promised to nobody.
+    /// When the file cannot be read or is malformed.
     pub(super) fn open(path: Option<&Path>) -> Result<Self, Failure> {
         let Some(path) = path else { return Ok(Self::default()) };
         let failed = |why: std::io::Error| Failure::io(path.display(), &why);
@@ -108,15 +109,14 @@ impl Book {
         Ok(Self { payments, file: Some(file) })
     }
 
-    /// How many payments there are.
     pub(super) fn len(&self) -> usize {
         self.payments.len()
     }
 
-    /// What became of a payment. One that is not known, and may still be made, is decided upon.
+    /// Returns a payment's status. A new payment that has not expired is first decided by `decide`.
     ///
     /// # Errors
-    /// When the name was used for another payment.
+    /// When the reference was used for a different payment.
     pub(super) fn pay(
         &mut self,
         payment: &Payment,
@@ -130,7 +130,7 @@ impl Book {
         if payment.valid_until_ms <= now_ms {
             return Ok(Status::NotFound);
         }
-        // What is made later is made while it still may be.
+        // A delayed payment is still made within its window.
         let latest = payment.valid_until_ms.saturating_sub(1);
         let at = |after_ms: u64| Some(now_ms.saturating_add(after_ms).min(latest));
         let is_poor = payment.is_debit && self.funds(&payment.card) < payment.amount_minor;
@@ -157,7 +157,6 @@ impl Book {
         file.sync_data()
     }
 
-    /// What became of a payment.
     pub(super) fn inquire(&self, reference: &str, now_ms: u64) -> Status {
         self.payments.get(reference).map_or(Status::NotFound, |kept| status(kept, now_ms))
     }
@@ -172,7 +171,7 @@ impl Book {
         })
     }
 
-    /// What a card can still pay, what it has promised counted.
+    /// A card's available funds, counting the payments that are accepted but not yet made.
     fn funds(&self, card: &str) -> u64 {
         let its = self.payments.values().filter(|kept| kept.payment.card == card);
         let made = its.filter(|kept| kept.pays_at_ms.is_some());
@@ -183,7 +182,7 @@ impl Book {
         FUNDS_MINOR.saturating_add(sum(false)).saturating_sub(sum(true))
     }
 
-    /// What is still to be repaid for a card: some thousand yuan were spent with each, by what it is called.
+    /// A card's outstanding bill. Each card has spent a few thousand yuan, derived from its token.
     pub(super) fn bill(&self, card: &str, now_ms: u64) -> Owed {
         let spent = card
             .bytes()
@@ -196,7 +195,7 @@ impl Book {
         Owed { card: card.to_owned(), full_minor, minimum_minor, currency, due_date }
     }
 
-    /// The file of a business day, as far as it is over.
+    /// The file of a business day, with the payments made so far.
     pub(super) fn file(&self, date: &str, now_ms: u64) -> String {
         let (mut text, mut count) = (String::new(), 0_usize);
         for (at_ms, Kept { payment, .. }) in self.paid(now_ms) {
@@ -219,16 +218,16 @@ impl Book {
 /// A payment that a bank has made, or will.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Paid {
-    /// How much, in minor units.
+    /// The amount in minor units.
     pub minor: i64,
-    /// Whether it had said that it would not.
+    /// Whether the bank had reported it as declined.
     pub was_declined: bool,
 }
 
-/// What a bank with this file pays for repayments, and which of their banks it is for each.
+/// Reads a bank's data file, and returns its payments by repayment and side.
 ///
 /// # Errors
-/// When the file cannot be read, or something else is in it.
+/// When the file cannot be read or is malformed.
 pub fn paid(path: &Path) -> Result<BTreeMap<(RepaymentId, Bank), Paid>, Failure> {
     let text = std::fs::read_to_string(path).map_err(|why| Failure::io(path.display(), &why))?;
     let mut paid = BTreeMap::new();
@@ -272,7 +271,7 @@ mod tests {
     fn a_payment_is_made_once_however_often_it_is_asked_for() {
         let mut book = Book::default();
         let pay = || Decision::Pay(0);
-        let never = || unreachable!("it was decided upon before");
+        let never = || unreachable!("the payment is already decided");
         assert_eq!(book.pay(&payment("rep_1"), NOW, pay), Ok(Status::Paid));
         assert_eq!(book.pay(&payment("rep_1"), NOW + 90_000, never), Ok(Status::Paid));
         let other = Payment { amount_minor: 501, ..payment("rep_1") };
@@ -316,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_promised_is_there_after_a_kill() {
+    fn acknowledged_payments_survive_a_kill() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("bank");
         let mut book = Book::open(Some(&path)).unwrap();
@@ -334,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn its_file_says_what_it_pays_and_what_of_that_it_had_declined() {
+    fn the_data_file_lists_payments_and_marks_declined_ones() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("bank");
         let mut book = Book::open(Some(&path)).unwrap();

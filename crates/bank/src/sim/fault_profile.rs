@@ -7,7 +7,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::SLOW;
 
-/// How much later a payment is made that is made later, at the most.
+/// Maximum delay of a late payment.
 pub(super) const LATER_MS_MAX: u64 = 3_000;
 
 /// The percentage of requests or payments that suffer each fault.
@@ -37,29 +37,28 @@ pub(crate) struct FaultProfile {
     seed: u64,
 }
 
-/// What goes wrong with one request.
+/// The faults injected into one request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Fault {
-    /// It is not heard at all.
+    /// The request is dropped before the bank acts.
     pub(super) is_unheard: bool,
-    /// It is done, and nobody is told.
+    /// The bank acts, and the response is dropped.
     pub(super) is_untold: bool,
-    /// The answer takes so long.
+    /// The delay of the response.
     pub(super) delay: Duration,
 }
 
 /// What a bank decides about a new payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Decision {
-    /// It is made after so many milliseconds.
+    /// Pay after this many milliseconds.
     Pay(u64),
-    /// It is declined.
     Decline,
-    /// It is declined, and made after so many milliseconds.
+    /// Decline, but pay anyway after this many milliseconds.
     Contradict(u64),
 }
 
-/// Draws what goes wrong.
+/// Draws faults from a seeded RNG.
 #[derive(Debug)]
 pub(super) struct FaultSource {
     fault_profile: FaultProfile,

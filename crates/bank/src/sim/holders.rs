@@ -10,7 +10,7 @@ use crate::signature::Secret;
 /// The holder of every card for which no other was configured.
 const DEFAULT_HOLDER: &str = "Test Holder";
 
-/// Codes that are kept. A further one drops the oldest.
+/// Maximum stored codes. The oldest is dropped first.
 const CODES_MAX: usize = 10_000;
 
 /// Holders and codes, in memory only.

@@ -70,14 +70,14 @@ pub struct Args {
 }
 
 impl Args {
-    /// The flags that are settings too; none when the bank does not call a cluster.
+    /// The flags that override settings. `None` if the bank does not call a cluster.
     #[must_use]
     pub fn flags(&self) -> Option<Vec<Flag>> {
         self.test_clock.then(|| self.reach.flags())
     }
 }
 
-/// Runs the bank until it is asked to stop.
+/// Runs the bank until it receives a shutdown signal.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     app::logging::begin(&around.settings.log)?;
     app::private_files::restrict_new();
@@ -111,11 +111,11 @@ pub fn without_faults(secret: Secret) -> serve::Bank {
     serve::Bank::new(secret, Book::default(), FaultProfile::default(), true)
 }
 
-/// The same with the payments of a file.
+/// Like [`without_faults`], with the payments of a data file.
 #[cfg(test)]
 pub(super) fn without_faults_with(secret: Secret, data: &std::path::Path) -> serve::Bank {
     serve::Bank::new(secret, Book::open(Some(data)).unwrap(), FaultProfile::default(), true)
 }
 
-/// The longest time that an answer takes on purpose, unless it is said.
+/// Maximum injected delay of a response.
 const SLOW: Duration = Duration::from_secs(2);

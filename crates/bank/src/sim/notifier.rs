@@ -14,7 +14,6 @@ use crate::signature::{Secret, request_target};
 /// Time-out of a notification. It may delay the response to a payment.
 const HEARD_WITHIN: Duration = Duration::from_secs(2);
 
-/// Sends notifications.
 #[derive(Debug)]
 pub(super) struct Notifier(Option<Client>);
 

@@ -29,7 +29,7 @@ use crate::protocol::{
 };
 use crate::signature::Secret;
 
-/// Connections at once: each shard's leader has some.
+/// Maximum open connections. Each shard leader keeps several.
 const CONNECTIONS_MAX: usize = 4_096;
 
 /// Time-out of a TLS handshake, and of a request's headers.
@@ -38,10 +38,9 @@ const HEAD_MAX: Duration = Duration::from_secs(10);
 /// After a failed accept, so that a process without free files does not spin.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// When a day's file is there: at 10:00 of the next.
+/// A day's file is available from 10:00 on the next day.
 const FILE_AFTER_MS: u64 = 10 * 60 * 60 * 1_000;
 
-/// A bank.
 #[derive(Debug)]
 pub struct Bank {
     secret: Secret,
@@ -53,7 +52,7 @@ pub struct Bank {
     clock: Clock,
 }
 
-/// The bank hangs up and says nothing.
+/// The bank closes the connection without a response.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("connection dropped on purpose")]
 struct HungUp;
@@ -79,7 +78,7 @@ impl Bank {
         }
     }
 
-    /// The same bank, which keeps its days by this clock.
+    /// Sets the clock that decides the bank's days.
     #[must_use]
     pub fn with_clock(self, clock: Clock) -> Self {
         Self { clock, ..self }
@@ -93,7 +92,7 @@ impl Bank {
         Self { notifier, ..self }
     }
 
-    /// A bank that does not know the time says nothing.
+    /// Drops the connection if the clock cannot be read.
     async fn now_ms(&self) -> Result<u64, HungUp> {
         self.clock.now().await.map(|now| now.0).map_err(|why| {
             tracing::warn!(%why, "the cluster's test clock cannot be read");
@@ -160,7 +159,7 @@ impl Bank {
             let Ok(Named { number }) = serde_json::from_slice(body) else {
                 return said(StatusCode::BAD_REQUEST, "the body has no card number\n");
             };
-            // The number is not kept: whoever asks again is told the same.
+            // The number is not stored. The token is a keyed hash, so it is always the same.
             let card = format!("tok_{}", self.secret.name(number.as_bytes()));
             return json(StatusCode::OK, &Token { card });
         }
@@ -192,7 +191,8 @@ impl Bank {
         }
     }
 
-    /// Tells of a payment before anybody has an answer; or, when it is made later, then.
+    /// Sends a payment's notification before the response or, for a delayed payment, after the
+    /// delay.
     async fn call_back(self: &Arc<Self>, body: &Bytes, now_ms: u64) {
         let payment = serde_json::from_slice::<Payment>(body).ok();
         let Some((reference, url)) = payment.and_then(|it| Some((it.reference, it.notify_url?)))
@@ -215,7 +215,8 @@ impl Bank {
         });
     }
 
-    /// Whether there is a file of a day: from the next morning on, unless it is there at once.
+    /// Whether a day's file is available: from the next morning, or immediately with
+    /// `--files-at-once`.
     fn has_file(&self, date: &str, now_ms: u64) -> bool {
         let is_date = date.parse::<Date>().is_ok();
         let morning_before = BusinessDate::at(Time(now_ms.saturating_sub(FILE_AFTER_MS)));
@@ -244,7 +245,7 @@ fn answered(reference: String, status: Status) -> Said {
 
 fn json(status: StatusCode, content: &impl serde::Serialize) -> Said {
     let body =
-        serde_json::to_vec(content).expect("what is made of strings and numbers can be written");
+        serde_json::to_vec(content).expect("strings and numbers always serialize");
     let mut answer = said(status, body);
     answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     answer
