@@ -1,7 +1,7 @@
-//! Finds and opens the accounts that a file means.
+//! Finds and opens the accounts that a file refers to.
 //!
-//! A derived id depends only on the namespace and the name, so two tenants can derive the same one. The first to open it keeps
-//! it. Every other tenant gets an id that also depends on its number.
+//! A derived id depends only on the namespace and the name, so two tenants can derive the same one.
+//! The first to open it keeps it. Every other tenant gets an id that also depends on its number.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ pub(super) async fn find_derived(history: &impl History, plan: &Plan) -> Result<
     find_owned(history, derived.map(|(id, _)| *id).collect()).await
 }
 
-/// Those of the derived ids for which the tenant has an account.
+/// The derived ids for which the tenant has an account.
 pub(super) async fn find_owned(
     history: &impl History,
     derived: Vec<AccountId>,
@@ -112,7 +112,8 @@ impl Import {
     }
 }
 
-/// Opens a batch of accounts. An account that is reported as opened, or as there before, belongs to the tenant.
+/// Opens a batch of accounts. An account that is reported as opened, or as already existing,
+/// belongs to the tenant.
 pub(super) async fn open(
     (sink, history): (&impl PaymentSink, &impl History),
     keys: &Keys,

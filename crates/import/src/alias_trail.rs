@@ -1,6 +1,8 @@
-//! The accounts that an alias has meant to the runs of one import namespace or payroll batch, as numbered bookmarks.
+//! The accounts that an alias has referred to in the runs of one import namespace or payroll batch,
+//! as numbered bookmarks.
 //!
-//! Idempotency keys depend on accounts. After an alias has moved, a paid row is found only under the alias's former account.
+//! Idempotency keys depend on accounts. After an alias has moved, a paid row is found only under
+//! the alias's former account.
 
 use std::collections::BTreeSet;
 
@@ -11,15 +13,15 @@ use sha2::{Digest, Sha256};
 
 use crate::history::{History, Written, hex};
 
-/// Accounts of one trail. Every run reads them all.
+/// Maximum accounts in one trail. Every run reads them all.
 const ACCOUNTS_MAX: usize = 100;
 
 /// The trail of one alias.
 pub struct AliasTrail {
     pub(crate) alias: String,
-    /// What it means now.
+    /// The alias's current account.
     pub(crate) account: AccountId,
-    /// The other accounts that it has meant, to earlier runs or on this machine.
+    /// The alias's other accounts, in earlier runs or on this machine.
     pub former: BTreeSet<AccountId>,
     /// The bookmark to write, if the present account is not recorded yet.
     next: Option<String>,

@@ -19,7 +19,7 @@ const CALLS_MAX: usize = 64;
 const RETRY_MAX: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// What became of a transfer's idempotency key.
+/// The outcome of a transfer's idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The ledger has no outcome for it.
@@ -33,9 +33,7 @@ pub enum Outcome {
 /// A record that is written once.
 #[derive(Clone, Debug)]
 pub struct Bookmark {
-    /// What was written.
     pub content: String,
-    /// When it was written.
     pub at: Time,
 }
 
@@ -56,7 +54,7 @@ pub trait History {
     /// The outcome of the payer's transfer with this key.
     async fn outcome(&self, payer: AccountId, key: &str) -> Result<Outcome, Failure>;
 
-    /// Those of the accounts that exist and belong to the tenant.
+    /// Filters the accounts down to those that exist and belong to the tenant.
     async fn owned(&self, accounts: &[AccountId]) -> Result<BTreeSet<AccountId>, Failure>;
 
     /// The payees and minor amounts of the debits among the payer's last 1,000 postings before a time.
@@ -66,16 +64,15 @@ pub trait History {
         until: Option<Time>,
     ) -> Result<Vec<(AccountId, u64)>, Failure>;
 
-    /// What an id or an alias means.
+    /// Resolves an id or an alias.
     async fn meaning(&self, aliases: &Aliases, name: &str) -> Result<Meaning, Failure>;
 
-    /// Reads a bookmark.
     async fn bookmark(&self, name: &str) -> Result<Option<Bookmark>, Failure>;
 
     /// Writes a bookmark, unless it exists.
     async fn write(&self, name: &str, content: &str) -> Result<Written, Failure>;
 
-    /// The tenant's number. A gateway of the first release does not tell it.
+    /// The tenant's number. A gateway of the first release does not report it.
     async fn tenant(&self) -> Result<Option<u32>, Failure>;
 }
 
@@ -119,7 +116,7 @@ impl History for ClusterHistory<'_> {
             ..Default::default()
         };
         let postings = match retry(|| self.0.page(request.clone())).await {
-            // A payer that is unknown or out of reach is reported with its payments.
+            // An unknown or inaccessible payer is reported later, with its payments.
             Err(Error::Rejected { .. } | Error::Refused { .. }) => Vec::new(),
             page => page?.postings,
         };

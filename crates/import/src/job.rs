@@ -45,9 +45,9 @@ pub enum OnPaid {
 /// What to import, and how.
 #[derive(Clone, Debug)]
 pub struct Job {
-    /// The payments.
+    /// The file of payments.
     pub file: PathBuf,
-    /// The file that says what the columns mean.
+    /// The map file, which describes the columns.
     pub map: PathBuf,
     /// How to read the payments.
     pub format: Options,
@@ -107,7 +107,7 @@ impl Job {
 }
 
 impl Import {
-    /// Checks the file without a cluster, and says what it asks for.
+    /// Checks the file without a cluster, and summarizes what it would pay.
     pub fn rehearse(mut self) -> Result<Summary, Failure> {
         let mut plan = self.read()?;
         self.check(&mut plan)?;

@@ -61,7 +61,8 @@ impl Keys {
         hex(begin(b"paycore/import/again").chain_update(key).chain_update(label))
     }
 
-    /// The digest for line keys where the first release reads the file differently. Its runs can then be told from ours.
+    /// The digest for line keys if the first release reads the file differently. It distinguishes
+    /// that release's runs from newer ones.
     pub(super) fn table_digest(&self) -> [u8; 32] {
         self.table().finalize().into()
     }
@@ -108,7 +109,7 @@ impl Keys {
     }
 }
 
-/// The zero byte keeps the kinds of keys apart.
+/// The zero byte separates the kind from the rest of the input.
 fn begin(kind: &[u8]) -> Sha256 {
     Sha256::new().chain_update(kind).chain_update([0])
 }

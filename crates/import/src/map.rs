@@ -14,16 +14,14 @@ use super::template::Template;
 use app::config::{Problem, nearest};
 use spreadsheet::{BadRow, ColumnName, Delimiter, Layout, Record, fold, shown};
 
-/// Columns of a file at the most.
 const COLUMNS_MAX: usize = 1_000;
 
-/// Periods at the most: a century of months.
+/// A century of months.
 pub const PERIODS_MAX: u32 = 1_200;
 
-/// A namespace's length at the most.
 const NAMESPACE_BYTES_MAX: usize = 64;
 
-/// A map as it is written.
+/// The map's TOML format.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Map {
@@ -31,7 +29,7 @@ pub(crate) struct Map {
     pub(super) namespace: String,
     /// ISO 4217.
     currency: String,
-    /// How often every row is paid.
+    /// How many times each row is paid.
     #[serde(default = "once")]
     pub(super) periods: u32,
     /// Whether names that differ only in case or leading zeros are meant to differ.
@@ -48,7 +46,7 @@ pub(crate) struct Map {
     payee: PartySpec,
 }
 
-/// How a file is written.
+/// The format of the payments file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Dialect {
@@ -66,14 +64,13 @@ impl Default for Dialect {
     }
 }
 
-/// What must stand in a column that names an account.
+/// The characters allowed in a column that identifies an account.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Shape {
-    /// Anything that a person can read.
+    /// Any non-blank text without control characters.
     #[default]
     Text,
-    /// 0 to 9.
     Digits,
     /// A to Z, in either case.
     Letters,
@@ -137,14 +134,14 @@ struct PayerSpec {
     opening: Option<String>,
 }
 
-/// What a payer's account begins with.
+/// The opening balance of a payer's account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Opening {
-    /// What the file's payments take from it in all periods, rounded up to whole units of the currency.
+    /// The payer's total over all periods, rounded up to whole units of the currency.
     CoversAll,
-    /// The same for everybody.
+    /// The same amount for every payer.
     Fixed(Amount),
-    /// Nothing.
+    /// Zero.
     Nothing,
 }
 
@@ -153,17 +150,14 @@ const fn once() -> u32 {
 }
 
 impl Map {
-    /// Reads a map.
-    ///
-    /// # Errors
-    /// With everything that is wrong with it.
+    /// Reads and validates a map file.
     pub(crate) fn load(path: &Path) -> Result<Self, Vec<Problem>> {
         let text = app::input::read_text(path)
             .map_err(|why| vec![Problem::new(path.display().to_string(), why.to_string())])?;
         Self::read(path, &text)
     }
 
-    /// Reads a map out of a text that came from `path`.
+    /// Parses and validates `text`, which was read from `path`.
     pub(super) fn read(path: &Path, text: &str) -> Result<Self, Vec<Problem>> {
         app::config::check_toml(path, text).map_err(|problem| vec![problem])?;
         let map: Self = Figment::from(Toml::string(text)).extract().map_err(|error| {
@@ -173,7 +167,7 @@ impl Map {
         Ok(map)
     }
 
-    /// What can be said without having seen the file.
+    /// The checks that do not need the payments file.
     fn check(&self) -> Result<(), String> {
         let namespace = &self.namespace;
         if namespace.is_empty()
@@ -213,7 +207,6 @@ impl Map {
         Ok(())
     }
 
-    /// The currency of every payment.
     pub(super) fn currency(&self) -> Result<Currency, String> {
         Currency::from_code(&self.currency)
             .map_err(|_| format!("`currency` is `{}`, which ISO 4217 does not know", self.currency))
@@ -332,7 +325,7 @@ impl Map {
     }
 }
 
-/// A column: where it is, what a person calls it, and what must stand in it.
+/// A column's position, name and allowed characters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Column {
     pub(super) name: ColumnName,
@@ -394,7 +387,7 @@ impl Columns {
             named.push((name.clone(), Column::at(number, name, spec.shape)));
         }
         for title in &titles {
-            // A title that stands there twice is nobody's name; asked for, it is not found.
+            // An ambiguous title does not become a name, so looking it up fails.
             if !specs.contains_key(title)
                 && let Ok(number) = numbered(title)
             {

@@ -22,8 +22,9 @@ const REMEDY: &str = "remove the paid rows, or write the former account's id in 
                       to pay them again, use --pay-again with a new label, or new identities";
 
 impl Import {
-    /// Stops if a row would be paid again, and else records what the aliases mean now. `existing` has the ids by placeholder.
-    /// `was_read_differently` says that this very file was imported before, and gave other payments.
+    /// Stops if a row would be paid again. Otherwise records the aliases' current accounts.
+    /// `existing` has the ids by placeholder. `was_read_differently` is true if this same file was
+    /// imported before and gave other payments.
     pub(super) async fn check_aliases(
         &mut self,
         history: &impl History,
@@ -43,7 +44,8 @@ impl Import {
             ))
         });
         let trails: Vec<AliasTrail> = all(reads).await?.into_iter().flatten().collect();
-        // Release 0.2.0 left no trails. If its file now reads differently, any alias may have moved.
+        // Older releases recorded no trails. If a file that they imported now reads differently,
+        // any alias may have moved.
         let traced = run.keys.bookmark("traced", &run.keys.file_bookmark());
         let is_untraced = was_read_differently && history.bookmark(&traced).await?.is_none();
         let suspects_all = is_untraced && !matches!(self.job.on_paid, OnPaid::PayAgain(_));
@@ -125,7 +127,8 @@ impl<H: History> Lookup<'_, H> {
         Ok(None)
     }
 
-    /// The row with each combination of former accounts, and an alias and former account that it has.
+    /// Variants of the row with each combination of former accounts. Each comes with one alias that
+    /// moved, and its former account.
     fn former_rows(&self, row: &Row) -> Vec<(Row, &str, AccountId)> {
         let [payers, payees] = [row.payer, row.payee].map(|present| {
             let trails = self.suspects.get(&present).into_iter().flatten();

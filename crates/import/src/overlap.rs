@@ -29,7 +29,8 @@ const WAYS_ON_WITH_LABEL: &str = "they were paid after this label was first used
 pub(super) const READ_DIFFERENTLY: &str = "an earlier import read other payments from this file, so the map, a flag or an alias has changed";
 
 impl Import {
-    /// `was_read_differently` says that this very file was imported before, and gave other payments.
+    /// `was_read_differently` is true if this same file was imported before and gave other
+    /// payments.
     pub(super) async fn check_overlap(
         &mut self,
         history: &impl History,

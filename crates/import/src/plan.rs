@@ -1,4 +1,4 @@
-//! What a file asks for: its payments, its bad rows and its accounts.
+//! The parsed content of a file: its payments, its bad rows and its accounts.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, RandomState};
@@ -60,7 +60,7 @@ pub(super) enum Origin {
     Existing,
     /// The id is a hash of the name.
     Derived,
-    /// The same, but this cell looks like an id or an alias.
+    /// Derived, although this cell looks like an id or an alias.
     Suspect(String),
 }
 

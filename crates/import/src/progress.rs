@@ -1,4 +1,4 @@
-//! How an import goes: a bar where somebody looks, a line a second elsewhere.
+//! Shows an import's progress: a bar on a terminal, otherwise one line per second.
 
 use std::time::Duration;
 
@@ -11,10 +11,9 @@ use app::output::Screen;
 /// How often a line is written where no bar can be drawn.
 const LINE_EVERY: Duration = Duration::from_secs(1);
 
-/// Frames of a bar in a second at the most: more are not seen, and cost.
+/// Maximum redraw rate of the bar.
 const FRAMES_PER_SECOND: u8 = 10;
 
-/// How an import goes.
 pub(super) struct Progress {
     screen: Screen,
     bar: Option<ProgressBar>,
@@ -25,7 +24,6 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Begins to count to `total`.
     pub(super) fn begin(screen: Screen, what: &'static str, total: u64) -> Self {
         let now = Instant::now();
         let bar = screen.progress_is_live().then(|| {
@@ -36,14 +34,13 @@ impl Progress {
             let style = ProgressStyle::with_template(
                 "{prefix} {wide_bar} {human_pos}/{human_len} {per_sec} {eta} left",
             );
-            bar.set_style(style.expect("a template that a test draws"));
+            bar.set_style(style.expect("the template is valid"));
             bar.set_prefix(what);
             bar
         });
         Self { screen, bar, what, total, began: now, said: now }
     }
 
-    /// `done` of the total are done.
     pub(super) fn at(&mut self, done: u64, tally: &Tally) {
         if let Some(bar) = &self.bar {
             bar.set_position(done);
@@ -55,7 +52,7 @@ impl Progress {
         }
     }
 
-    /// Takes the bar away: what follows has the numbers.
+    /// Clears the bar. The summary follows.
     pub(super) fn end(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
@@ -76,7 +73,7 @@ impl Progress {
     }
 }
 
-/// How many a second so far, and how long the rest takes at that pace.
+/// The rate per second so far, and the estimated time remaining.
 fn pace(done: u64, total: u64, elapsed: Duration) -> (u64, Option<Duration>) {
     let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
     let rate = done.saturating_mul(1_000).checked_div(elapsed_ms).unwrap_or(0);
@@ -91,7 +88,7 @@ mod tests {
     use app::output::{Color, Format, Streams};
 
     #[test]
-    fn the_rest_takes_as_long_as_the_pace_says() {
+    fn the_remaining_time_follows_from_the_rate() {
         let second = Duration::from_secs(1);
         assert_eq!(pace(0, 100, second), (0, None));
         assert_eq!(pace(25, 100, second), (25, Some(Duration::from_secs(3))));
@@ -100,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bar_is_drawn_where_somebody_looks() {
+    fn a_bar_is_drawn_only_on_a_terminal() {
         let streams = |err_is_tty| Streams { out_is_tty: false, err_is_tty, no_color: true };
         let screen =
             |err_is_tty| Screen::new(Format::Table, Color::Auto, false, streams(err_is_tty));

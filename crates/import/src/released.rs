@@ -86,7 +86,7 @@ struct Lines<R> {
 }
 
 impl<R: BufRead> Lines<R> {
-    /// The next line that is not empty. A line above the limit for all tables ends the file.
+    /// The next line that is not empty. A line that exceeds the length limit ends the file.
     fn next_record(&mut self) -> std::io::Result<Option<Record>> {
         loop {
             let mut bytes = Vec::new();

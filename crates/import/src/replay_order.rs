@@ -1,8 +1,8 @@
 //! The order in which dated history is paid.
 //!
-//! A row of a history may spend what an earlier one brought, so rows are sorted by value date. Paying them one by one
-//! would be slow. Instead, a row waits for those in flight only if it could otherwise take its payer lower than the
-//! history itself ever does.
+//! A row may spend money that an earlier row brought in, so rows are sorted by value date. Paying
+//! them one by one would be slow. Instead, a row waits for those in flight only if it could
+//! otherwise take its payer's balance below its lowest point in the history.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -58,7 +58,8 @@ fn add(sums: &mut HashMap<AccountId, i128>, account: AccountId, change: i128) ->
 }
 
 fn mark_waits(rows: &mut Spool<Row>) -> Result<Spool<Row>, Failure> {
-    // What each payer can spend before it is lower than ever in the history. Credits count once they are settled.
+    // What each payer can spend without going below its lowest historical balance. Credits count
+    // once they are settled.
     let (mut balances, mut room) = (HashMap::new(), HashMap::new());
     for row in rows.read()? {
         let Row { payer, payee, amount, .. } = row?;

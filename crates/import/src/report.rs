@@ -114,7 +114,7 @@ impl Report {
         self.write([&cell(*row), &cell(*period), kind, code, &cell(*column), message, key, ""])
     }
 
-    /// Says how many problems were not shown, and flushes the file.
+    /// Prints how many problems were not shown, and flushes the file.
     pub(super) fn end(&mut self) -> Result<(), Failure> {
         let more = self.problems.saturating_sub(SHOWN_MAX);
         if more > 0 {

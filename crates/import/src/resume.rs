@@ -125,7 +125,7 @@ impl Import {
         Ok(())
     }
 
-    /// Returns all accounts that are there, and the existing ones by placeholder.
+    /// Returns all accounts that exist, and those given by id or alias by their placeholder.
     async fn find_accounts(
         &self,
         history: &impl History,
@@ -134,7 +134,7 @@ impl Import {
         let existing = self.find_existing(history, plan).await?;
         plan.resolve(&existing)?;
         if plan.reading.payer.existing == Some(true) {
-            // An id and an alias can be one payer.
+            // An id and an alias can resolve to the same payer.
             self.check_identities_in_file(plan)?;
         }
         let mut accounts = find_derived(history, plan).await?;

@@ -34,7 +34,7 @@ pub(super) struct Party {
     pub(super) existing: Option<bool>,
 }
 
-/// Who pays whom how much, once in each period.
+/// One payment, made once in each period.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Row {
     pub(super) line: u64,

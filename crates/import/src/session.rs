@@ -1,4 +1,4 @@
-//! The sink that is a cluster: one session of the SDK.
+//! The payment sink for a real cluster: one SDK session.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use tokio::time::timeout;
 
 use super::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 
-/// Sends orders over one session, which keeps many frames under way, and opens its stream anew when it breaks.
+/// Sends tasks over one session, which pipelines frames and reconnects when its stream breaks.
 #[derive(Debug)]
 pub struct SessionSink {
     session: Session,
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_that_may_have_happened_is_told_as_if_it_had_not() {
+    fn an_unknown_outcome_is_never_reported_as_not_made() {
         let message = String::new;
         let unknown = verdict(Err(Error::Unknown { message: message() }));
         assert!(

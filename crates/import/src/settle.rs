@@ -1,4 +1,4 @@
-//! One batch, sent until every verdict in it is known, or patience ends.
+//! Retries one batch until every outcome is known or the deadline passes.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -8,16 +8,16 @@ use wire::catalogue;
 
 use super::sink::{NoOutcome, PaymentSink, Task, Verdict};
 
-/// How long one attempt may take: an election, and the queue behind it.
+/// The timeout of one attempt. It covers an election and the backlog after it.
 const ATTEMPT: Duration = Duration::from_secs(10);
 
-/// The first pause between two attempts; each further one is twice as long.
+/// The initial backoff. It doubles after each attempt.
 const PAUSE_FIRST: Duration = Duration::from_millis(50);
 
-/// The longest pause: about an election.
+/// The maximum backoff: about one election.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
-/// Until when outcomes are asked for again, for all batches together; and whether anything new is begun.
+/// The retry deadline that all batches share, and whether new batches may start.
 #[derive(Debug)]
 pub(super) struct RetryDeadline {
     until: Cell<Instant>,
@@ -29,32 +29,33 @@ impl RetryDeadline {
         Self { until: Cell::new(after(long)), begins: Cell::new(true) }
     }
 
-    /// Nothing new is begun. What is under way goes on as before.
+    /// Prevents new batches. Those in flight continue.
     pub(super) fn begin_nothing(&self) {
         self.begins.set(false);
     }
 
-    /// Lasts no longer than this from now on.
+    /// Moves the deadline to at most `long` from now.
     pub(super) fn shorten(&self, long: Duration) {
         self.until.set(self.until.get().min(after(long)));
     }
 
-    /// Whether something new may be begun.
+    /// Whether a new batch may start.
     pub(super) fn begins(&self) -> bool {
         self.begins.get() && self.left().is_some()
     }
 
-    /// How much is left; `None` when it is over.
+    /// The remaining time. `None` once the deadline has passed.
     fn left(&self) -> Option<Duration> {
         let left = self.until.get().saturating_duration_since(Instant::now());
         (!left.is_zero()).then_some(left)
     }
 }
 
-/// Sends orders until all their outcomes are known, or patience ends. Gives every order back with its verdict, in no
-/// particular order.
+/// Sends tasks until all their outcomes are known or the deadline passes. Returns each task with
+/// its verdict, in no particular order.
 ///
-/// What may have been done stays so through every later attempt that was not heard: only an outcome ends it.
+/// Once an attempt has an unknown outcome, the task stays unknown until the ledger returns an
+/// outcome.
 pub(super) async fn settle(
     sink: &impl PaymentSink,
     orders: Vec<Task>,
@@ -98,18 +99,18 @@ pub(super) async fn settle(
     settled
 }
 
-/// What is known after another attempt that was not heard.
+/// Merges the results of two attempts without an outcome.
 fn since(before: Option<NoOutcome>, now: NoOutcome) -> NoOutcome {
     match before {
         Some(before) if before.maybe_done && !now.maybe_done => {
-            // The last attempt did nothing; an earlier one may have.
+            // The last attempt had no effect, but an earlier one may have.
             NoOutcome { retryable: now.retryable, ..before }
         }
         Some(_) | None => now,
     }
 }
 
-/// A time from now on. Where that overflows, now: a clock that near its end is trusted with nothing.
+/// The instant `long` from now. On overflow it returns now, so the deadline counts as passed.
 fn after(long: Duration) -> Instant {
     let now = Instant::now();
     now.checked_add(long).unwrap_or(now)

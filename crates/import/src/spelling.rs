@@ -1,8 +1,10 @@
 //! Catches one name in two spellings, which would open a second account or pay a row again.
 //!
-//! All spellings of a name share a [plain](spreadsheet::plain) one. A name that was used in its plain spelling is found in the
-//! ledger, as an account or a key. Any other spelling leaves a bookmark under the plain one. Names are personal data
-//! and the ledger cannot erase, so the bookmark has only a hash and a row number. Release 0.2.0 wrote the name in place of the row.
+//! All spellings of a name share a [plain](spreadsheet::plain) one. A name that was used in its
+//! plain spelling is found in the ledger, as an account or a key. Any other spelling leaves a
+//! bookmark under the plain one. Names are personal data and the ledger cannot erase, so the
+//! bookmark has only a hash and a row number. Bookmarks from older releases hold the name in place
+//! of the row.
 
 use std::collections::HashMap;
 

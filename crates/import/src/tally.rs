@@ -1,4 +1,4 @@
-//! What an import adds up to, and how it ended.
+//! An import's counts, summary and exit code.
 
 use std::time::Duration;
 
@@ -11,24 +11,24 @@ use super::sink::{Task, TaskKind, Verdict};
 use app::exit::{self, Failure};
 use app::output::{Paint, Show, money};
 
-/// Counts, so far or in the end. A payment is a row in a period.
+/// Running counts. A payment is one row in one period.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Tally {
     /// Rows of the file, good and bad.
     pub(super) rows: u64,
-    /// Rows that are no payments; nothing was sent for them.
+    /// Invalid rows. Nothing was sent for them.
     pub(super) bad_rows: u64,
     /// Rows whose amount is zero.
     pub(super) skipped_rows: u64,
     /// Accounts that this run opened.
     pub(super) accounts_opened: u64,
-    /// Accounts that were there before.
+    /// Accounts that already existed.
     pub(super) accounts_there: u64,
     /// Accounts that the ledger refused to open.
     pub(super) accounts_refused: u64,
-    /// Accounts of which it is not known whether they were opened, or that were not.
+    /// Accounts whose opening got no outcome.
     pub(super) accounts_failed: u64,
-    /// Payments that the file asks for.
+    /// Payments that the file requests.
     pub(super) payments: u64,
     /// Payments that this run made.
     pub(super) posted: u64,
@@ -36,13 +36,13 @@ pub(super) struct Tally {
     pub(super) replayed: u64,
     /// Payments that the ledger refused, now or in an earlier run.
     pub(super) rejected: u64,
-    /// Payments that nobody answered for and that were certainly not made.
+    /// Payments without an outcome that were certainly not made.
     pub(super) not_made: u64,
-    /// Payments that nobody answered for and that may have been made.
+    /// Payments without an outcome that may have been made.
     pub(super) unknown: u64,
-    /// What `posted` and `replayed` add up to, in minor units.
+    /// The sum of the `posted` and `replayed` payments.
     pub(super) paid_minor: u128,
-    /// What `posted` adds up to, in minor units.
+    /// The sum of the `posted` payments.
     pub(super) paid_now_minor: u128,
 }
 
@@ -58,7 +58,6 @@ impl Tally {
         }
     }
 
-    /// Counts one verdict.
     pub(super) fn count(&mut self, order: &Task, verdict: &Verdict) {
         match order.what {
             TaskKind::Open { .. } => self.count_account(verdict),
@@ -95,52 +94,51 @@ impl Tally {
         *counter = counter.saturating_add(1);
     }
 
-    /// Payments whose verdict is in.
+    /// Payments that have a verdict.
     pub(super) fn settled(&self) -> u64 {
         [self.posted, self.replayed, self.rejected, self.not_made, self.unknown]
             .into_iter()
             .fold(0, u64::saturating_add)
     }
 
-    /// Payments that were not even begun.
+    /// Payments that were never sent.
     pub(super) fn left(&self) -> u64 {
         self.payments.saturating_sub(self.settled())
     }
 
-    /// Whether the ledger said no to anything that matters.
+    /// Whether the ledger rejected a payment or an account.
     pub(super) const fn is_refused(&self) -> bool {
         self.rejected > 0 || self.accounts_refused > 0
     }
 
-    /// Whether every row was a payment, and every payment was made.
+    /// Whether every row was valid, and every payment was made.
     pub(super) fn is_whole(&self) -> bool {
         self.bad_rows == 0 && self.posted.checked_add(self.replayed) == Some(self.payments)
     }
 }
 
-/// Whether opening an account was refused because it is open: under this very key with another opening balance, as
-/// another file or number of periods would have it, or under another key. Its payments are tried all the same.
+/// Whether a rejected opening means that the account already exists. It was opened under another
+/// key, or under this key with another opening balance, as happens with another file or number of
+/// periods. Its payments are still attempted.
 pub(super) fn is_there(code: &str) -> bool {
     matches!(code, "KEY_REUSED" | "ACCOUNT_EXISTS")
 }
 
-/// The end of an import, as it is shown.
+/// The final summary of an import.
 #[derive(Clone, Debug, Serialize)]
 pub struct Summary {
     /// The currency of all payments.
     pub(super) currency: &'static str,
-    /// Whether nothing was sent, because only a rehearsal was asked for.
+    /// Whether this was a dry run, which sends nothing.
     pub(super) dry_run: bool,
     /// How the file was read.
     pub(super) detected: String,
     /// What earlier runs paid of this file, in minor units.
     pub(super) paid_before_minor: u128,
-    /// All counts.
     #[serde(flatten)]
     pub(super) tally: Tally,
     /// What the file's good rows add up to in all periods, in minor units.
     pub(super) wanted_minor: u128,
-    /// How long it took, in milliseconds.
     pub(super) elapsed_ms: u64,
     #[serde(skip)]
     pub(super) on_error: OnError,
@@ -151,12 +149,12 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Success only when every row was a payment, and every payment was made. Else the gravest thing that happened
-    /// decides: unknown before unfinished, unfinished before refused, refused before unreadable; but where a refusal
-    /// was to stop the rest, it is the refusal.
+    /// Succeeds only if every row was valid and every payment was made.
     ///
     /// # Errors
-    /// As said.
+    /// The most serious problem decides the exit code: unknown outcomes, then unfinished payments,
+    /// then rejections, then bad rows. If a rejection stopped the run, it outranks the unfinished
+    /// payments.
     pub fn verdict(&self) -> Result<(), Failure> {
         let tally = &self.tally;
         let again = "run the same command again; it pays nothing twice";
@@ -241,7 +239,7 @@ impl Show for Summary {
     }
 }
 
-/// A duration in seconds, to the tenth.
+/// Formats a duration in seconds, with one decimal.
 pub(super) fn seconds(elapsed: Duration) -> String {
     format!("{}.{} s", elapsed.as_secs(), elapsed.subsec_millis() / 100)
 }

@@ -1,9 +1,10 @@
-//! Account ids out of columns: `berka:acc:{2}` with column 2 being `17` names one account for ever.
+//! Derives account ids from columns. For example, `berka:acc:{2}` with `17` in column 2 always
+//! gives the same account.
 //!
-//! The text is hashed together with the map's namespace, and the hash shaped like every other id. Two different rows
-//! must never name the same account by chance of spelling (`a:{1}:{2}` for `x:y`, `z` and for `x`, `y:z`), so a value
-//! is written with every byte escaped that is not plain, and a template must keep two values apart by a byte that is
-//! not plain either.
+//! The filled template is hashed with the map's namespace, and the hash is formatted as an ordinary
+//! id. Different values must never give the same text, as `x:y`, `z` and `x`, `y:z` would in
+//! `a:{1}:{2}`. So special bytes in a value are percent-encoded, and a template must separate two
+//! columns with such a special byte.
 
 use ledger::{AccountId, Slot};
 use sha2::{Digest, Sha256};
@@ -11,7 +12,6 @@ use spreadsheet::{BadRow, ColumnName, Record};
 
 use super::map::{Column, Columns};
 
-/// Bytes of a template at the most.
 const TEMPLATE_BYTES_MAX: usize = 256;
 
 const VERSION_7: u128 = 7 << 76;
@@ -22,7 +22,7 @@ const VARIANT_MASK: u128 = 0b11 << 62;
 /// Gives another spelling of a cell.
 pub(super) type Spell = fn(&str) -> String;
 
-/// A text with columns in it.
+/// A text with column placeholders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Template {
     parts: Vec<Part>,
@@ -35,10 +35,7 @@ enum Part {
 }
 
 impl Template {
-    /// Reads a template. Between braces stands a column's number, or its name.
-    ///
-    /// # Errors
-    /// What is wrong with it, as a sentence.
+    /// Parses a template. Braces enclose a column's number or name.
     pub(super) fn read(text: &str, columns: &Columns) -> Result<Self, String> {
         if text.len() > TEMPLATE_BYTES_MAX {
             return Err(format!("a template has at most {TEMPLATE_BYTES_MAX} bytes"));
@@ -66,10 +63,10 @@ impl Template {
         Ok(template)
     }
 
-    /// The text of one row, with each cell as `spell` gives it.
+    /// Fills in one row, with each cell passed through `spell`.
     ///
     /// # Errors
-    /// When a column is missing or has not the shape that the map asks for.
+    /// When a column is missing or does not have the shape that the map requires.
     pub(super) fn fill(&self, record: &Record, spell: Spell) -> Result<String, BadRow> {
         let mut text = String::new();
         for part in &self.parts {
@@ -106,7 +103,7 @@ impl Template {
         })
     }
 
-    /// Whether two values stand side by side with nothing between them that a value cannot contain.
+    /// Whether two columns lack an unambiguous separator between them.
     fn runs_together(&self) -> bool {
         let mut open = false;
         for part in &self.parts {
@@ -120,7 +117,7 @@ impl Template {
     }
 }
 
-/// Writes a value so that it cannot be taken for anything but itself.
+/// Percent-encodes a value, so that it cannot contain a separator.
 fn escape(value: &str, text: &mut String) {
     for byte in value.bytes() {
         if is_plain(byte) {
@@ -131,17 +128,17 @@ fn escape(value: &str, text: &mut String) {
     }
 }
 
-/// Bytes that stand in an id's text as they are.
+/// Bytes that are not escaped.
 const fn is_plain(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-' | b'.')
 }
 
-/// Bytes that a written value may consist of; any other byte separates two values.
+/// Bytes that can occur in an escaped value. Any other byte is a separator.
 const fn may_be_in_value(byte: u8) -> bool {
     is_plain(byte) || byte == b'%'
 }
 
-/// The account that a text names within a namespace, living where its owner's other accounts do.
+/// Derives an account's id within a namespace. All accounts of one owner share a slot.
 pub(super) fn account_id(namespace: &str, account: &str, owner: &str) -> AccountId {
     let bits = hash(b"paycore/import/account", namespace, account) & !VERSION_MASK & !VARIANT_MASK;
     let slot = Slot::of(hash(b"paycore/import/owner", namespace, owner));
@@ -154,7 +151,7 @@ pub(super) fn tenant_account_id(derived: AccountId, tenant: u32) -> AccountId {
     AccountId::in_slot(hash & !VERSION_MASK & !VARIANT_MASK | VERSION_7 | VARIANT, derived.slot())
 }
 
-/// The namespace cannot contain the zero byte that ends it, so no other pair has the same bytes.
+/// A namespace cannot contain the zero byte that terminates it, so the hash input is unambiguous.
 fn hash(purpose: &[u8], namespace: &str, text: &str) -> u128 {
     let digest = Sha256::new()
         .chain_update(purpose)
@@ -186,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_stand_in_a_template_by_number_or_name() {
+    fn a_template_refers_to_columns_by_number_or_name() {
         assert_eq!(fill("berka:acc:{2}", &["9", "17", "YZ"]), "berka:acc:17");
         assert_eq!(fill("{bank}/{account}", &["9", "17", "YZ"]), "YZ/17");
         assert_eq!(fill("a:{1}", &["x:y%家"]), "a:x%3Ay%25%E5%AE%B6");
@@ -205,12 +202,12 @@ mod tests {
 
     #[test]
     fn an_id_is_the_same_for_ever() {
-        // Golden: accounts that were opened under these ids must be found again by every later release.
+        // Golden value: every later release must derive the same ids, to find the accounts again.
         let id = account_id("berka", "berka:acc:17", "berka:acc:17");
         assert_eq!(id.to_string(), "acc_b4ae8fe234317e9fadd9c32c33a36ee1");
         assert_ne!(account_id("other", "berka:acc:17", "berka:acc:17"), id);
         let sibling = account_id("berka", "berka:acc:17:savings", "berka:acc:17");
-        assert_eq!(sibling.slot(), id.slot(), "an owner's accounts live together");
+        assert_eq!(sibling.slot(), id.slot(), "an owner's accounts share a slot");
         assert_ne!(sibling, id);
         assert_eq!(id.to_u128() >> 76 & 0xf, 7);
     }

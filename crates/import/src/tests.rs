@@ -102,7 +102,8 @@ fn rows() -> String {
     (1..=300).map(|n| format!("{n},{},s{},{}.{:02}\n", n % 97, n % 11, n, n % 100)).collect()
 }
 
-/// What every account must have been paid and have paid, worked out by other means than the importer's.
+/// Checks each account's debits and credits against amounts that are computed independently of the
+/// importer.
 fn check_exactly_once(bank: &Bank, file: &str, periods: usize) {
     let mut payers: BTreeMap<usize, Vec<u64>> = BTreeMap::new();
     let mut shops: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
@@ -190,7 +191,7 @@ async fn a_crash_at_any_call_costs_nothing_and_doubles_nothing() {
     assert!(calls >= 8, "{calls} calls are too few to crash between");
     for crash in [Mood::Hangs, Mood::Swallows] {
         for at in 0..calls {
-            // From one call on nothing comes back, and the importer is killed where it stands.
+            // One call never returns, and the importer is killed while it waits.
             let bank = Bank::new(move |call| if call == at { crash } else { Mood::Answers });
             let killed = tokio::time::timeout(Duration::from_secs(60), fixture.import(&bank)).await;
             assert!(killed.is_err(), "call {at} came back");
@@ -220,9 +221,10 @@ async fn lost_answers_are_asked_for_again_until_they_are_known() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_not_known_in_the_end_is_told_as_unknown() {
+async fn outcomes_unknown_at_the_deadline_are_reported_as_unknown() {
     let fixture = Fixture::with(MAP, b"1,1,s1,5.00\n");
-    // The accounts are opened; then answers are lost, and at last requests are refused: still unknown.
+    // The accounts are opened. Then answers are lost, and later requests are refused. The outcomes
+    // must stay unknown.
     let bank = Bank::new(|call| match call {
         0 => Mood::Answers,
         1 => Mood::Loses,
@@ -232,13 +234,13 @@ async fn what_is_not_known_in_the_end_is_told_as_unknown() {
     assert_eq!((summary.tally.unknown, summary.tally.not_made), (3, 0));
     assert_eq!(summary.verdict().unwrap_err().exit(), 76);
     assert!(fixture.report().contains("unknown,OUTCOME_UNKNOWN"), "{}", fixture.report());
-    // Whoever asks again learns that it was done.
+    // A second run finds that the payments were made.
     let again = fixture.import(&bank.with_mood(|_| Mood::Answers)).await.unwrap();
     assert_eq!((again.tally.replayed, again.verdict()), (3, Ok(())));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_never_proposed_is_told_as_not_made() {
+async fn unproposed_payments_are_reported_as_not_made() {
     let fixture = Fixture::with(MAP, b"1,1,s1,5.00\n");
     let bank = Bank::new(|_| Mood::Refuses);
     let summary = fixture.import(&bank).await.unwrap();
@@ -279,7 +281,7 @@ async fn a_refused_payment_is_reported_and_the_rest_goes_on_or_not() {
         "{line}"
     );
 
-    // With `stop`, the first refusal is the last thing that is begun; here that is the batch it is in.
+    // With `stop`, no new batch starts after the first rejection.
     let long = rows();
     let fixture = Fixture::with(&MAP.replace("covers-all", "1.00"), long.as_bytes());
     let bank = Bank::reliable();
@@ -300,17 +302,18 @@ async fn a_row_with_an_identity_is_paid_once_even_in_a_corrected_file() {
     assert_eq!((summary.tally.posted, summary.tally.replayed), (3, 6));
     assert_eq!(bank.posted(shop("s1")), Some(3 * (500 + 400 + 600)));
 
-    // Another amount under the same identity is a mistake, and is refused as one.
+    // A different amount under the same identity is refused.
     let fixture = Fixture::with(&map, b"1,1,s1,7.00\n");
     assert_eq!(fixture.import(&bank).await.unwrap_err().exit(), 3);
     assert!(fixture.report().contains("KEY_REUSED"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn accounts_that_are_there_already_are_used_as_they_are() {
+async fn existing_accounts_are_used_unchanged() {
     let bank = Bank::reliable();
     Fixture::with(MAP, b"1,1,s1,5.00\n").import(&bank).await.unwrap();
-    // The same payer in another file needs another opening balance; it has what it has.
+    // Another file would give the same payer another opening balance, but the account keeps its
+    // balance.
     let fixture = Fixture::with(MAP, b"9,1,s1,1.00\n");
     let summary = fixture.import(&bank).await.unwrap();
     assert_eq!((summary.tally.accounts_there, summary.tally.accounts_failed), (2, 0));
@@ -353,7 +356,7 @@ async fn a_killed_import_is_finished_from_a_sorted_copy() {
 }
 
 #[test]
-fn a_rehearsal_tells_what_would_be_done() {
+fn a_dry_run_reports_what_would_be_paid() {
     let fixture = Fixture::with(MAP, b"1,1,s1,5.00\n2,2,s1,4.00\n");
     let summary = fixture.job().prepare(quiet()).unwrap().rehearse().unwrap();
     assert_eq!((summary.tally.payments, summary.wanted_minor, summary.accounts), (6, 2_700, 3));

@@ -54,7 +54,7 @@ const BAD: &[(&[u8], &str, &str, &str)] = &[
     (b"2,2,s1,\"5.00", "OPEN_QUOTE", "", "a quote is not closed"),
 ];
 
-/// What is unusual and still right, with the minor units that it pays.
+/// Unusual but valid rows, each with its amount in minor units.
 const ODD: &[(&[u8], u64)] = &[
     (b"2,2,s1,.80", 80),
     (b"2,2,s1,7", 700),
@@ -67,7 +67,7 @@ const ODD: &[(&[u8], u64)] = &[
 ];
 
 #[tokio::test(start_paused = true)]
-async fn each_is_told_by_row_and_column_and_costs_no_other_row_its_payment() {
+async fn bad_rows_are_reported_by_row_and_column_and_do_not_affect_others() {
     let mut file = GOOD.to_vec();
     let mut wanted = vec!["row,period,kind,code,column,message,key,account".to_owned()];
     for (row, code, column, message) in BAD {
@@ -110,7 +110,7 @@ async fn what_is_only_unusual_is_paid() {
         file.extend_from_slice(row);
         file.push(b'\n');
     }
-    // Without a line break at its end, and with the payer's need above what an account may begin with.
+    // The file has no trailing newline, and the payer needs more than the maximum opening balance.
     file.pop();
     let mut fixture = Fixture::with(&map, &file);
     fixture.on_error = OnError::Continue;
@@ -118,7 +118,7 @@ async fn what_is_only_unusual_is_paid() {
     let summary = fixture.import(&bank).await.unwrap();
     assert_eq!(summary.tally.bad_rows, 0, "{}", fixture.report());
     assert_eq!(summary.wanted_minor, ODD.iter().map(|(_, minor)| u128::from(*minor)).sum());
-    assert_eq!(summary.tally.rejected, 1, "an account may begin with 10^15 at the most");
+    assert_eq!(summary.tally.rejected, 1, "the maximum opening balance is 10^15");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,4 +1,4 @@
-//! A sink that is a ledger in memory, and answers as well as it is told to.
+//! A payment sink backed by an in-memory ledger, with scripted faults.
 
 #![allow(clippy::arithmetic_side_effects, reason = "a test that overflows has failed")]
 
@@ -16,22 +16,22 @@ use crate::sink::{NoOutcome, PaymentSink, Task, TaskKind, Verdict};
 use app::context::{Aliases, Meaning};
 use app::exit::Failure;
 
-/// How one call goes.
+/// The behaviour of one call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mood {
-    /// Done and answered.
+    /// Applies the tasks and responds.
     Answers,
-    /// Not done, and says so.
+    /// Applies nothing, and reports that.
     Refuses,
-    /// Done, but the answer is lost.
+    /// Applies the tasks, but reports an unknown outcome.
     Loses,
-    /// Not done, and nobody can say.
+    /// Applies nothing, and reports an unknown outcome.
     Forgets,
-    /// Done, and then nothing ever comes back: whoever waits has to be killed.
+    /// Applies the tasks and never returns.
     Hangs,
-    /// Not done, and nothing ever comes back.
+    /// Applies nothing and never returns.
     Swallows,
-    /// Half is done, the other half may be or not.
+    /// Applies half of the tasks, and leaves outcomes unknown.
     Halves,
 }
 
@@ -57,7 +57,7 @@ impl Bank {
         Self::new(|_| Mood::Answers)
     }
 
-    /// The same money under another temper.
+    /// Keeps the ledger, and replaces the fault script.
     pub(super) fn with_mood(self, mood: impl Fn(usize) -> Mood + 'static) -> Self {
         Self { mood: Box::new(mood), calls: Cell::new(0), ..self }
     }
@@ -70,7 +70,7 @@ impl Bank {
         self.ledger.borrow().account(&account).map(|account| account.posted)
     }
 
-    /// Every line of an account: how much, and whether it was paid.
+    /// Each posting of an account: its amount, and whether it is a credit.
     pub(super) fn lines(&self, account: AccountId) -> Vec<(u64, bool)> {
         let ledger = self.ledger.borrow();
         let postings = ledger.postings(&account, None, usize::MAX);
@@ -78,7 +78,7 @@ impl Bank {
     }
 
     pub(super) fn accounts(&self) -> usize {
-        // Without the shard's own opening account.
+        // Excludes the shard's own opening account.
         self.ledger.borrow().accounts_len().saturating_sub(1)
     }
 
@@ -106,7 +106,7 @@ impl PaymentSink for Bank {
             let code = if maybe_done { "OUTCOME_UNKNOWN" } else { "NO_LEADER" };
             Verdict::NoOutcome(NoOutcome {
                 code: code.to_owned(),
-                message: "as the test wants it".to_owned(),
+                message: "injected fault".to_owned(),
                 maybe_done,
                 retryable: true,
             })
@@ -189,7 +189,7 @@ fn request(order: &Task) -> Request {
             Command::Transfer { debit, credit, amount, currency }
         }
     };
-    // As a gateway reads it.
+    // The key is converted as in a gateway.
     Request { key: wire::convert::key(&order.key).unwrap(), tenant: TenantId(0), command }
 }
 

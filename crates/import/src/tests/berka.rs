@@ -1,4 +1,5 @@
-//! A real bank's standing orders, a year of them. The data are not ours to ship: the test runs where they are.
+//! Imports a year of a real bank's standing orders. The data set cannot be redistributed, so the
+//! test is ignored by default.
 
 use super::*;
 
@@ -14,7 +15,7 @@ async fn a_year_of_real_data_is_paid_to_the_cent() {
     let data = std::env::var_os("PAYCORE_TEST_DATA").expect("PAYCORE_TEST_DATA is set");
     let file = Path::new(&data).join("berka/fin_order.tsv");
     let text = std::fs::read_to_string(&file).unwrap();
-    // By other means than the importer's: an amount without its point, counted twelve times.
+    // Computed independently of the importer: each amount without its decimal point, times twelve.
     let cents =
         |line: &str| line.split('\t').nth(4).unwrap().replace('.', "").parse::<u128>().unwrap();
     let year = text.lines().map(cents).sum::<u128>() * 12;
@@ -43,5 +44,5 @@ async fn a_year_of_real_data_is_paid_to_the_cent() {
         })
         .collect();
     let received: i128 = payees.iter().map(|payee| bank.posted(*payee).unwrap()).sum();
-    assert_eq!(u128::try_from(received).unwrap(), year, "what all payees have");
+    assert_eq!(u128::try_from(received).unwrap(), year, "the sum of the payees' balances");
 }
