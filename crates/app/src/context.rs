@@ -1,8 +1,10 @@
-//! What a person's commands remember between them: the endpoint, its CA, the API key, and names for accounts.
+//! The context file, which stores a user's endpoint, CA, API key and local account aliases between
+//! commands.
 //!
-//! An alias (`acc_lin`) is a name for an account. The cluster keeps aliases, and the context file gets only those that the
-//! cluster did not take. Earlier releases also left copies of the cluster's there, so `meaning` checks every name with the
-//! cluster. The file is changed under a lock and replaced whole.
+//! An alias (`acc_lin`) is a name for an account. The cluster stores aliases, and the context file
+//! gets only those that the cluster did not accept. Files from earlier releases may also hold
+//! copies of the cluster's aliases, so `meaning` checks every name with the cluster. The file is
+//! locked and replaced atomically on each change.
 
 mod labels;
 mod meaning;
@@ -24,10 +26,9 @@ use crate::config::{Problem, nearest};
 use crate::exit::Failure;
 use crate::replace_file;
 
-/// Aliases of one file at the most: it is read whole by every command.
+/// Limited because every command reads the whole file.
 const ALIASES_MAX: usize = 10_000;
 
-/// An alias's length at the most.
 const ALIAS_BYTES_MAX: usize = 64;
 
 /// An id or an alias without `accounts/` in front.
@@ -40,10 +41,11 @@ pub fn path_in_environment() -> Option<PathBuf> {
     std::env::var_os("PAYCORE_CONTEXT").filter(|value| !value.is_empty()).map(PathBuf::from)
 }
 
-/// The file, unless a named context is selected: `$PAYCORE_CONTEXT`, else `context.toml` beside the user's settings.
+/// The context file to use if no named context is selected: `$PAYCORE_CONTEXT`, else `context.toml`
+/// beside the user's settings.
 ///
 /// # Errors
-/// When the environment names neither, nor a home directory.
+/// When neither that variable nor a home directory is set.
 pub fn path() -> Result<PathBuf, Failure> {
     path_in_environment()
         .or_else(|| crate::config::config_home().map(|home| home.join("context.toml")))
@@ -53,14 +55,15 @@ pub fn path() -> Result<PathBuf, Failure> {
         })
 }
 
-/// The file as it is written.
+/// The file's TOML format.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Kept {
-    /// The gateway that commands speak to; below the environment and flags, above all settings files.
+    /// The gateway's URL. It overrides settings files, and is overridden by the environment and
+    /// flags.
     #[serde(skip_serializing_if = "Option::is_none")]
     endpoint: Option<String>,
-    /// The API key that commands show; likewise.
+    /// Has the same precedence as `endpoint`.
     #[serde(skip_serializing_if = "Option::is_none")]
     api_key: Option<Secret>,
     /// The CA of the endpoint. Paths are relative to the file.
@@ -69,7 +72,7 @@ struct Kept {
     /// The topology, for `paycore cluster`.
     #[serde(skip_serializing_if = "Option::is_none")]
     topology: Option<PathBuf>,
-    /// Names of accounts.
+    /// Account ids by alias.
     aliases: BTreeMap<String, String>,
 }
 
@@ -80,24 +83,19 @@ pub struct Target {
     pub endpoint: String,
     /// The gateway's CA, unless the system trusts it.
     pub ca: Option<PathBuf>,
-    /// The API key.
     pub api_key: Option<Secret>,
-    /// The topology.
     pub topology: Option<PathBuf>,
 }
 
 impl Target {
     /// Writes a context file that only its owner can read.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), Failure> {
         let Self { endpoint, ca, api_key, topology } = self.clone();
         write(path, &Kept { endpoint: Some(endpoint), api_key, ca, topology, ..Kept::default() })
     }
 }
 
-/// Names of accounts, and the file they are kept in.
+/// A context file with its local aliases.
 #[derive(Clone, Debug, Default)]
 pub struct Aliases {
     path: PathBuf,
@@ -106,10 +104,7 @@ pub struct Aliases {
 }
 
 impl Aliases {
-    /// Reads a file. One that is not there holds no aliases.
-    ///
-    /// # Errors
-    /// When it is there and cannot be read, or holds something else.
+    /// Reads a context file. A missing file counts as empty.
     pub fn open(path: PathBuf) -> Result<Self, Failure> {
         let kept = read(&path)?;
         Ok(Self { labels: labels::read(&path), path, kept })
@@ -131,18 +126,17 @@ impl Aliases {
         self.kept.topology.as_deref().map(|file| self.resolve(file))
     }
 
-    /// A path starts beside the file itself, not beside a link to it.
+    /// Resolves a path against the context file's directory, after following symbolic links.
     fn resolve(&self, file: &Path) -> PathBuf {
         let own = self.path.canonicalize().unwrap_or_else(|_| self.path.clone());
         own.parent().unwrap_or(&own).join(file)
     }
 
-    /// The endpoint that the context file has for an API key.
+    /// The context's endpoint, if `key` is the context's API key.
     pub fn endpoint_of(&self, key: &Secret) -> Option<&str> {
         self.kept.endpoint.as_deref().filter(|_| self.kept.api_key.as_ref() == Some(key))
     }
 
-    /// Where the context is kept.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -156,7 +150,7 @@ impl Aliases {
         id.map(|id| id.parse::<AccountId>().map_err(|_| self.spoilt(alias, id))).transpose()
     }
 
-    /// The error for a text that means no account.
+    /// The error for a text that is neither an account id nor a known alias.
     pub fn unknown(&self, text: &str) -> Failure {
         let name = bare(text);
         let known = self.kept.aliases.keys().chain(self.labels.iter().map(|label| &label.alias));
@@ -193,10 +187,7 @@ impl Aliases {
         local.map(|(alias, _)| alias.as_str()).chain(labels.map(|it| it.alias.as_str())).collect()
     }
 
-    /// Remembers that an account was given an alias.
-    ///
-    /// # Errors
-    /// When the label cannot be written.
+    /// Records that an account was given an alias.
     pub fn label(
         &mut self,
         alias: &str,
@@ -210,10 +201,7 @@ impl Aliases {
         Ok(())
     }
 
-    /// Refuses a text that cannot become an alias, or is one already: asked before an account is opened for it.
-    ///
-    /// # Errors
-    /// When [`Self::add`] would refuse it for every account.
+    /// Checks that an alias is valid and unused. Call it before opening an account for the alias.
     pub fn check_new(&self, alias: &str) -> Result<(), Failure> {
         check_alias(alias)?;
         match self.kept.aliases.get(alias) {
@@ -222,10 +210,10 @@ impl Aliases {
         }
     }
 
-    /// Names an account. Naming it so again changes nothing.
+    /// Adds a local alias. Idempotent.
     ///
     /// # Errors
-    /// When the alias names another account, is no alias, or cannot be kept.
+    /// When the alias is invalid or refers to another account, or the file cannot be written.
     pub fn add(&mut self, alias: &str, account: AccountId) -> Result<(), Failure> {
         let id = account.to_string();
         self.change(alias, |aliases| match aliases.get(alias) {
@@ -238,9 +226,6 @@ impl Aliases {
     }
 
     /// Removes a local alias, and keeps it as a label.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
     pub fn remove(&mut self, alias: &str) -> Result<(), Failure> {
         let Some(account) = self.local(alias)? else { return Ok(()) };
         self.label(alias, account, None)?;
@@ -250,7 +235,7 @@ impl Aliases {
         })
     }
 
-    /// Changes the file as it is by now, not as it was when this value was read.
+    /// Re-reads the file under the lock and changes it, so that concurrent changes are not lost.
     fn change(
         &mut self,
         alias: &str,
@@ -270,7 +255,7 @@ impl Aliases {
         Ok(())
     }
 
-    /// Held while the file is replaced. The lock is a file of its own, because the other one changes its identity.
+    /// Locks a separate file, because the context file gets a new inode when it is replaced.
     fn lock(&self) -> Result<File, Failure> {
         if let Some(directory) = self.path.parent() {
             fs::create_dir_all(directory).map_err(|why| Failure::io(directory.display(), &why))?;
@@ -288,7 +273,7 @@ impl Aliases {
 fn check_alias(alias: &str) -> Result<(), Failure> {
     let plain = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-' | b'.');
     let well_formed = (1..=ALIAS_BYTES_MAX).contains(&alias.len()) && alias.bytes().all(plain);
-    // An alias that reads like an id would hide the account of that id.
+    // An alias that looks like an id would shadow the account with that id.
     if !well_formed || alias.parse::<AccountId>().is_ok() {
         return Err(Failure::usage(format!("`{alias}` is not a valid alias")).with_hint(format!(
             "use 1 to {ALIAS_BYTES_MAX} letters, digits, `_`, `-` or `.`, and not an account id"
@@ -332,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alias_stands_for_its_account_from_then_on() {
+    fn an_added_alias_is_stored() {
         let (_home, mut aliases) = aliases();
         aliases.add("acc_lin", LIN).unwrap();
         aliases.add("acc_wang", WANG).unwrap();
@@ -346,7 +331,7 @@ mod tests {
     #[test]
     fn an_alias_is_never_moved_by_accident() {
         let (_home, mut aliases) = aliases();
-        // Read before the other one names acc_lin.
+        // This copy is read before acc_lin is added.
         let mut late = aliases.clone();
         aliases.add("acc_lin", LIN).unwrap();
         late.add("acc_lin", LIN).unwrap();
@@ -359,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_account_is_refused_with_what_was_meant() {
+    fn an_unknown_alias_is_refused_with_a_suggestion() {
         let (_home, mut aliases) = aliases();
         aliases.add("acc_wang", LIN).unwrap();
         let wrong = aliases.unknown("acc_wnag");
@@ -370,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spoilt_file_is_refused_and_left_as_it_is() {
+    fn a_corrupt_file_is_refused_and_left_unchanged() {
         let (_home, mut aliases) = aliases();
         aliases.add("acc_lin", LIN).unwrap();
         for spoilt in ["aliases = 1", "alias = {}", "[aliases"] {

@@ -113,7 +113,7 @@ fn connector(settings: &Client) -> Option<TlsConnector> {
     let certificates = |file: &std::path::Path| -> Option<Vec<CertificateDer<'static>>> {
         CertificateDer::pem_file_iter(file).ok()?.map(Result::ok).collect()
     };
-    // A pipe has been emptied for the real connection.
+    // If a file is a pipe, the real connection has already drained it.
     if [&settings.ca, &settings.cert, &settings.key]
         .into_iter()
         .flatten()

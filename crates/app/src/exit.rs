@@ -1,8 +1,8 @@
-//! How a command ends: the exit code, and the words that go with it.
+//! Exit codes and error messages of commands.
 //!
-//! Codes are part of the interface. What the ledger or the cluster said has the code that the catalogue gives it;
-//! what went wrong on this side of the wire has a code of `sysexits.h`, so that a script can tell "the ledger said no"
-//! (3) from "try again later" (75), "it may have happened" (76) and "you wrote nonsense" (64).
+//! The codes are part of the public interface. Errors from the cluster get their exit code from the
+//! error catalogue, and local errors use `sysexits.h`. A script can thus distinguish a rejection
+//! (3), a temporary failure (75), an unknown outcome (76) and a usage error (64).
 
 use std::fmt;
 use std::io;
@@ -12,23 +12,23 @@ use wire::catalogue;
 
 use crate::config::Problem;
 
-/// Bad flags, or flags that do not go together.
+/// Invalid or conflicting flags.
 pub const USAGE: u8 = 64;
-/// Something that cannot be, on this side of the wire.
+/// A bug in this program.
 pub const INTERNAL: u8 = 70;
-/// A file or socket of this machine did not do its part.
+/// A local file or socket operation failed.
 pub const IO: u8 = 74;
-/// A configuration file, or a variable of the environment, is wrong.
+/// A configuration file or environment variable is invalid.
 pub const CONFIG: u8 = 78;
-/// `bench`: the service level that was asked for was missed.
+/// `bench` missed a service level objective.
 pub const SLO_MISSED: u8 = 99;
-/// The outcome of something is not known: it may have happened.
+/// The request may have taken effect.
 pub const UNKNOWN: u8 = 76;
-/// Nothing happened; the same command may be given again.
+/// The request had no effect, and can be retried.
 pub const TEMPORARY: u8 = 75;
-/// The ledger said no.
+/// The ledger rejected the request.
 pub const REJECTED: u8 = 3;
-/// A field is wrong.
+/// A field is invalid.
 pub const BAD_FIELD: u8 = 2;
 
 /// Every exit code and its meaning, for the reference.
@@ -51,19 +51,19 @@ pub const MEANINGS: &[(u8, &str)] = &[
     (Verdict::Crashed.exit(), "A check could not be run."),
 ];
 
-/// How a check of a history ended, when it did not pass.
+/// The result of a history check that did not pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Something that must never happen was found.
+    /// An invariant was violated.
     Violated,
-    /// The history does not say enough.
+    /// The history has too little information to decide.
     Undecided,
-    /// The check itself broke.
+    /// The check itself failed to run.
     Crashed,
 }
 
 impl Verdict {
-    /// As Jepsen's exit codes.
+    /// The same exit codes as Jepsen's.
     const fn exit(self) -> u8 {
         match self {
             Self::Violated => 1,
@@ -73,7 +73,7 @@ impl Verdict {
     }
 }
 
-/// Why a command did not do what it was told.
+/// A command's error: its exit code, message and hint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     exit: u8,
@@ -85,34 +85,31 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Bad flags, or flags that do not go together.
     pub fn usage(message: impl Into<String>) -> Self {
         Self::new(USAGE, message)
     }
 
-    /// A configuration file is wrong.
     pub fn config(message: impl Into<String>) -> Self {
         Self::new(CONFIG, message)
     }
 
-    /// A configuration file is wrong, each place in a line of its own.
+    /// A configuration error with one line per problem.
     pub fn of_problems(problems: &[Problem]) -> Self {
         let told: Vec<String> = problems.iter().map(ToString::to_string).collect();
         Self::config(told.join("\n"))
     }
 
-    /// A file or socket of this machine did not do its part.
     pub fn io(what: impl fmt::Display, why: &io::Error) -> Self {
         Self::new(IO, format!("{what}: {why}"))
     }
 
-    /// Something that cannot be.
     pub fn internal(message: impl Into<String>) -> Self {
         Self::new(INTERNAL, message)
     }
 
-    /// A code of the catalogue, which also knows the exit code and what to do. A code that this release does not know
-    /// came from a newer server; it ends like a rejection, the one thing that is never tried again by itself.
+    /// An error from the catalogue, which supplies the exit code and the hint. An unknown code
+    /// comes from a newer server. It is treated as a rejection, which is never retried
+    /// automatically.
     pub fn coded(code: impl Into<String>, message: impl Into<String>) -> Self {
         let code = code.into();
         let entry = catalogue::find(&code);
@@ -126,12 +123,10 @@ impl Failure {
         }
     }
 
-    /// The service level that was asked for was missed.
     pub fn slo_missed(message: impl Into<String>) -> Self {
         Self::new(SLO_MISSED, message)
     }
 
-    /// A check did not pass.
     pub fn verdict(verdict: Verdict, message: impl Into<String>) -> Self {
         Self::new(verdict.exit(), message)
     }
@@ -141,12 +136,12 @@ impl Failure {
         Self::new(0, "")
     }
 
-    /// An exit code of its own, for commands whose summary says the rest.
+    /// A failure with an explicit exit code.
     pub fn new(exit: u8, message: impl Into<String>) -> Self {
         Self { exit, code: None, message: message.into(), hint: None, key: None, details: None }
     }
 
-    /// The same, with what to do about it.
+    /// Adds advice on how to fix the error.
     pub fn with_hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
         self
@@ -158,17 +153,18 @@ impl Failure {
         self
     }
 
-    /// The same in other words.
+    /// Replaces the message.
     pub fn saying(mut self, message: impl Into<String>) -> Self {
         self.message = message.into();
         self
     }
 
-    /// The same, of a request that was sent under this key. Where nothing final was said, the hint is to send it again.
+    /// Attaches the request's idempotency key. If the outcome is not final, the hint advises a
+    /// retry with that key.
     pub fn with_key(mut self, key: impl Into<String>) -> Self {
         let key = key.into();
         if matches!(self.exit, TEMPORARY | UNKNOWN) {
-            // A failure without a code arose here, and its own remedy comes first.
+            // A failure without a code is local, and its own hint comes first.
             let own = self.hint.as_ref().filter(|_| self.code.is_none() && self.key.is_none());
             let first = own.map(|hint| format!("{hint}; then ")).unwrap_or_default();
             self.hint = Some(format!(
@@ -179,27 +175,25 @@ impl Failure {
         self
     }
 
-    /// The process's exit code.
     pub const fn exit(&self) -> u8 {
         self.exit
     }
 
-    /// The catalogue's code, where it has one.
+    /// The catalogue's error code, if there is one.
     pub fn code(&self) -> Option<&str> {
         self.code.as_deref()
     }
 
-    /// What happened.
     pub fn message(&self) -> &str {
         &self.message
     }
 
-    /// What to do about it, if anything is known.
+    /// Advice on how to fix the error.
     pub fn hint(&self) -> Option<&str> {
         self.hint.as_deref()
     }
 
-    /// The same for programs.
+    /// The error as JSON.
     pub fn json(&self) -> serde_json::Result<String> {
         serde_json::to_string(&Told {
             error: Error {
@@ -259,7 +253,7 @@ impl From<client::Error> for Failure {
                 let fields = violations
                     .iter()
                     .map(|wrong| format!("{}: {}", wrong.field, wrong.description));
-                // A gateway names them in its message too.
+                // Skip the fields that the gateway's message already mentions.
                 let fields = fields.filter(|field| !message.contains(field));
                 let fields: String = fields.map(|field| format!("; {field}")).collect();
                 Self { exit, ..Self::coded(code, format!("{message}{fields}")) }
@@ -282,7 +276,7 @@ impl From<client::Error> for Failure {
 }
 
 impl From<anyhow::Error> for Failure {
-    /// One that was a failure of ours all along stays what it is.
+    /// Unwraps a `Failure`. Any other error becomes an internal error.
     fn from(error: anyhow::Error) -> Self {
         error.downcast().unwrap_or_else(|error| Self::internal(format!("{error:#}")))
     }
@@ -293,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_cluster_says_ends_with_the_exit_code_of_the_catalogue() {
+    fn cluster_errors_use_the_exit_codes_of_the_catalogue() {
         for (code, exit) in [
             ("INVALID_FIELD", BAD_FIELD),
             ("ACCOUNT_NOT_FOUND", 4),
@@ -311,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_wrong_here_has_codes_of_its_own() {
+    fn local_errors_have_their_own_exit_codes() {
         assert_eq!(Failure::usage("").exit(), 64);
         assert_eq!(Failure::verdict(Verdict::Violated, "").exit(), 1);
         assert_eq!(Failure::verdict(Verdict::Undecided, "").exit(), 2);
@@ -323,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_read_the_same_as_people() {
+    fn json_and_text_report_the_same_error() {
         let failure = Failure::coded("SAME_ACCOUNT", "they are the same").with_hint("name two");
         assert_eq!(failure.to_string(), "SAME_ACCOUNT: they are the same");
         assert_eq!(

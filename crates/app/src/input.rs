@@ -43,9 +43,6 @@ pub fn read_all(file: File, bytes_max: u64) -> io::Result<Vec<u8>> {
 }
 
 /// Checks the size of a file that is read as a stream.
-///
-/// # Errors
-/// When it is above the limit.
 pub fn check_size(bytes: u64, bytes_max: u64) -> io::Result<()> {
     if bytes <= bytes_max {
         return Ok(());
@@ -85,7 +82,8 @@ pub fn decode(bytes: &[u8]) -> io::Result<String> {
     Ok(text.into_owned())
 }
 
-/// The encoding that a byte order mark names, or UTF-16 if the zero bytes of its ASCII characters show.
+/// The encoding given by the byte order mark. Without one, UTF-16 is detected by the zero bytes of
+/// its ASCII characters.
 pub fn unicode_form(bytes: &[u8]) -> Option<&'static Encoding> {
     if let Some((encoding, _)) = Encoding::for_bom(bytes) {
         return Some(encoding);

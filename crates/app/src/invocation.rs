@@ -1,4 +1,4 @@
-//! What surrounds one invocation: the screen, and the settings that hold.
+//! The environment of one command invocation: its output and its effective settings.
 
 use std::future::poll_fn;
 use std::path::PathBuf;
@@ -10,25 +10,20 @@ use crate::exit::Failure;
 use crate::options::Global;
 use crate::output::{Color, Format, Screen, Streams};
 
-/// What surrounds one invocation.
+/// The output and the effective settings of one command.
 #[derive(Clone, Debug)]
 pub struct Invocation {
-    /// Where it writes.
     pub screen: Screen,
-    /// The settings that hold for it.
     pub settings: Settings,
-    /// Where they came from.
+    /// The origin of each setting.
     pub layers: Layers,
     /// The value of `--context`.
     context: Option<String>,
 }
 
 impl Invocation {
-    /// Gathers settings: files, environment, and flags above all. `reach` are the flags of a command that speaks for a
-    /// person; for those, and only those, the context file counts too.
-    ///
-    /// # Errors
-    /// When any of them is wrong.
+    /// Merges the settings from files, the environment and flags. `reach` holds the connection
+    /// flags of a client command. The context file is used only if `reach` is `Some`.
     pub fn gather(global: &Global, reach: Option<Vec<Flag>>) -> Result<Self, Failure> {
         let layers = layers(global, reach)?;
         let settings = layers.settings().map_err(|wrong| Failure::of_problems(&wrong))?;
@@ -41,10 +36,7 @@ impl Invocation {
         Ok(Self { screen, settings, layers, context: global.context.clone() })
     }
 
-    /// The names that this person gave to accounts.
-    ///
-    /// # Errors
-    /// When the context file is there and cannot be read.
+    /// Opens the selected context file.
     pub fn aliases(&self) -> Result<Aliases, Failure> {
         Aliases::open(named_context(self.context.as_deref())?.map_or_else(context::path, Ok)?)
     }
@@ -63,22 +55,23 @@ impl Invocation {
                 Failure::config(format!("the context `{name}` has no topology"))
                     .with_hint("pass --topology FILE, or select another context with --context")
             }),
-            // Cluster commands run as a service user too, who may be unable to read any context.
+            // Cluster commands also run as a service user, which may be unable to read any context.
             None => Ok(self.aliases().ok().and_then(|file| file.topology()).unwrap_or(setting)),
         }
     }
 }
 
-/// A screen by flags alone: for telling that the settings cannot be read.
+/// A screen configured from flags only, for reporting that the settings cannot be read.
 pub fn bare_screen(global: &Global) -> Screen {
     let color = if global.no_color { Color::Never } else { Color::Auto };
     Screen::new(global.output.unwrap_or(Format::Table), color, global.quiet, Streams::of_process())
 }
 
-/// Runs a command's calls to their end, on this thread.
+/// Runs a future to completion on this thread.
 ///
 /// # Errors
-/// As the future; and when the process may not open another file.
+/// When the future fails, or the runtime cannot start because the process is out of file
+/// descriptors.
 pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let (mut future, mut result) = (Box::pin(future), None);
     runtime::block_on(pin!(poll_fn(|context| {
@@ -94,7 +87,8 @@ fn named_context(flag: Option<&str>) -> Result<Option<PathBuf>, Failure> {
 }
 
 fn layers(global: &Global, reach: Option<Vec<Flag>>) -> Result<Layers, Failure> {
-    // Without a home there is no context, which only those miss who name aliases.
+    // Without a home directory there is no context file. That is an error only when aliases are
+    // used.
     let path = match reach {
         Some(_) => named_context(global.context.as_deref())?.or_else(|| context::path().ok()),
         None => None,

@@ -14,11 +14,11 @@
 //! tenant = 7
 //! scopes = ["tenant"]                    # read, lender, tenant or admin
 //! mac = "64 hexadecimal digits"
-//! expires = "2027-01-01T00:00:00Z"       # may be absent
+//! expires = "2027-01-01T00:00:00Z"       # optional
 //! ```
 //!
-//! The file is replaced whole, never written in place, so that a gateway that looks at it sees the old one or the new
-//! one. One that cannot be read changes nothing: the gateway goes on with the keys that it has, and says so.
+//! The file is replaced atomically, so a gateway reads either the old version or the new one. If
+//! the file is unreadable, a running gateway logs that and keeps its current keys.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -35,10 +35,10 @@ use crate::config::Problem;
 use crate::exit::Failure;
 use crate::replace_file;
 
-/// Bytes of a key file at the most: ten thousand keys take half of it.
+/// Ten thousand keys take half of this.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
-/// The file as it is written.
+/// The file's TOML format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Kept {
@@ -70,35 +70,28 @@ struct KeptKey {
     expires: Option<String>,
 }
 
-/// A key that is to be made.
+/// The parameters of a new API key.
 #[derive(Clone, Debug)]
 pub struct NewKey {
-    /// What it will be called.
     pub name: String,
-    /// Whose it will be.
     pub tenant: u32,
-    /// What it may do.
     pub scope: Scope,
-    /// When it ends, if ever.
     pub expires: Option<Timestamp>,
-    /// Its tenant's rate from now on, if that is said: requests a second, and at once.
+    /// A new rate limit for the tenant: requests per second, and burst.
     pub rate: Option<(u32, u32)>,
 }
 
-/// Reads a key file.
-///
-/// # Errors
-/// With what is wrong with it.
+/// Reads and validates a key file.
 pub fn load(path: &Path) -> Result<Keyring, Problem> {
     let wrong = |what: String| Problem::new(path.display().to_string(), what);
     let text = read(path).map_err(wrong)?.ok_or_else(|| wrong("no such file".to_owned()))?;
     keyring(&parse(path, &text)?).map_err(wrong)
 }
 
-/// Makes a key and adds its entry to the file, which is made when it is not there.
+/// Generates a key and adds its entry to the file. Creates the file if necessary.
 ///
 /// # Errors
-/// When the file cannot be read or replaced, or would then be no key file.
+/// When the file cannot be read or replaced, or the result would be invalid.
 pub fn add(path: &Path, new: NewKey) -> Result<ApiKey, Failure> {
     let _lock = replace_file::lock(path)?;
     let no_randomness = |why| Failure::internal(format!("the system has no randomness: {why}"));
@@ -141,7 +134,7 @@ fn read(path: &Path) -> Result<Option<String>, String> {
 
 fn parse(path: &Path, text: &str) -> Result<Kept, Problem> {
     crate::config::check_toml(path, text)?;
-    // The message alone: the text around the place would show what it holds.
+    // Report only the message and position. An excerpt of the file could reveal a secret.
     toml::from_str(text).map_err(|why| Problem::in_toml(path, text, &why))
 }
 
@@ -152,7 +145,7 @@ fn keyring(kept: &Kept) -> Result<Keyring, String> {
         let tenant = TenantId(*id);
         let rate = keyring::rate(tenant, *requests_per_second, *burst).map_err(told)?;
         if rates.insert(tenant, rate).is_some() {
-            return Err(format!("tenant {id} is there twice"));
+            return Err(format!("tenant {id} is listed twice"));
         }
     }
     let entries = kept.keys.iter().map(entry).collect::<Result<_, _>>()?;
@@ -165,7 +158,7 @@ fn entry(kept: &KeptKey) -> Result<KeyEntry, String> {
     let scopes =
         scopes.collect::<Result<_, _>>().map_err(|wrong| format!("key `{name}`: {wrong}"))?;
     let mac = KeyMac::read(mac)
-        .ok_or_else(|| format!("key `{name}`: its `mac` has not 64 hexadecimal digits"))?;
+        .ok_or_else(|| format!("key `{name}`: `mac` must be 64 hexadecimal digits"))?;
     let expires = expires.as_ref().map(|text| text.parse::<Timestamp>()).transpose();
     let expires = expires.map_err(|_| {
         format!("key `{name}`: `expires` is no time; one reads 2027-01-01T00:00:00Z")
@@ -175,14 +168,14 @@ fn entry(kept: &KeptKey) -> Result<KeyEntry, String> {
 }
 
 fn read_secrets(kept: &Kept) -> Result<Secrets, String> {
-    let current = MacKey::read(&kept.mac_key).ok_or("`mac_key` has not 64 hexadecimal digits")?;
+    let current = MacKey::read(&kept.mac_key).ok_or("`mac_key` must be 64 hexadecimal digits")?;
     let others: Option<_> = kept.also_accept.iter().map(|text| MacKey::read(text)).collect();
     Secrets::new(current, others.ok_or("each of `also_accept` must be 64 hexadecimal digits")?)
 }
 
 fn write(path: &Path, kept: &Kept) -> Result<(), Failure> {
     let text = toml::to_string(kept)
-        .map_err(|why| Failure::internal(format!("the keys are no TOML: {why}")))?;
+        .map_err(|why| Failure::internal(format!("cannot encode the keys as TOML: {why}")))?;
     let header = "# Made by `paycore keys new`. A gateway notices a change within seconds.";
     replace_file::write(path, &format!("{header}\n{text}"))
 }
@@ -199,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_added_one_by_one_and_never_kept_themselves() {
+    fn keys_are_added_and_only_their_macs_are_stored() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("keys.toml");
         let shop = add(&path, new("shop", 7, Scope::Tenant)).unwrap();
@@ -218,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_keyring_is_refused_and_the_file_left_as_it_is() {
+    fn an_invalid_keyring_is_refused_and_the_file_is_unchanged() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("keys.toml");
         add(&path, new("shop", 7, Scope::Tenant)).unwrap();

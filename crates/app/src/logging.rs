@@ -1,4 +1,4 @@
-//! What a process writes about itself: to stderr, as JSON unless a person is watching.
+//! Sets up logging to stderr. The default format is JSON, unless stderr is a terminal.
 
 use std::io::IsTerminal as _;
 
@@ -49,22 +49,24 @@ fn with_moved_targets(filter: &str) -> String {
             added.extend(inside.map(|inside| (target.len(), format!("{new}{inside}{rest}"))));
         }
     }
-    // Of two directives for one target the later wins: the more specific, and above all the user's own.
+    // Of two directives for one target, the later wins. So more specific ones go later, and the
+    // user's own go last.
     added.sort_by_key(|(specific, _)| *specific);
     let directives = added.iter().map(|(_, directive)| directive.as_str());
     directives.chain([filter]).collect::<Vec<_>>().join(",")
 }
 
-/// Writes no events, and lets libraries know: where nobody has said so, each of their events looks for a listener of another kind.
+/// Disables logging explicitly. Without a subscriber, `tracing` would try to forward every event to
+/// the `log` crate.
 pub fn silence() {
-    // An error here means that somebody writes events already.
+    // This fails only if a subscriber is already installed.
     let _ = tracing::subscriber::set_global_default(NoSubscriber::new());
 }
 
-/// Begins to write events. Once a process; a second call does nothing.
+/// Starts logging. Later calls have no effect.
 ///
 /// # Errors
-/// When the filter cannot be read.
+/// When the filter is invalid.
 pub fn begin(log: &Log) -> Result<(), Failure> {
     let filter = EnvFilter::try_new(with_moved_targets(&log.level)).map_err(|why| {
         Failure::config(format!(
@@ -72,7 +74,7 @@ pub fn begin(log: &Log) -> Result<(), Failure> {
             log.level
         ))
     })?;
-    // Whatever was asked for: below this it writes down what travels, credentials among it.
+    // Overrides the user's filter: below `info`, h2 logs frame contents, including credentials.
     let quiet = "h2=info".parse().expect("a directive");
     let filter = filter.add_directive(quiet);
     let is_json = match log.format {
@@ -83,7 +85,7 @@ pub fn begin(log: &Log) -> Result<(), Failure> {
     let events = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
     // The library reports a failed write with `eprintln!`, which panics if stderr is a closed pipe.
     let events = events.log_internal_errors(false);
-    // An error here means that somebody has begun before, which is as good.
+    // This fails only if a subscriber is already installed.
     let _ = if is_json { events.json().try_init() } else { events.with_target(false).try_init() };
     Ok(())
 }

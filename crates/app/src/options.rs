@@ -124,7 +124,7 @@ pub fn reach(flag: &'static str, endpoint: &str) -> Flag {
     Flag::new(flag, "client.endpoint", with_scheme(endpoint))
 }
 
-/// `localhost:7100` is what people write when they mean `http://localhost:7100`.
+/// Adds `http://` to an endpoint without a scheme, such as `localhost:7100`.
 pub fn with_scheme(endpoint: &str) -> String {
     if endpoint.contains("://") { endpoint.to_owned() } else { format!("http://{endpoint}") }
 }

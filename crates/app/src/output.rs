@@ -1,8 +1,9 @@
-//! What a command shows: data on stdout, words on stderr.
+//! Command output: data on stdout, messages on stderr.
 //!
-//! A record is made once and shown as the caller asked: as text for a person (`table`), as JSON, or as one JSON object
-//! a line. Whoever pipes a command into another gets data and nothing else; whoever says `--quiet` hears only what
-//! went wrong. Colour is for terminals, and never where `NO_COLOR` or `--no-color` says so.
+//! A command builds a record once, and it is printed in the chosen format: text (`table`), JSON, or
+//! JSON lines. A pipe therefore receives only data. `--quiet` suppresses all messages except
+//! warnings and errors. Colour is used only on terminals, and `NO_COLOR` or `--no-color` turns it
+//! off.
 
 use std::fmt;
 use std::fs::File;
@@ -50,9 +51,9 @@ pub enum Color {
     Never,
 }
 
-/// Something that a command shows.
+/// A record that a command can print.
 pub trait Show: Serialize {
-    /// The record for a person. Without a line break at its end.
+    /// The record as human-readable text, without a trailing newline.
     fn text(&self, paint: Paint) -> String;
 
     /// The record as lines of JSON. A list gives a line for each of its items.
@@ -61,19 +62,16 @@ pub trait Show: Serialize {
     }
 }
 
-/// What the process's streams are, and what its environment says about colour.
+/// Whether the standard streams are terminals, and whether the environment disables colour.
 #[derive(Clone, Copy, Debug)]
 pub struct Streams {
-    /// Whether a person looks at stdout.
     pub out_is_tty: bool,
-    /// Whether a person looks at stderr.
     pub err_is_tty: bool,
-    /// Whether `NO_COLOR` is set to something.
+    /// Whether `NO_COLOR` is set and not empty.
     pub no_color: bool,
 }
 
 impl Streams {
-    /// As they are.
     pub fn of_process() -> Self {
         Self {
             out_is_tty: io::stdout().is_terminal(),
@@ -83,7 +81,7 @@ impl Streams {
     }
 }
 
-/// Where a command writes, and how.
+/// A command's output streams and their format.
 #[derive(Clone, Copy, Debug)]
 pub struct Screen {
     format: Format,
@@ -95,7 +93,6 @@ pub struct Screen {
 }
 
 impl Screen {
-    /// A screen for these settings.
     pub fn new(format: Format, color: Color, quiet: bool, streams: Streams) -> Self {
         let on = |is_tty: bool| match color {
             Color::Always => true,
@@ -106,24 +103,24 @@ impl Screen {
         Self { format, quiet, out, err, streams, transcript: None }
     }
 
-    /// The same, and records and words go into a file too: as plain text, whatever the format, and `--quiet` or not.
+    /// Also copies records and messages to a file, as plain text, regardless of the format and of
+    /// `--quiet`.
     pub const fn with_transcript(self, file: &'static File) -> Self {
         Self { transcript: Some(file), ..self }
     }
 
-    /// Writes into the transcript alone. A command does not fail for want of one.
+    /// Writes to the transcript only. Write errors are ignored.
     pub fn record(&self, words: fmt::Arguments<'_>) {
         if let Some(mut file) = self.transcript {
             drop(file.write_all(format!("{words}\n").as_bytes()));
         }
     }
 
-    /// How data is written.
     pub const fn format(&self) -> Format {
         self.format
     }
 
-    /// Whether progress may be drawn over and over on stderr.
+    /// Whether progress can be redrawn in place on stderr.
     pub const fn progress_is_live(&self) -> bool {
         self.streams.err_is_tty && !self.quiet
     }
@@ -154,7 +151,8 @@ impl Screen {
         }
         match self.format {
             Format::Table => {
-                // A colour sequence in a value would pass for ours, so such a record is shown without colours.
+                // A colour sequence inside a value could not be told from our own, so such a record
+                // is printed without colours.
                 let text = record.text(Paint::new(false));
                 let is_painted = self.out.is_on() && !text.contains('\x1b');
                 self.line(&if is_painted { record.text(self.out) } else { escape::plain(&text) })
@@ -195,7 +193,7 @@ impl Screen {
         })
     }
 
-    /// Says something to a person.
+    /// Prints a message to stderr, unless `--quiet` is set.
     pub fn say(&self, words: fmt::Arguments<'_>) {
         self.record(words);
         if !self.quiet {
@@ -203,20 +201,21 @@ impl Screen {
         }
     }
 
-    /// Draws progress where it [is live](Self::progress_is_live). A transcript has a line in its place.
+    /// Draws [live](Self::progress_is_live) progress. The transcript gets `line` instead of
+    /// `picture`.
     pub fn draw(&self, picture: &str, line: &str) {
         self.record(format_args!("{line}"));
         tell(format_args!("{picture}"));
     }
 
-    /// Says something that must not be missed, `--quiet` or not.
+    /// Prints a warning, even with `--quiet`.
     pub fn warn(&self, words: fmt::Arguments<'_>) {
         let words = escape::plain(&words.to_string());
         self.record(format_args!("warning: {words}"));
         tell(format_args!("{} {words}", self.err.warn("warning:")));
     }
 
-    /// Says how a command failed, in the form that the rest of its output has.
+    /// Prints a command's error to stderr, in the selected output format.
     pub fn fail(&self, failure: &Failure) {
         match (self.format, failure.json()) {
             (Format::Json | Format::Jsonl, Ok(json)) => {
@@ -233,10 +232,10 @@ impl Screen {
     }
 }
 
-/// Words go to stderr. When nobody takes them there is nobody to complain to.
+/// Writes a line to stderr. A write error is ignored, because it cannot be reported anywhere.
 fn tell(words: fmt::Arguments<'_>) {
     if cfg!(test) {
-        // Only what goes through the macro is kept back by the test harness.
+        // The test harness captures only output from the print macros.
         eprintln!("{words}");
     } else {
         drop(writeln!(io::stderr().lock(), "{words}"));
@@ -262,11 +261,11 @@ mod tests {
         assert!(!colours(Color::Auto, false, false), "a pipe");
         assert!(!colours(Color::Auto, true, true), "NO_COLOR");
         assert!(!colours(Color::Never, true, false), "--no-color");
-        assert!(colours(Color::Always, false, true), "asked for by name");
+        assert!(colours(Color::Always, false, true), "set explicitly");
     }
 
     #[test]
-    fn progress_is_drawn_only_where_somebody_looks() {
+    fn progress_is_drawn_only_on_a_terminal() {
         let screen = |err_is_tty, quiet| {
             let streams = Streams { out_is_tty: false, err_is_tty, no_color: false };
             Screen::new(Format::Table, Color::Auto, quiet, streams)

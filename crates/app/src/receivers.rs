@@ -40,14 +40,12 @@ impl WebhookTransport {
     }
 
     /// Checks a URL without looking up its host.
-    ///
-    /// # Errors
-    /// Says what is wrong.
     pub fn check(&self, url: &str) -> Result<(), String> {
         Callbacks::check_url(url, self.allows_private)
     }
 
-    /// The URL, unless it is blocked. Ask before each delivery: it may have been stored while private receivers were allowed.
+    /// Returns the URL, unless it is blocked. Call this before each delivery: the URL may have been
+    /// stored while private receivers were allowed.
     pub async fn admit(&self, url: &str) -> Option<Url> {
         self.check(url).ok()?;
         let url = Url::parse(url).ok()?;

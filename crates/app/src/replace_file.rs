@@ -35,7 +35,7 @@ pub(crate) fn lock(path: &Path) -> Result<File, Failure> {
     locked.map_err(|why| Failure::io(path.display(), &why))
 }
 
-/// Replaces the content of `path` durably. Writers that may meet hold a lock.
+/// Replaces the content of `path` durably. Concurrent writers must hold a lock.
 ///
 /// # Errors
 /// When it cannot be written, or its owner cannot be kept.

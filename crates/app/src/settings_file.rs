@@ -11,7 +11,7 @@ use crate::exit::Failure;
 
 const NAME: &str = "SETTINGS.json";
 
-/// Five times what the greatest number of banks takes.
+/// Five times the size with the maximum number of banks.
 const BYTES_MAX: u64 = 1 << 20;
 
 /// The record of one data directory. Only the process that holds the directory may change it.
@@ -23,9 +23,6 @@ pub struct SettingsFile {
 
 impl SettingsFile {
     /// Reads the record. A directory without one has an empty record.
-    ///
-    /// # Errors
-    /// When the file cannot be read.
     pub fn open(data_dir: &Path) -> Result<Self, Failure> {
         let path = data_dir.join(NAME);
         let stored: BTreeMap<String, String> = match File::open(&path) {
@@ -41,7 +38,6 @@ impl SettingsFile {
         Ok(Self { dir: data_dir.to_owned(), stored: stored.into_iter().collect() })
     }
 
-    /// What is recorded.
     #[must_use]
     pub const fn stored(&self) -> &FixedSettings {
         &self.stored

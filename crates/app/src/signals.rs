@@ -1,4 +1,4 @@
-//! How a process is asked to stop.
+//! Shutdown signals.
 
 use std::io;
 
@@ -7,13 +7,14 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::Failure;
 
-/// Ends when a server is to stop. It is boxed, so that a server is compiled once for all its callers.
+/// Completes when a server should stop. It is boxed, so that a server is compiled once for all its
+/// callers.
 pub type StopSignal<'a> = std::pin::Pin<Box<dyn Future<Output = Result<(), Failure>> + 'a>>;
 
-/// Returns when the process is asked to stop, by SIGTERM or from the keyboard.
+/// Waits for SIGTERM or SIGINT.
 ///
 /// # Errors
-/// When the system does not let us listen.
+/// When a signal handler cannot be installed.
 pub async fn asked_to_stop() -> Result<(), Failure> {
     let mut term = signal(SignalKind::terminate()).map_err(|why| Failure::io("SIGTERM", &why))?;
     let mut interrupt =

@@ -1,20 +1,20 @@
-//! Whether a file has changed: what is looked at before it is read again.
+//! Detects from a file's metadata whether it has changed.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::SystemTime;
 
-/// What tells one content of a file from another.
+/// The metadata that identifies one version of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stamp {
     changed: Option<SystemTime>,
     bytes: u64,
-    /// A file that is replaced whole is another file, however fast that goes.
+    /// Detects an atomic replacement even within one tick of the modification time.
     inode: u64,
 }
 
 impl Stamp {
-    /// A file as it is now; `None` when there is none.
+    /// Returns `None` if the file's metadata cannot be read.
     pub fn of(path: &Path) -> Option<Self> {
         let about = std::fs::metadata(path).ok()?;
         Some(Self { changed: about.modified().ok(), bytes: about.len(), inode: about.ino() })

@@ -10,10 +10,9 @@ use wire::convert::{Banks, KnownBank};
 use super::topology::{NAME_MAX, is_address};
 use crate::outbound::{TlsFiles, is_origin};
 
-/// Banks of one cluster at the most.
 const BANKS_MAX: usize = 1_024;
 
-/// The longest time in which a bank may still pay: the ledger takes no longer one.
+/// The longest payment window that the ledger accepts.
 const WINDOW_S_MAX: u32 = 24 * 60 * 60;
 
 const fn an_hour() -> u32 {
@@ -59,12 +58,12 @@ pub struct BankSpec {
 }
 
 impl BankSpec {
-    /// Where its secret is.
+    /// The path of the shared secret.
     pub fn secret(&self, directory: &Path) -> PathBuf {
         directory.join(&self.secret)
     }
 
-    /// Where the other secrets are that the bank may sign with.
+    /// The paths of the other secrets that the bank may sign with.
     pub fn also_accepted(&self, directory: &Path) -> Vec<PathBuf> {
         self.also_accept.iter().map(|file| directory.join(file)).collect()
     }
@@ -77,7 +76,6 @@ impl BankSpec {
         self.address.trim_end_matches('/').to_owned()
     }
 
-    /// The files for TLS to it.
     pub fn tls_files(&self) -> TlsFiles<'_> {
         TlsFiles { ca: self.ca.as_deref(), cert: self.cert.as_deref(), key: self.key.as_deref() }
     }
@@ -118,7 +116,7 @@ impl BankSpec {
     }
 }
 
-/// Everything about them that cannot work.
+/// Returns all validation errors.
 pub(super) fn wrong(banks: &[BankSpec]) -> Vec<String> {
     let mut wrong = Vec::new();
     if banks.len() > BANKS_MAX {
@@ -151,7 +149,7 @@ pub(super) fn wrong(banks: &[BankSpec]) -> Vec<String> {
     wrong
 }
 
-/// Whether a text is the beginning of a URL, and no more than that.
+/// Whether `text` is an HTTP or HTTPS origin, without a path, a query or a trailing slash.
 fn is_notify_origin(text: &str) -> bool {
     text.parse::<http::Uri>().is_ok_and(|uri| {
         let is_http = matches!(uri.scheme_str(), Some("http" | "https"));
@@ -159,7 +157,7 @@ fn is_notify_origin(text: &str) -> bool {
     })
 }
 
-/// What gateways know of them.
+/// The bank table that gateways use.
 pub(super) fn known(banks: &[BankSpec]) -> Banks {
     let known = |BankSpec { name, number, window_s, .. }: &BankSpec| {
         let window_ms = window_s.saturating_mul(1_000);

@@ -52,14 +52,13 @@ pub(crate) struct CallbackSpec {
 pub struct WebhookTransport {
     /// Time-out of one delivery.
     pub timeout: Duration,
-    /// The egress proxy.
     pub proxy: Option<Proxy>,
     /// Whether receivers may have private addresses, and no TLS.
     pub allows_private: bool,
 }
 
 impl CallbackSpec {
-    /// Why the section cannot be used, if it cannot.
+    /// Returns the validation error, if any.
     pub(super) fn wrong(&self) -> Option<String> {
         let Self { timeout_ms, proxy, proxy_credentials, .. } = self;
         if !(1..=TIMEOUT_MS_MAX).contains(timeout_ms) {

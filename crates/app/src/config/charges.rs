@@ -1,10 +1,10 @@
-//! What merchants agree to: the topology's `[charges]`. A charge keeps what applied when it was made.
-//! A published table `charges` counts instead, once it is in force.
+//! The topology's `[charges]`: the terms for merchants. A charge keeps the terms it was created
+//! with. A published `charges` table replaces this section once it takes effect.
 //!
 //! ```toml
 //! [charges]
-//! fee_ppm = 6000           # parts of a million that the service takes of a payment
-//! share_cap_ppm = 300000   # parts of a million that a merchant may share with others
+//! fee_ppm = 6000           # fee on each payment, in parts per million
+//! share_cap_ppm = 300000   # largest part that a merchant may share, in parts per million
 //! ```
 
 use products::Rate;
@@ -30,13 +30,13 @@ impl Default for Charges {
 }
 
 impl Charges {
-    /// What gateways know of it; `None` when a part is more than the whole.
+    /// Returns `None` if a rate is over 100%.
     pub(super) fn tariff(self) -> Option<ChargeTariff> {
         let (fee, share_cap) = (Rate::from_ppm(self.fee_ppm)?, Rate::from_ppm(self.share_cap_ppm)?);
         Some(ChargeTariff { fee, share_cap })
     }
 
-    /// Everything about it that cannot work.
+    /// Returns the validation error, if any.
     pub(super) fn wrong(self) -> Option<String> {
         let rates = [("fee_ppm", self.fee_ppm), ("share_cap_ppm", self.share_cap_ppm)];
         let (key, ppm) = rates.into_iter().find(|(_, ppm)| Rate::from_ppm(*ppm).is_none())?;

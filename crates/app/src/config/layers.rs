@@ -1,5 +1,6 @@
-//! Defaults ← `/etc/paycore/config.toml` ← the user's file ← the context ← `PAYCORE_API_KEY` ← `PAYCORE__SECTION__KEY`
-//! ← flags.
+//! Merges the layers of settings. From lowest to highest precedence: defaults,
+//! `/etc/paycore/config.toml`, the user's file, the context, `PAYCORE_API_KEY`,
+//! `PAYCORE__SECTION__KEY`, flags.
 
 use std::env;
 use std::fmt;
@@ -12,13 +13,13 @@ use figment::{Figment, Metadata};
 use super::problem::{Problem, check_toml, key_of};
 use super::settings::{HIDDEN, SECRETS, Settings};
 
-/// The machine's settings.
 const SYSTEM_FILE: &str = "/etc/paycore/config.toml";
 
-/// What every variable of ours begins with. The second underscore keeps `PAYCORE_CONTEXT` and its like out.
+/// Prefix of the environment variables that hold settings. The second underscore excludes others,
+/// such as `PAYCORE_CONTEXT`.
 const ENV_PREFIX: &str = "PAYCORE__";
 
-/// The API key's own variable, for those who know no sections.
+/// Shorthand for `PAYCORE__CLIENT__API_KEY`.
 const API_KEY: &str = "PAYCORE_API_KEY";
 
 const DEFAULTS: &str = "default";
@@ -31,12 +32,10 @@ pub struct Flag {
     pub name: &'static str,
     /// The setting, such as `client.endpoint`.
     pub key: &'static str,
-    /// Its value.
     pub value: Value,
 }
 
 impl Flag {
-    /// A flag and the setting that it stands for.
     pub fn new(name: &'static str, key: &'static str, value: impl Into<Value>) -> Self {
         Self { name, key, value: value.into() }
     }
@@ -45,13 +44,9 @@ impl Flag {
 /// Where a value came from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// Nobody set it.
     Default,
-    /// A settings file.
     File(PathBuf),
-    /// A variable of the environment.
     Variable(String),
-    /// A flag.
     Flag(String),
 }
 
@@ -66,18 +61,15 @@ impl fmt::Display for Origin {
     }
 }
 
-/// All layers of settings, one above the other.
+/// The merged layers of settings.
 #[derive(Clone, Debug)]
 pub struct Layers {
     figment: Figment,
 }
 
 impl Layers {
-    /// Puts the layers together. `file` is the user's file, if one was named; it must then be there. The two usual
-    /// files need not be. `context` are the settings that a context file names.
-    ///
-    /// # Errors
-    /// When a file cannot be read or is no TOML.
+    /// Merges the layers. `file` replaces the user's settings file, and must exist. The default
+    /// files are optional. `context` holds a context file's path and settings.
     pub fn gather(
         file: Option<&Path>,
         context: Option<(&Path, Vec<(&'static str, String)>)>,
@@ -106,10 +98,10 @@ impl Layers {
         Ok(Self { figment })
     }
 
-    /// The settings that hold.
+    /// The effective settings.
     ///
     /// # Errors
-    /// With everything that is wrong: unknown keys, values of the wrong kind, values that cannot work.
+    /// Lists unknown keys, values of the wrong type, and invalid values.
     pub fn settings(&self) -> Result<Settings, Vec<Problem>> {
         let settings: Settings = self.figment.extract().map_err(|error| {
             error.into_iter().map(|error| self.problem(&error)).collect::<Vec<_>>()
@@ -120,7 +112,7 @@ impl Layers {
         Ok(settings)
     }
 
-    /// Every setting, its value, and where that came from, in the order of their names.
+    /// Every setting with its value and origin, sorted by name. Secrets are hidden.
     pub fn origins(&self) -> Vec<(String, String, Origin)> {
         let mut found = Vec::new();
         if let Ok(root) = self.figment.extract::<Value>() {
@@ -133,12 +125,11 @@ impl Layers {
         found
     }
 
-    /// Whether a variable of the environment sets a setting.
+    /// Whether an environment variable sets `key`.
     pub(crate) fn is_from_variable(&self, key: &str) -> bool {
         matches!(self.origin(key), Origin::Variable(_))
     }
 
-    /// Where a setting's value came from.
     fn origin(&self, key: &str) -> Origin {
         let Some(metadata) = self.figment.find_metadata(key) else {
             return Origin::Default;
@@ -168,10 +159,7 @@ impl Layers {
     }
 }
 
-/// One settings file by itself, checked as strictly as all layers together.
-///
-/// # Errors
-/// With everything that is wrong with it.
+/// Validates one settings file on top of the defaults.
 pub fn check_file(path: &Path) -> Result<(), Vec<Problem>> {
     let defaults = Figment::from(named(DEFAULTS, Serialized::defaults(Settings::default())));
     let layer = file_layer(path).map_err(|problem| vec![problem])?;
@@ -190,7 +178,7 @@ fn user_file() -> Option<PathBuf> {
     config_home().map(|home| home.join("config.toml"))
 }
 
-/// Where a user's files of ours lie.
+/// The user's paycore configuration directory.
 pub fn config_home() -> Option<PathBuf> {
     let absolute = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     absolute("XDG_CONFIG_HOME")
@@ -198,7 +186,7 @@ pub fn config_home() -> Option<PathBuf> {
         .map(|config| config.join("paycore"))
 }
 
-/// A provider under a name of ours, by which [`Layers::origin`] knows it again.
+/// Names a provider, so that [`Layers::origin`] can identify it.
 fn named<T: serde::Serialize>(name: &'static str, layer: Serialized<T>) -> impl figment::Provider {
     Named { name, file: None, layer }
 }
@@ -225,7 +213,7 @@ impl<T: figment::Provider> figment::Provider for Named<T> {
     }
 }
 
-/// Calls `see` for every value that is no table.
+/// Calls `see` for every value that is not a table.
 fn leaves(value: &Value, path: &str, see: &mut impl FnMut(&str, String)) {
     match value {
         Value::Dict(_, dict) => {

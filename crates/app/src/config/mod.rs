@@ -1,17 +1,19 @@
-//! Configuration: what a process is told before it starts.
+//! Configuration that a process reads at startup.
 //!
-//! Two kinds, kept apart because they have different owners:
-//! - [`Settings`] belong to one machine or one person: which endpoint, which node this is, how output looks. They come
-//!   in layers, each above the one before: defaults, `/etc/paycore/config.toml`, the user's own file, the environment
-//!   (`PAYCORE__SECTION__KEY`, and `PAYCORE_API_KEY`), flags. [`Layers`] remembers where each value came from.
-//! - A [`Topology`] belongs to a cluster: its nodes, gateways, and how they deal with one another. It is one file, the
-//!   same on every machine, with no layers above it.
+//! There are two kinds, with different owners:
+//! - [`Settings`] belong to one machine or user: the endpoint, the node id, the output format. They
+//!   are layered, from lowest to highest precedence: defaults, `/etc/paycore/config.toml`, the
+//!   user's file, the environment (`PAYCORE__SECTION__KEY` and `PAYCORE_API_KEY`), flags.
+//!   [`Layers`] records where each value came from.
+//! - A [`Topology`] describes a cluster: its nodes, its gateways and their shared parameters. It is
+//!   a single file, identical on every machine, and nothing overrides it.
 //!
-//! Both are strict: a key that nobody knows is an error that says which key was probably meant. A misspelt setting
-//! that is silently ignored is the dearest kind.
+//! Both are strict, so that a misspelt setting is never silently ignored. An unknown key is an
+//! error that suggests the closest valid key.
 //!
-//! A field's doc comment is its description in `docs/reference/configuration.md`, by way of `ToSchema`. A path needs
-//! `#[schema(value_type = String)]`, and `#[serde(default = "f")]` needs `#[schema(default = f)]` beside it.
+//! A field's doc comment is its description in `docs/reference/configuration.md`, by way of
+//! `ToSchema`. A path needs `#[schema(value_type = String)]`, and `#[serde(default = "f")]` needs
+//! `#[schema(default = f)]` beside it.
 
 mod banks;
 mod callbacks;

@@ -23,10 +23,7 @@ pub struct PasswordSpec {
 }
 
 impl PasswordSpec {
-    /// Reads the secrets.
-    ///
-    /// # Errors
-    /// When one cannot be read.
+    /// Reads the secret files.
     pub fn read(&self, directory: &Path) -> Result<Secrets, Failure> {
         secret::read_all(directory, &self.secret, &self.also_accept)
     }

@@ -1,15 +1,15 @@
-//! What is wrong with a configuration, told so that it can be put right at once.
+//! Configuration errors, with their location and a suggested fix.
 
 use std::path::Path;
 
 use figment::error::{Error, Kind};
 use toml::de::{DeTable, DeValue};
 
-/// How alike two names must be for one to pass for a misspelling of the other, by Jaro-Winkler: high enough that
-/// `port` is not offered for `path`, low enough that a swapped or missing letter is forgiven.
+/// Minimum Jaro-Winkler similarity for a suggestion. It is high enough that `port` is not suggested
+/// for `path`, and low enough to match a swapped or missing letter.
 const ALIKE: f64 = 0.75;
 
-/// One thing that is wrong.
+/// One configuration error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{place}: {what}")]
 pub struct Problem {
@@ -18,12 +18,12 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// Something wrong at a place: a file, a line of it, a key, a variable.
+    /// `place` is a file, a line, a key or an environment variable.
     pub fn new(place: impl Into<String>, what: impl Into<String>) -> Self {
         Self { place: place.into(), what: what.into() }
     }
 
-    /// What figment found in a file, with the line and column of its key.
+    /// Converts a figment error in a file, and adds the line and column of its key.
     pub fn in_file(file: &Path, text: &str, error: &Error) -> Self {
         let key = key_of(error);
         let what = what(error, key.as_deref());
@@ -35,7 +35,7 @@ impl Problem {
         }
     }
 
-    /// What the TOML parser found in a file, with its line and column.
+    /// Converts a TOML syntax error, with its line and column.
     pub fn in_toml(file: &Path, text: &str, error: &toml::de::Error) -> Self {
         let offset = error.span().map_or(0, |span| span.start);
         let (line, column) = crate::input::position(text, offset);
@@ -45,21 +45,18 @@ impl Problem {
         )
     }
 
-    /// What figment found in some layer that is called `place`.
+    /// Converts a figment error in the layer named `place`.
     pub fn in_layer(place: String, error: &Error) -> Self {
         Self::new(place, what(error, key_of(error).as_deref()))
     }
 }
 
-/// Refuses a text that is no TOML: the parser that comes after keeps no positions, this one does.
-///
-/// # Errors
-/// With the line on which it stops being TOML.
+/// Checks the TOML syntax. This runs before figment, whose errors have no positions.
 pub fn check_toml(file: &Path, text: &str) -> Result<(), Problem> {
     text.parse::<toml::Table>().map(drop).map_err(|why| Problem::in_toml(file, text, &why))
 }
 
-/// The name among `known` that was probably meant by `written`.
+/// The name in `known` that is most similar to `written`, if any is close enough.
 pub fn nearest<'a>(written: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     known
         .into_iter()
@@ -69,7 +66,7 @@ pub fn nearest<'a>(written: &str, known: impl IntoIterator<Item = &'a str>) -> O
         .map(|(_, name)| name)
 }
 
-/// The key that an error is about, with dots: `consensus.heartbeat_ms`.
+/// The dotted key that an error refers to, such as `consensus.heartbeat_ms`.
 pub(crate) fn key_of(error: &Error) -> Option<String> {
     let mut path = error.path.clone();
     if let Kind::UnknownField(field, _) = &error.kind
@@ -83,7 +80,7 @@ pub(crate) fn key_of(error: &Error) -> Option<String> {
     (!path.is_empty()).then(|| path.join("."))
 }
 
-/// Which of several errors' kinds it is, in words.
+/// Describes an error for the user.
 fn what(error: &Error, key: Option<&str>) -> String {
     let key = key.unwrap_or("it");
     match &error.kind {
@@ -146,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_name_that_was_meant_is_the_most_alike_one() {
+    fn the_most_similar_name_is_suggested() {
         let known = ["heartbeat_ms", "election_min_ms", "election_max_ms"];
         assert_eq!(nearest("heartbeet_ms", known), Some("heartbeat_ms"));
         assert_eq!(nearest("election_mx_ms", known), Some("election_max_ms"));
@@ -160,7 +157,7 @@ mod tests {
         assert_eq!(position_of(text, "a.id"), Some((3, 1)));
         assert_eq!(position_of(text, "nodes.0.id"), Some((5, 1)));
         assert_eq!(position_of(text, "nodes.1.id"), Some((7, 1)));
-        assert_eq!(position_of(text, "b"), Some((8, 2)), "a table that nobody knows");
+        assert_eq!(position_of(text, "b"), Some((8, 2)), "an unknown table");
         assert_eq!(position_of(text, "nodes.2.id"), None);
         assert_eq!(position_of(text, "b.id"), None);
     }

@@ -1,10 +1,11 @@
-//! Who judges money before it moves: the topology's `[risk]`. Without it nobody is asked.
+//! The topology's `[risk]`: an external engine that screens payments. Without it, payments are not
+//! screened.
 //!
 //! ```toml
 //! [risk]
-//! url = "https://risk.internal/judge"   # asked with JSON: {"payments":[…]}; answers {"verdicts":["allow"]}, one for each
-//! timeout_ms = 200                       # how long callers wait for it at the most, 1 to 5,000
-//! otherwise = "hold"                     # what counts when it says nothing: allow, challenge, deny or hold
+//! url = "https://risk.internal/judge"  # gets {"payments":[…]}, returns {"verdicts":["allow"]}
+//! timeout_ms = 200                     # 1 to 5,000
+//! otherwise = "hold"                   # fallback verdict: allow, challenge, deny or hold
 //! ```
 
 use std::path::PathBuf;
@@ -14,7 +15,6 @@ use utoipa::ToSchema;
 
 use crate::outbound::TlsFiles;
 
-/// How long callers may wait for a risk engine at the most.
 const TIMEOUT_MS_MAX: u64 = 5_000;
 
 const fn short() -> u64 {
@@ -68,7 +68,6 @@ pub struct RiskSpec {
 }
 
 impl RiskSpec {
-    /// The files for TLS to it.
     pub fn tls_files(&self) -> TlsFiles<'_> {
         TlsFiles { ca: self.ca.as_deref(), cert: self.cert.as_deref(), key: self.key.as_deref() }
     }
@@ -80,7 +79,7 @@ impl RiskSpec {
         )
     }
 
-    /// What about it cannot work.
+    /// Returns the validation error, if any.
     pub(super) fn wrong(&self) -> Option<String> {
         let Self { url, timeout_ms, .. } = self;
         if !url.starts_with("http://") && !url.starts_with("https://") {

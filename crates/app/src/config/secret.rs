@@ -1,4 +1,4 @@
-//! Secrets that a topology names by their files.
+//! Reads the secret files that a topology refers to.
 
 use std::path::{Path, PathBuf};
 
@@ -7,9 +7,6 @@ use access::{MacKey, Secrets};
 use crate::exit::Failure;
 
 /// Reads a secret: a file with 64 hexadecimal digits.
-///
-/// # Errors
-/// When it cannot be read, or is none.
 pub fn read(path: &Path) -> Result<MacKey, Failure> {
     let text = crate::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))?;
     MacKey::read(text.trim()).ok_or_else(|| {

@@ -1,4 +1,4 @@
-//! What one machine or one person sets, and what holds where nothing is set.
+//! The settings of one machine or user, and their defaults.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,10 +10,10 @@ use super::problem::Problem;
 use crate::exit::Failure;
 use crate::output::{Color, Format};
 
-/// How long one call takes at the most when nothing is said: an election and a retry fit in.
+/// Long enough for an election and a retry.
 const TIMEOUT_DEFAULT_MS: u64 = 10_000;
 
-/// The longest time-out of one call: the server grants no more.
+/// The longest call timeout that the server grants.
 const TIMEOUT_MAX_MS: u64 = 60_000;
 
 /// All settings.
@@ -67,7 +67,7 @@ pub struct Client {
 pub struct Secret(String);
 
 impl Secret {
-    /// The text itself, for whom it is meant.
+    /// The secret in clear text.
     pub fn reveal(&self) -> &str {
         &self.0
     }
@@ -85,7 +85,7 @@ impl std::fmt::Debug for Secret {
     }
 }
 
-/// What stands where a secret would.
+/// Printed in place of a secret.
 pub const HIDDEN: &str = "(hidden)";
 
 /// The settings that are secrets.
@@ -107,10 +107,7 @@ impl Default for Client {
 }
 
 impl Client {
-    /// Whom to trust and what to show at an `https` endpoint; `None` for another one.
-    ///
-    /// # Errors
-    /// When a file cannot be read.
+    /// The trusted CAs and the client certificate. `None` unless the endpoint is `https`.
     pub fn tls(&self) -> Result<Option<client::Tls>, Failure> {
         let read = |file: &PathBuf| {
             crate::input::read_bytes(file, crate::input::DOCUMENT_BYTES_MAX)
@@ -151,10 +148,11 @@ impl Client {
         self.configure(client?)
     }
 
-    /// A client that connects when it is first used. Needs a runtime around it.
+    /// Creates a client that connects on first use. Must be called inside a tokio runtime.
     ///
     /// # Errors
-    /// When the endpoint is no address, a TLS file cannot be read, or the API key is malformed.
+    /// When the endpoint is not a valid URL, a TLS file cannot be read, or the API key is
+    /// malformed.
     pub fn connect_lazy(&self) -> Result<client::Client, Failure> {
         self.configure(match self.tls()? {
             None => client::Client::connect_lazy(&self.endpoint)?,
@@ -176,7 +174,6 @@ impl Client {
         Ok(client)
     }
 
-    /// How long one call may take.
     pub const fn timeout(&self) -> Duration {
         Duration::from_millis(self.timeout_ms)
     }
@@ -283,7 +280,7 @@ pub enum LogFormat {
 }
 
 impl Settings {
-    /// What no type can say: values that are well-formed and still cannot work.
+    /// Validates what the types cannot express. An error includes the offending key.
     pub(super) fn check(&self) -> Result<(), (&'static str, Problem)> {
         let Client { endpoint, timeout_ms, cert, key, .. } = &self.client;
         let scheme = scheme_of(endpoint);
@@ -323,7 +320,7 @@ impl Settings {
     }
 }
 
-/// The scheme of an address that names a host.
+/// The URL's scheme. `None` if the URL has no host.
 fn scheme_of(address: &str) -> Option<String> {
     let uri = address.parse::<http::Uri>().ok().filter(|uri| uri.authority().is_some());
     uri.as_ref().and_then(http::Uri::scheme_str).map(str::to_owned)

@@ -23,7 +23,7 @@ pub(super) struct TestClockSpec {
 }
 
 impl TestClockSpec {
-    /// Where the clock of a new cluster starts.
+    /// The start time of a new cluster's clock.
     pub(super) fn start(&self) -> Result<Time, String> {
         let start = self.start.as_deref().map_or(Ok(Time(runtime::wall_ms())), test_time);
         start.map_err(|why| format!("`test_clock.start`: {why}"))

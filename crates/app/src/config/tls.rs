@@ -1,20 +1,21 @@
-//! How the processes of a cluster know one another: the topology's `[tls]`.
+//! The topology's `[tls]`: how the processes of a cluster authenticate each other.
 //!
 //! ```toml
 //! [tls]
-//! ca = "certs/ca.pem"            # relative to the topology's own file
-//! cert = "certs/{id}.pem"        # {id} is who the process is: node-1, gateway-1
+//! ca = "certs/ca.pem"            # relative to the topology file
+//! cert = "certs/{id}.pem"        # {id} is the process name: node-1, gateway-1
 //! key = "certs/{id}.key"
-//! clients = "optional"           # or required: whether a gateway's callers must show a certificate
-//! public_cert = "public.pem"     # optional: what gateways show to their callers instead of `cert`
+//! clients = "optional"           # or "required": client certificates at gateways
+//! public_cert = "public.pem"     # optional: replaces `cert` on the gateways' public listeners
 //! public_key = "public.key"
 //! ```
 //!
-//! Without TLS everybody on the way can read and write what nodes tell one another, votes and money alike. So that is
-//! never what happens when nothing is said: `plaintext = true` does for a cluster that lives on one machine's loopback
-//! alone, and for any other every process must be told so by `--plaintext` as well.
+//! Without TLS, an attacker on the network can read and forge votes and payments, so plaintext is
+//! never the default. `plaintext = true` is enough for a cluster that is entirely on loopback. Any
+//! other cluster also needs `--plaintext` on every process.
 //!
-//! Processes that run follow their files ([`follow`]), so that certificates are replaced without a restart.
+//! Running processes watch their files ([`follow`]), so certificates can be replaced without a
+//! restart.
 
 mod follow;
 
@@ -67,7 +68,7 @@ pub enum Clients {
 }
 
 impl Tls {
-    /// What cannot work.
+    /// Returns the validation error, if any.
     pub(super) fn wrong(&self) -> Option<String> {
         let files = [&self.ca, &self.cert, &self.key].into_iter().flatten().count();
         if self.public_cert.is_some() != self.public_key.is_some() {
@@ -90,7 +91,7 @@ impl Tls {
         }
     }
 
-    /// Who may pass a gateway's public door.
+    /// Whether a gateway's public listeners require a client certificate.
     pub const fn callers(&self) -> ClientAuth {
         match self.clients {
             Clients::Optional => ClientAuth::Everybody,
@@ -103,7 +104,7 @@ impl Tls {
     }
 }
 
-/// The files that hold what a process shows, and whom it trusts.
+/// The paths of a process's certificate, its key and the CA that it trusts.
 #[derive(Clone, Debug)]
 pub struct Files {
     cluster: String,
@@ -123,10 +124,7 @@ impl Files {
         Self { public, ..self }
     }
 
-    /// What they hold now.
-    ///
-    /// # Errors
-    /// When one of them cannot be read, or they are not what they should be.
+    /// Reads and validates the files.
     pub fn read(&self) -> Result<Identity, Failure> {
         let Self { cluster, ca, cert, key, public } = self;
         let read = |path: &Path| {
@@ -142,11 +140,11 @@ impl Files {
     }
 }
 
-/// The files of a process; `None` when the cluster talks in plaintext. `process` is who it is, such as `node-1`;
-/// `plaintext` is whether its operator has said that plaintext will do.
+/// The TLS files of a process, or `None` for plaintext. `process` is its name, such as `node-1`.
+/// `plaintext` is the `--plaintext` flag.
 ///
 /// # Errors
-/// When neither certificates nor plaintext was said.
+/// When there are no certificates and plaintext is not allowed.
 pub fn files(
     topology: &Topology,
     process: &str,
@@ -189,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn plaintext_has_to_be_said_and_beyond_loopback_twice() {
+    fn plaintext_must_be_explicit_and_needs_the_flag_beyond_loopback() {
         let plain = "[tls]\nplaintext = true\n";
         let admin = format!("admin = \"0.0.0.0:3\"\n{plain}");
         for (host, tls, flag, works) in [
@@ -213,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_section_that_says_two_things_is_refused() {
+    fn a_contradictory_section_is_refused() {
         for tls in ["plaintext = true\nca = \"a\"", "ca = \"a\"", "cert = \"a\"\nkey = \"b\""] {
             let wrong = topology("127.0.0.1", &format!("[tls]\n{tls}\n")).unwrap_err();
             assert!(wrong.contains("`tls`: "), "{wrong}");

@@ -1,6 +1,7 @@
-//! A whole cluster in one file: its nodes, its gateways, and how they deal with one another.
+//! The topology file, which describes a whole cluster: its nodes, its gateways and their shared
+//! parameters.
 //!
-//! The same file lies on every machine. A process is told which of the nodes it is, and finds everybody else here.
+//! Every machine has the same file. A process is given its own id, and finds its peers here.
 
 mod fixed;
 mod zones;
@@ -28,26 +29,26 @@ use super::test_clock::TestClockSpec;
 use super::tls::Tls;
 use crate::exit::Failure;
 
-/// Every node keeps connections to every other one, and hears its clock.
+/// Limited because every node connects to every other one, and samples its clock.
 pub const NODES_MAX: usize = 128;
 
-/// Past nine voters every write waits for more than five of them, and gains no safety worth it.
+/// With more voters, every write waits for more than five of them, for little gain in safety.
 const REPLICAS_MAX: usize = 9;
 
-/// Longer than a node takes that crashes soon after each start.
+/// Long enough that a node in a crash loop never counts as stable.
 const fn default_spread_delay_s() -> u32 {
     15
 }
 
-/// Gateways of one cluster at the most; each keeps a stream to every node.
+/// Limited because each gateway keeps a stream to every node.
 const GATEWAYS_MAX: usize = 64;
 
-/// Replicas of a shard: one may die, and the rest still outvote it.
+/// Three replicas keep a majority when one fails.
 const fn three() -> usize {
     3
 }
 
-/// A name's length at the most, as in DNS.
+/// The maximum length of a DNS label.
 pub(super) const NAME_MAX: usize = 63;
 
 /// A cluster.
@@ -206,10 +207,10 @@ impl Default for Store {
 /// With less, each of 64 shards would write a history file for every few hundred transfers.
 const MEMORY_BYTES_MIN: u64 = 64 << 20;
 
-/// A smaller segment would be begun several times a second.
+/// Smaller segments would roll over several times a second.
 const SEGMENT_BYTES_MIN: u64 = 1 << 20;
 
-/// A larger one would keep space for ever that was let go long ago.
+/// Larger segments would delay reclaiming disk space for too long.
 const SEGMENT_BYTES_MAX: u64 = 1 << 30;
 
 /// What checkpoints are kept in.
@@ -225,20 +226,14 @@ pub enum StoreKind {
 }
 
 impl Topology {
-    /// Reads and checks a file.
-    ///
-    /// # Errors
-    /// With everything that is wrong with it.
+    /// Reads and validates a topology file. The error lists all problems.
     pub fn load(path: &Path) -> Result<Self, Vec<Problem>> {
         let text = crate::input::read_text(path)
             .map_err(|why| vec![Problem::new(path.display().to_string(), why.to_string())])?;
         Self::read(path, &text)
     }
 
-    /// Reads and checks a text that came from `path`.
-    ///
-    /// # Errors
-    /// With everything that is wrong with it.
+    /// Parses and validates `text`, which was read from `path`. The error lists all problems.
     pub fn read(path: &Path, text: &str) -> Result<Self, Vec<Problem>> {
         let place = path.display();
         check_toml(path, text).map_err(|problem| vec![problem])?;
@@ -254,28 +249,24 @@ impl Topology {
         Err(wrong.into_iter().map(|what| Problem::new(place.to_string(), what)).collect())
     }
 
-    /// How many shards there are.
     pub fn shards(&self) -> Shards {
         Shards::new(self.shards).expect("checked when the topology was read")
     }
 
-    /// What gateways know of its banks.
+    /// The bank table that gateways use.
     pub fn known_banks(&self) -> Banks {
         banks::known(&self.banks)
     }
 
-    /// What its merchants agree to.
+    /// The terms for merchant charges.
     ///
     /// # Panics
-    /// Never: parts were checked when the topology was read.
+    /// Never: the rates were validated when the topology was read.
     pub fn tariff(&self) -> ChargeTariff {
         self.charges.tariff().expect("checked when the topology was read")
     }
 
-    /// What events are signed and sealed with that are sent to endpoints; they are sent nowhere, when absent.
-    ///
-    /// # Errors
-    /// When the secret cannot be read.
+    /// Reads the secrets that sign and encrypt webhooks. `None` if webhooks are disabled.
     pub fn callbacks(&self) -> Result<Option<Callbacks>, Failure> {
         self.callbacks.as_ref().map(|spec| spec.read(self.directory())).transpose()
     }
@@ -288,13 +279,12 @@ impl Topology {
         self.callbacks.as_ref().map(|spec| spec.transport(self.directory())).transpose()
     }
 
-    /// Whether it has a test clock.
     #[must_use]
     pub const fn has_test_clock(&self) -> bool {
         self.test_clock.is_some()
     }
 
-    /// Where the test clock of a new cluster starts; nothing with the real clock.
+    /// The start time of a new cluster's test clock. `None` with the real clock.
     ///
     /// # Panics
     /// Never: the start was checked when the topology was read.
@@ -304,17 +294,15 @@ impl Topology {
         Some(spec.start().expect("checked when the topology was read"))
     }
 
-    /// Where its file is: what it names lies beside it.
+    /// The directory of the topology file, against which relative paths are resolved.
     pub fn directory(&self) -> &Path {
         &self.tls.directory
     }
 
-    /// The file that it was read from.
     pub fn file(&self) -> &Path {
         &self.file
     }
 
-    /// One node by its id.
     pub fn node(&self, id: u64) -> Option<&NodeSpec> {
         self.nodes.iter().find(|node| node.id == id)
     }
@@ -324,8 +312,8 @@ impl Topology {
         self.nodes.iter().map(|node| (node.id, node.grpc.clone())).collect()
     }
 
-    /// Whether all its doors are on one machine, where nobody else can reach them. An admin port is no door: it is in
-    /// plaintext wherever it is.
+    /// Whether all gRPC and HTTP listeners are on loopback. Admin ports are ignored, because they
+    /// never use TLS.
     pub fn is_on_loopback(&self) -> bool {
         let nodes = self.nodes.iter().map(|node| node.grpc.as_str());
         let gateways = self.gateways.iter();
@@ -351,12 +339,12 @@ impl Topology {
         (seconds > 0).then(|| Duration::from_secs(seconds))
     }
 
-    /// How many nodes may die without a write being refused for longer than an election.
+    /// How many nodes can fail while every group keeps a majority.
     pub fn spare_nodes(&self) -> usize {
         self.replication().saturating_sub(1) / 2
     }
 
-    /// Everything that cannot work.
+    /// Returns all validation errors.
     fn wrong(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         let named =
@@ -443,7 +431,7 @@ impl Topology {
         wrong
     }
 
-    /// Every address, and whose it is.
+    /// Every listen address, with a label for error messages.
     fn addresses(&self) -> impl Iterator<Item = (String, &str)> {
         let nodes = self.nodes.iter().flat_map(|node| {
             let of = |listener: &str| format!("node {}'s `{listener}`", node.id);
@@ -463,7 +451,8 @@ impl Topology {
 impl Consensus {
     fn wrong(&self) -> Option<String> {
         let Self { heartbeat_ms, election_min_ms, election_max_ms } = *self;
-        // Half of the time is the leader's lease; in the other, one lost heartbeat must not start an election.
+        // Half of `election_max_ms` is the leader's lease. After that, one lost heartbeat must not
+        // start an election.
         let earliest_ms = (election_max_ms / 2).saturating_add(heartbeat_ms.saturating_mul(3));
         if heartbeat_ms == 0 {
             return Some("`consensus.heartbeat_ms` is 0; use at least 1".to_owned());

@@ -14,7 +14,7 @@ use crate::exit::Failure;
 pub(super) struct Label {
     pub(super) alias: String,
     pub(super) account: AccountId,
-    /// Tells the account from one with the same id in another cluster.
+    /// Distinguishes the account from one with the same id in another cluster.
     pub(super) opened_at: Option<Time>,
 }
 

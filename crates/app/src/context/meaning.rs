@@ -26,10 +26,10 @@ impl Aliases {
         (!may_be_alias).then_some(Ok(id))
     }
 
-    /// The meaning of an id or an alias, with or without `accounts/` in front.
+    /// Resolves an id or an alias, with or without the `accounts/` prefix.
     ///
     /// # Errors
-    /// When the cluster cannot be asked.
+    /// When the call to the cluster fails.
     pub async fn meaning(&self, client: &Client, text: &str) -> Result<Meaning, Error> {
         if let Some(meaning) = self.literal_meaning(text) {
             return Ok(meaning);
@@ -67,9 +67,6 @@ impl Aliases {
     }
 
     /// Whether the account of a local alias is in this client's cluster and tenant.
-    ///
-    /// # Errors
-    /// When the cluster cannot be asked.
     pub async fn belongs_to(
         &self,
         client: &Client,

@@ -15,7 +15,7 @@ use crate::replace_file;
 /// The name of `context.toml`.
 pub const DEFAULT: &str = "default";
 
-/// As for a cluster's name.
+/// The same limit as for a cluster's name.
 const NAME_BYTES_MAX: usize = 63;
 
 /// A user's named contexts.
@@ -25,10 +25,10 @@ pub struct Contexts {
 }
 
 impl Contexts {
-    /// Those of this user.
+    /// The current user's contexts.
     ///
     /// # Errors
-    /// When the environment names no home directory.
+    /// When no home directory is set.
     pub fn of_user() -> Result<Self, Failure> {
         crate::config::config_home().map(|home| Self { home }).ok_or_else(|| {
             Failure::config("cannot locate the named contexts: no home directory")
@@ -36,11 +36,8 @@ impl Contexts {
         })
     }
 
-    /// The context that a command uses: that of `--context`, or else the current one unless `PAYCORE_CONTEXT` names a file.
-    /// `None` stands for [`super::path`].
-    ///
-    /// # Errors
-    /// When the current name cannot be read.
+    /// The context that a command uses: that of `--context`, or else the current one unless
+    /// `PAYCORE_CONTEXT` names a file. `None` stands for [`super::path`].
     pub fn selected(flag: Option<&str>) -> Result<Option<String>, Failure> {
         if flag.is_some() || super::path_in_environment().is_some() {
             return Ok(flag.map(str::to_owned));
@@ -49,9 +46,6 @@ impl Contexts {
     }
 
     /// The name that [`Self::switch_to`] stored, unless it is the default.
-    ///
-    /// # Errors
-    /// When it cannot be read.
     pub fn current(&self) -> Result<Option<String>, Failure> {
         let file = self.current_file();
         if !file.exists() {
@@ -62,10 +56,7 @@ impl Contexts {
         Ok(Some(text.trim().to_owned()).filter(|name| !name.is_empty() && name != DEFAULT))
     }
 
-    /// All names in order, after the default.
-    ///
-    /// # Errors
-    /// When the directory cannot be read.
+    /// All names: the default first, then the others in order.
     pub fn names(&self) -> Result<Vec<String>, Failure> {
         let directory = self.directory();
         let entries = match directory.read_dir() {
@@ -138,7 +129,7 @@ impl Contexts {
         }
     }
 
-    /// Deletes a context, or only its link. If it was the current one, the default follows it.
+    /// Deletes a context, or only its link. If it was the current one, the default becomes current.
     ///
     /// # Errors
     /// When there is no such context, or it cannot be deleted.

@@ -17,7 +17,7 @@ pub(super) fn plain(text: &str) -> String {
     escape(&text.replace("\r\n", "\n"), &['\n', '\t'])
 }
 
-/// The same, but colour sequences stay.
+/// Like `plain`, but keeps colour sequences.
 pub(super) fn coloured(text: &str) -> String {
     let mut parts = text.split("\x1b[");
     let mut safe = plain(parts.next().unwrap_or_default());

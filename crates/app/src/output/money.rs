@@ -1,10 +1,10 @@
-//! Amounts, times and durations as a person writes and reads them.
+//! Human-readable formats of amounts, times and durations.
 
 use std::time::Duration;
 
 use ledger::{Currency, Time};
 
-/// Signs that one currency alone owns, or that everybody here takes for one. All others are written by their code.
+/// Currencies that are printed with a symbol. All others are printed with their code.
 const SIGNS: [(&str, &str); 4] = [("CNY", "¥"), ("EUR", "€"), ("GBP", "£"), ("USD", "$")];
 
 /// Minor units with their currency: `¥8.88`, `-¥0.05`, `8.88 CZK`.
@@ -26,10 +26,7 @@ pub fn time(time: Time) -> String {
     stamp.map_or_else(|| format!("{} ms", time.0), |stamp| format!("{stamp:.3}"))
 }
 
-/// Reads a duration: a whole number and its unit, `250ms`, `10s`, `5m`, `1h`, `3d`.
-///
-/// # Errors
-/// When it is none, as a sentence that says what one looks like.
+/// Parses a positive whole number with a unit: `250ms`, `10s`, `5m`, `1h`, `3d`.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let unit_at = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(unit_at);

@@ -1,4 +1,4 @@
-//! An identity that follows its files.
+//! Reloads a TLS identity when its files change.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use super::Files;
 use crate::exit::Failure;
 use crate::stamp::Stamp;
 
-/// How often the files are looked at: certificates are replaced days before they end.
+/// How often the files are checked for changes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// How often the log repeats that a certificate expires.
@@ -45,12 +45,14 @@ impl Reminder {
 }
 
 impl Files {
-    /// Reads them, and again whenever one of them changes, as long as somebody holds the channel. Needs a runtime around
-    /// it. Certificate and key may be replaced one after the other: while they do not belong together, those that were
-    /// read before stand.
+    /// Reads the files, and reloads them on every change until the last receiver is dropped. Must
+    /// be called inside a tokio runtime.
+    ///
+    /// The certificate and the key may be replaced one after the other. While they do not match,
+    /// the previous identity stays in use.
     ///
     /// # Errors
-    /// When they cannot be used at first. Later that is said in the log, and the identity stays as it was.
+    /// When the first read fails. Later failures are logged, and leave the identity unchanged.
     pub fn follow(self) -> Result<watch::Receiver<Arc<Identity>>, Failure> {
         let seen = self.stamps();
         let (sender, receiver) = watch::channel(Arc::new(self.read()?));
@@ -68,7 +70,7 @@ impl Files {
                 () = identity.closed() => return,
             }
             let (files, before) = (self.clone(), seen.clone());
-            // The disk may be slow, and a process has one thread for everybody.
+            // A slow disk must not block the runtime's thread.
             let looked = tokio::task::spawn_blocking(move || {
                 let stamps = files.stamps();
                 let read = (stamps != before).then(|| files.read());
