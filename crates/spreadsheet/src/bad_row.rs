@@ -114,7 +114,6 @@ impl BadRow {
 pub struct ColumnName {
     /// Its position, counted from 1.
     pub number: usize,
-    /// Its name, if it has one.
     pub name: Option<String>,
 }
 

@@ -44,9 +44,6 @@ impl Record {
     }
 
     /// A whole number, which a spreadsheet may have saved as `12.00`.
-    ///
-    /// # Errors
-    /// When it is none.
     pub fn count(&self, column: &ColumnName) -> Result<u32, BadRow> {
         let text = fold(self.text(column)?);
         let (whole, decimals) = text.split_once(['.', ',']).unwrap_or((&text, ""));
@@ -57,7 +54,7 @@ impl Record {
     /// An amount in minor units, which may be zero. `mark` is that of the row's [`crate::Payment`].
     ///
     /// # Errors
-    /// When it is no such amount, or has two readings.
+    /// When the cell is not a valid amount, or is ambiguous.
     pub fn amount(
         &self,
         column: &ColumnName,
@@ -99,10 +96,8 @@ impl Record {
         }
     }
 
-    /// A percentage, as a fraction. Unless it is zero, it needs its sign: `0.5` could be 50 % or 0.5 %.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// A percentage, as a fraction. Unless it is zero, it needs its sign: `0.5` could be 50 % or
+    /// 0.5 %.
     pub fn percent(&self, column: &ColumnName) -> Result<Decimal, BadRow> {
         self.text(column)?;
         let text = fold(self.with_units(column)).replace(',', ".");
@@ -114,10 +109,10 @@ impl Record {
         fraction.ok_or_else(|| self.wrong(column, "a percentage with its sign, such as 4.9%"))
     }
 
-    /// A date as `YYYY-MM-DD`. The caller checks that the calendar has it.
+    /// A date as `YYYY-MM-DD`. The caller checks that the date exists.
     ///
     /// # Errors
-    /// When it is none, or its day and month could be swapped and no order is given.
+    /// When the cell is not a date, or its day and month could be swapped and no order is given.
     pub fn date(&self, column: &ColumnName, order: Option<DateOrder>) -> Result<String, BadRow> {
         date(&fold(self.text(column)?), order).map_err(|wanted| self.wrong(column, wanted))
     }

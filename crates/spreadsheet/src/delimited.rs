@@ -84,7 +84,7 @@ struct Rows<'a> {
     dialect: Dialect,
 }
 
-/// Where a row stands after a byte.
+/// The parser's state after a byte.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     FieldStart,

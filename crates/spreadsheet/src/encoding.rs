@@ -1,7 +1,8 @@
-//! Tells UTF-8 from GB18030 in a file without a byte order mark.
+//! Distinguishes UTF-8 from GB18030 in a file without a byte order mark.
 //!
-//! Validity alone does not decide. The GB18030 bytes of 谢强 are valid UTF-8 for `лǿ`, and the Windows-1252 bytes of `Müller`
-//! are valid GB18030. So a reading must also be plausible, or it is marked as uncertain.
+//! Validity alone does not decide. The GB18030 bytes of 谢强 are valid UTF-8 for `лǿ`, and the
+//! Windows-1252 bytes of `Müller` are valid GB18030. So the decoded text must also be plausible, or
+//! the result is marked as uncertain.
 
 use std::io::{self, BufRead};
 

@@ -6,7 +6,7 @@ use quick_xml::events::{BytesStart, Event};
 use quick_xml::{Reader, XmlVersion};
 use zip::ZipArchive;
 
-/// What a sheet says about one cell, besides its value.
+/// A cell's properties other than its value.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Markup {
     /// Whether its row is hidden, filtered out, or has no height.
@@ -20,7 +20,8 @@ pub(crate) enum Origin {
     #[default]
     Typed,
     Calculated,
-    /// A formula in a workbook that asks to be calculated on opening. Programs that write these store 0 as the result.
+    /// A formula in a workbook that is flagged for recalculation on opening. Programs that write
+    /// these store 0 as the result.
     Provisional,
 }
 
@@ -56,7 +57,7 @@ pub(crate) fn read(stream: impl Read + Seek, sheet: &str) -> Option<Vec<Markup>>
 struct Package<R>(ZipArchive<R>);
 
 impl<R: Read + Seek> Package<R> {
-    /// The path that the wanted link of a part leads to.
+    /// The target path of one of a part's links.
     fn follow(
         &mut self,
         part: &str,

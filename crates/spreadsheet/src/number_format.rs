@@ -1,6 +1,6 @@
 //! The units in a cell's number format. A workbook stores $12.50 as the number 12.5 and the format `"$"0.00`.
 
-/// Spreadsheets allow no longer format.
+/// The longest format that spreadsheets allow.
 const CODE_CHARS_MAX: usize = 255;
 
 /// What a format shows around a positive number, without spaces and punctuation.

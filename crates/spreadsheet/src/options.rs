@@ -1,4 +1,4 @@
-//! What the user and the command say about a table before it is read.
+//! How to read a table: the user's flags, and the layout that the command expects.
 
 use clap::ValueEnum;
 use encoding_rs::Encoding;
@@ -49,7 +49,6 @@ pub enum Delimiter {
 }
 
 impl Delimiter {
-    /// The character as a byte.
     pub const fn byte(self) -> u8 {
         match self {
             Self::Comma => b',',

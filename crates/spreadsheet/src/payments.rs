@@ -31,7 +31,6 @@ pub struct PaymentColumns {
 /// The amount of a row.
 #[derive(Clone, Copy, Debug)]
 pub struct Payment {
-    /// The amount.
     pub amount: Amount,
     /// How many decimals it was written with.
     pub decimals: u32,

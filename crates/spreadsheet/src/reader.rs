@@ -1,4 +1,4 @@
-//! Finds out how a table is written: each possible delimiter or sheet is tried on the first rows.
+//! Detects a table's format by trying each possible delimiter or sheet on the first rows.
 
 use std::fmt;
 use std::io::BufRead;
@@ -66,7 +66,7 @@ struct Fit {
     format: Format,
     /// The first of the rows that are most like the header.
     header: Option<Record>,
-    /// Titles found, or else rows that are wide enough.
+    /// The number of titles found, or else of rows that are wide enough.
     score: usize,
 }
 
@@ -135,7 +135,7 @@ fn has_title(row: &Record, title: &str) -> bool {
 }
 
 impl<'a> Table<'a> {
-    /// Detects the format and finds the header. [`Self::column`] says whether the header has a title.
+    /// Detects the format and finds the header. Use [`Self::column`] to check for a title.
     ///
     /// # Errors
     /// When the file is not a table, or can be read in two ways.
@@ -234,9 +234,6 @@ impl<'a> Table<'a> {
     }
 
     /// Reads every row below the header that is not blank.
-    ///
-    /// # Errors
-    /// When the file cannot be read, and as `visit` fails.
     pub fn rows(
         &self,
         mut visit: impl FnMut(Record) -> Result<(), Failure>,

@@ -14,7 +14,7 @@ pub(crate) const EXACT_DIGITS_MAX: u32 = 15;
 const FORMULA_ERRORS: [&str; 7] =
     ["#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!"];
 
-/// Receives each row that is not blank, and says whether to read on.
+/// Receives each row that is not blank, and returns whether to continue.
 pub(crate) type Visitor<'a> = &'a mut dyn FnMut(Record) -> Result<ControlFlow<()>, Failure>;
 
 /// One row of a table.
@@ -62,7 +62,8 @@ impl Record {
         }
     }
 
-    /// Checks a cell that names something. A spreadsheet rounds a long number, which then names something else.
+    /// Checks a cell that holds an identifier. A spreadsheet rounds a long number, which turns it
+    /// into another identifier.
     pub(crate) fn check_name(&self, column: &ColumnName) -> Result<(), BadRow> {
         let text = self.text(column)?;
         if FORMULA_ERRORS.contains(&text) {
@@ -149,7 +150,7 @@ pub fn fold(text: &str) -> String {
     clean(text).chars().map(narrow).flat_map(char::to_lowercase).collect()
 }
 
-/// What all spellings of a name share: it is folded, in upper case, and without leading zeros if it is a number.
+/// The normal form of a name: folded, in upper case, and without leading zeros if it is a number.
 pub fn plain(name: &str) -> String {
     let name = if name.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         name.to_ascii_uppercase()

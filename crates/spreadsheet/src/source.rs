@@ -33,9 +33,6 @@ enum Content<'a> {
 
 impl<'a> Source<'a> {
     /// Opens a file of at most `bytes_max` bytes. A pipe is read into memory.
-    ///
-    /// # Errors
-    /// When it cannot be opened, or is larger.
     pub fn open(path: &Path, bytes_max: u64) -> Result<Self, Failure> {
         let open = || {
             let file = File::open(path)?;
@@ -49,15 +46,12 @@ impl<'a> Source<'a> {
         Ok(Self { name: path.display().to_string(), content })
     }
 
-    /// Bytes that messages call `name`.
+    /// `name` is used in error messages.
     pub fn in_memory(name: &str, bytes: &'a [u8]) -> Self {
         Self { name: name.to_owned(), content: Content::Memory(bytes.into()) }
     }
 
     /// Reads from the first byte. Readers of a file share its position, so use one at a time.
-    ///
-    /// # Errors
-    /// When the file cannot be read.
     pub fn read(&self) -> Result<impl BufRead + '_, Failure> {
         self.stream()
     }

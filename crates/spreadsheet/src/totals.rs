@@ -61,7 +61,7 @@ pub(crate) struct Largest {
     rows: u64,
     sum: Decimal,
     last_row: u64,
-    /// The fewest filled cells of those rows, and how many rows have so few.
+    /// The lowest number of filled cells in those rows, and how many rows have it.
     sparsest: Option<(usize, u64)>,
     has_unreadable: bool,
 }
