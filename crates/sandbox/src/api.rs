@@ -120,7 +120,8 @@ impl Api {
         self.with_body(&write.path, &write.body).header("idempotency-key", &write.key)
     }
 
-    /// Advances the test clock. It names the target, so that a retry does not advance it twice.
+    /// Advances the test clock. It sends the target time, so that a retry does not advance it
+    /// twice.
     pub(crate) async fn advance(&self, by: Duration) -> Result<()> {
         let now: jiff::Timestamp = self.get("clock").await?.text("/time").parse()?;
         let body = json!({"to_time": now.checked_add(by)?.to_string()});

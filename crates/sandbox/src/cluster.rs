@@ -36,7 +36,7 @@ pub(crate) struct Cluster {
     directory: TempDir,
     grpc: SocketAddr,
     operator_key: String,
-    /// Between the cluster and its bank.
+    /// The proxy between the cluster and its bank.
     pub(crate) bank: Arc<Tap>,
 }
 
@@ -125,7 +125,7 @@ impl Cluster {
         self.cli(&format!("keys new --tenant {} --scope tenant --name merchant", TENANT.0)).await
     }
 
-    /// Checks that no process has ended by itself.
+    /// Checks that no process has exited unexpectedly.
     pub(crate) fn check_alive(&mut self) -> Result<()> {
         for (name, process) in &mut self.processes {
             if let Some(status) = process.0.try_wait()? {

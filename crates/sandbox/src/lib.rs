@@ -6,9 +6,9 @@
 //!    └──takes each webhook from the tap, and passes it on──▶ the merchant's receiver
 //! ```
 //!
-//! The cluster is made of real processes, so the receiver gets the very bytes that a node sends. Each
-//! webhook stops at a tap first. That lets a scenario lose, repeat, reorder or forge it, and ties every
-//! answer of the receiver to one scenario.
+//! The cluster is made of real processes, so the receiver gets the exact bytes that a node sends.
+//! Each webhook first stops at a *tap*, a recording proxy. That lets a scenario lose, repeat,
+//! reorder or forge it, and ties every response of the receiver to one scenario.
 
 mod api;
 mod cluster;

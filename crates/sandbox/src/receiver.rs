@@ -15,7 +15,7 @@ use crate::tap::Call;
 
 const DUPLICATE: &str = "Paycore-Duplicate";
 
-/// As long as a cluster waits by default.
+/// The cluster's default webhook timeout.
 const ANSWER_MAX: Duration = Duration::from_secs(15);
 
 /// A wrong answer of the receiver. Every other error of a scenario is the sandbox's own.
@@ -33,7 +33,7 @@ enum Answer {
 }
 
 impl Answer {
-    /// 410 is no refusal of one message: it switches the endpoint off.
+    /// 410 does not refuse a single message: it disables the endpoint.
     fn is_refusal(&self) -> bool {
         matches!(self, Self::Status(status) if status.as_u16() >= 400 && *status != StatusCode::GONE)
     }
@@ -62,7 +62,7 @@ impl Receiver {
         Self { client, url, calls: 0 }
     }
 
-    /// Sends a genuine event that the receiver has not had.
+    /// Sends a genuine event that is new to the receiver.
     pub(crate) async fn must_process(&mut self, webhook: &Call) -> Result<()> {
         let answer = self.call(webhook).await;
         let event: Value = serde_json::from_slice(&webhook.body)?;
@@ -88,7 +88,7 @@ impl Receiver {
         require(answer == Answer::Duplicate || answer.is_refusal(), fault)
     }
 
-    /// Sends a message that fails verification in the way that `what` says.
+    /// Sends a message that must fail verification. `what` describes its defect.
     pub(crate) async fn must_refuse(&mut self, webhook: &Call, what: &str) -> Result<()> {
         let answer = self.call(webhook).await;
         require(

@@ -54,7 +54,7 @@ impl Show for Row {
     }
 }
 
-/// What the sandbox gate reads.
+/// The counts that the sandbox gate of merchant onboarding reads.
 #[derive(Debug, Serialize)]
 struct Summary {
     passed: usize,

@@ -1,4 +1,4 @@
-//! One run: the cluster, the merchant in it, and the way from its events to the receiver.
+//! One run: the cluster, its merchant, and the delivery of the merchant's events to the receiver.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::receiver::Receiver;
 use crate::tap::{Call, Tap};
 use crate::wait::until;
 
-/// Past a webhook's first retries and a bank's first inquiries.
+/// Long enough for a webhook's first retries and a bank's first inquiries.
 pub(crate) const RETRY_WAIT: Duration = Duration::from_secs(40);
 
 /// One of the merchant's events.
@@ -37,7 +37,7 @@ pub(crate) struct Session {
     pub(crate) service: String,
     /// The merchant's events as far as they were read, oldest first.
     events: Vec<Event>,
-    /// The ids of those that need no more delivery.
+    /// The ids of the events that need no further delivery.
     handled: BTreeSet<String>,
 }
 

@@ -46,7 +46,7 @@ struct State {
 
 pub(crate) struct Tap {
     pub(crate) address: SocketAddr,
-    /// Where requests go on to. Without it, the tap acknowledges them itself.
+    /// Where requests are forwarded. Without it, the tap acknowledges them itself.
     upstream: Option<SocketAddr>,
     http: reqwest::Client,
     state: Mutex<State>,

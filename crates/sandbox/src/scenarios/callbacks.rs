@@ -21,7 +21,8 @@ pub(super) async fn duplicate(session: &mut Session) -> Result<()> {
     session.receiver.must_process_once(&other).await
 }
 
-/// `charge.paid` also overtakes `charge.created`, so it is the first that the merchant hears of the charge.
+/// `charge.paid` also overtakes `charge.created`, so it is the merchant's first event of the
+/// charge.
 pub(super) async fn early(session: &mut Session) -> Result<()> {
     let checkout = Checkout::unpaid(session, FUNDS).await?;
     let unread = session.api.attempt(&checkout.payment).send().await?;
@@ -78,7 +79,7 @@ async fn paid_webhook(session: &mut Session) -> Result<Call> {
     Ok(paid)
 }
 
-/// The same, but the cluster gets no acknowledgement.
+/// Like `paid_webhook`, but the cluster gets no acknowledgement.
 async fn unacknowledged(session: &mut Session) -> Result<Call> {
     let checkout = Checkout::unpaid(session, FUNDS).await?;
     session.deliver().await?;

@@ -13,7 +13,7 @@ pub(crate) struct Scenario {
 }
 
 impl Scenario {
-    /// Takes its steps, and delivers the events that they have not delivered themselves.
+    /// Runs the scenario's steps, and then delivers any remaining events.
     pub(crate) async fn play(&self, session: &mut Session) -> Result<()> {
         (self.steps)(session).await?;
         session.deliver().await

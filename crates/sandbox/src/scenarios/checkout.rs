@@ -1,4 +1,4 @@
-//! What scenarios start from: a new customer, and a charge for that customer to pay.
+//! The starting point of scenarios: a new customer, and a charge for that customer to pay.
 
 use std::time::Duration;
 

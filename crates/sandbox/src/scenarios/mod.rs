@@ -1,5 +1,5 @@
-//! The scenarios. Each causes its abnormal case, checks what the cluster made of it, and has the
-//! resulting webhooks delivered. Each has its own customer and orders, so any one can be played alone.
+//! The scenarios. Each causes its abnormal case, checks the cluster's reaction, and delivers the
+//! resulting webhooks. Each has its own customer and orders, so any one can be played alone.
 
 mod callbacks;
 mod catalogue;

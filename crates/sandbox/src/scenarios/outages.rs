@@ -1,4 +1,4 @@
-//! A bank, a leader or a quorum that is gone, and a gateway that sheds load.
+//! Outages of a bank, a leader or a quorum, and a gateway that sheds load.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -53,14 +53,14 @@ pub(super) async fn recover_bank(session: &mut Session, subject: &str, kind: &st
     Ok(())
 }
 
-/// The payments that the bank was asked for. It makes one for each reference.
+/// The references of the payments requested from the bank. The bank pays once per reference.
 fn bank_references(session: &Session) -> BTreeSet<String> {
     let calls = session.cluster.bank.calls(|_| true);
     let payments = calls.iter().filter_map(|call| serde_json::from_slice::<Value>(&call.body).ok());
     payments.map(|payment| payment.text("/reference").to_owned()).collect()
 }
 
-/// The leader dies without the acknowledgement of a webhook, so its successor sends that again.
+/// The leader dies before a webhook is acknowledged, so its successor sends the webhook again.
 pub(super) async fn leader_change(session: &mut Session) -> Result<()> {
     session.webhooks.lose(Loss::Responses);
     let rental = Rental::start(session, FUNDS).await?;

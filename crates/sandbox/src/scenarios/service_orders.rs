@@ -90,7 +90,7 @@ pub(super) async fn modified_upwards(session: &mut Session) -> Result<()> {
     session.event(&rental.order, "service_order.waived").await.map(drop)
 }
 
-/// The wallet is empty, so the card pays. The bank's silence keeps that attempt open.
+/// The wallet is empty, so the card pays. The bank does not respond, which keeps that attempt open.
 pub(super) async fn sync_while_paying(session: &mut Session) -> Result<()> {
     let rental = Rental::start(session, 0).await?;
     await_bank_call(session, Loss::Responses, &rental.bill("complete", PRICE, PRICE)).await?;
@@ -100,7 +100,7 @@ pub(super) async fn sync_while_paying(session: &mut Session) -> Result<()> {
 
 pub(super) async fn default(session: &mut Session) -> Result<()> {
     let rental = Rental::unpayable(session).await?;
-    // To days 1, 3 and 7 of the overdue ladder, and past day 30.
+    // Advance to the retries on overdue days 1, 3 and 7, and then past day 30.
     for days in [1, 2, 4, 24] {
         session.api.advance(DAY.saturating_mul(days)).await?;
     }
