@@ -123,7 +123,7 @@ fn parse(request: &HttpRequest, body: &[u8]) -> std::result::Result<Input, Strin
     Ok(Input { location: "query", fields: json!(query.map_err(|why| why.to_string())?.0) })
 }
 
-/// A header's text, or nothing.
+/// A header's value, or an empty string.
 pub(crate) fn header<'a>(request: &'a HttpRequest, name: &str) -> &'a str {
     request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }

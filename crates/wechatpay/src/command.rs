@@ -22,7 +22,7 @@ pub struct Args {
     pub connection: Connection,
 }
 
-/// Serves until the process is asked to stop.
+/// Serves until the process receives a shutdown signal.
 ///
 /// # Errors
 /// When the configuration is wrong, the port is taken, or the cluster does not answer.

@@ -58,10 +58,7 @@ pub(crate) struct MerchantSpec {
 }
 
 impl Config {
-    /// Reads and checks the file.
-    ///
-    /// # Errors
-    /// When it cannot be read, or a key is wrong.
+    /// Reads and validates the file.
     pub fn load(path: &Path) -> Result<Self, Failure> {
         let text = app::input::read_text(path).map_err(|why| Failure::io(path.display(), &why))?;
         let mut config: Self = toml::from_str(&text)

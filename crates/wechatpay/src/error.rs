@@ -1,7 +1,8 @@
 //! Errors as `{code, message, detail}`.
 //!
-//! A 4xx says that nothing happened. A request makes several calls to the cluster, so when any of them fails, even by a
-//! rate limit, the answer is `SYSTEM_ERROR`, which callers repeat.
+//! A 4xx status means that the request had no effect. A request makes several calls to the cluster,
+//! so when any of them fails, even by a rate limit, the response is `SYSTEM_ERROR`, which callers
+//! retry.
 
 use actix_web::http::StatusCode;
 use serde_json::{Value, json};
@@ -82,7 +83,7 @@ impl From<client::Error> for ApiError {
     }
 }
 
-/// The nearest code to one of paycore's catalogue.
+/// The format's closest code to one from paycore's catalogue.
 fn translate(code: &str) -> Code {
     match code {
         "INVALID_FIELD" | "INVALID_AMOUNT" | "TOTAL_MISMATCH" => Code::PARAM_ERROR,

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::error::{ApiError, Code, Result};
 
-/// How much of a wrong value an error repeats.
+/// Maximum characters of an invalid value that an error quotes.
 const SHOWN_CHARS_MAX: usize = 64;
 
 /// A request's body, query or path parameters.

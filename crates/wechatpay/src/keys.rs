@@ -43,10 +43,6 @@ pub struct PemKeyPair {
 }
 
 impl PemKeyPair {
-    /// Generates a key.
-    ///
-    /// # Errors
-    /// When the library cannot generate or encode it.
     pub fn generate() -> Result<Self, Failure> {
         let generate = || -> Result<Self, Box<dyn std::error::Error>> {
             let key = RsaPrivateKey::new(&mut rsa::rand_core::OsRng, RSA_BITS)?;

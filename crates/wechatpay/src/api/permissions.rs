@@ -1,7 +1,7 @@
 //! Permissions: a customer's authorization of a service, under the merchant's `authorization_code`.
 //!
-//! The ledger finds an authorization by its customer. Two records lead there from a code: the merchant's application, and the
-//! customer who took it up.
+//! The ledger finds an authorization by its customer. Two records map a code to that customer: the
+//! merchant's application, and the customer who accepted it.
 
 use client::{AccountId, Time, new_key};
 use serde_json::{Value, json};

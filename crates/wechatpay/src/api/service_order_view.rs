@@ -9,10 +9,10 @@ use crate::error::{ApiError, Code, Result};
 use crate::format::{COMPACT, china_time, digits, log_time};
 use crate::listener::Merchant;
 
-/// What the ledger's names of risk funds have before those of the format.
+/// The prefix that the ledger's names of risk funds add to those of the format.
 pub(super) const RISK_FUND_PREFIX: &str = "RISK_FUND_KIND_";
 
-/// What a create request has beyond the ledger's terms.
+/// The fields of a create request that the ledger's order does not store.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Creation {
     pub(super) notify_url: Option<String>,
@@ -97,7 +97,7 @@ impl ServiceOrder {
         format!("completed/{}", self.order.out_order_no)
     }
 
-    /// The name of the record with the time of a payment elsewhere.
+    /// The name of the record with the time of a payment through another channel.
     pub(super) fn paid_time_record(&self) -> String {
         format!("synced/{}", self.order.out_order_no)
     }

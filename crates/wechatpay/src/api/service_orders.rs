@@ -68,7 +68,7 @@ async fn authorized_customer(
     if merchant.client.service_authorization(customer, &request.service).await?.authorized {
         return Ok(customer);
     }
-    // The request may repeat one from before a withdrawal.
+    // The request may be a retry of one that was made before the authorization was withdrawn.
     match ServiceOrder::find(merchant, &request.out_order_no).await {
         Err(error) if error.code == Code::ORDER_NOT_EXIST => {
             Err(input.wrong("/openid", "has not authorized the service").with_code(Code::NO_AUTH))
@@ -96,7 +96,7 @@ pub(crate) async fn complete(call: Call) -> Result<Reply> {
     let (invoice, usage) = (Invoice::parse(input)?, usage(input)?);
     let found = named(&call, path).await?;
     if found.order.state() == State::Confirmed {
-        // First, because the notification of the payment can follow the completion at once.
+        // Written first, because the notification of the payment can follow the completion at once.
         merchant.revise(&found.usage_record(), &usage).await?;
     }
     let request = v1::CompleteServiceOrderRequest {

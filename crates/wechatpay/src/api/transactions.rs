@@ -95,7 +95,7 @@ impl Transaction {
         self.metadata(OPENID)?.parse().ok()
     }
 
-    /// The name of the record which says that the charge was closed because its payment failed.
+    /// The name of the record that marks the charge as closed because its payment failed.
     pub(crate) fn failure_record(&self) -> String {
         format!("failed/{}", self.0.charge.id)
     }
@@ -231,7 +231,8 @@ async fn create(call: &Call, trade_type: &str, openid: Option<&str>) -> Result<C
     Ok(stored.charge.id)
 }
 
-/// The time from now until `time_expire`, by the cluster's clock. The format moves a time that is too early or too late.
+/// The time from now until `time_expire`, by the cluster's clock. As the format prescribes, a time
+/// that is too early or too late is clamped.
 async fn time_to_pay(Call { merchant, input, .. }: &Call) -> Result<Option<Duration>> {
     let (field, wanted) = ("/time_expire", "a time such as 2027-03-01T10:30:00+08:00");
     let Some(expiry) = input.optional(field, wanted, |value| parse_deadline(value.as_str()?))?

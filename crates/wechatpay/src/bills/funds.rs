@@ -14,8 +14,8 @@ use crate::error::{ApiError, Code, Result};
 use crate::format::{digits, parse_time, refund_id, yuan};
 use crate::listener::Merchant;
 
-/// How long after its deposit a refund can be dated, with an election in between, and how long before it, by another
-/// shard's clock.
+/// How much later a refund can be dated than its deposit, allowing for an election, and how much
+/// earlier, allowing for clock skew between shards.
 const DEPOSIT_LEAD_MS: u64 = 60_000;
 const CLOCK_SKEW_MS: u64 = 1_000;
 
@@ -121,8 +121,9 @@ impl Row {
 }
 
 impl Posting {
-    /// Those of a charge's refunds that fit this debit. A refund is usually the debit's own transfer. One
-    /// in a remote bucket is paid by a deposit, which names no refund, so the amount and the time decide.
+    /// Selects the charge's refunds that match this debit. A refund is usually the debit's own
+    /// transfer. One in a remote bucket is paid by a deposit, which names no refund, so the amount
+    /// and the time decide.
     fn paid_for(&self, mut refunds: Vec<Refund>) -> Result<Vec<Refund>> {
         let unreadable = || ApiError::unreadable("funds bill");
         let transfer =

@@ -22,7 +22,7 @@ pub(super) async fn rows<T: DeserializeOwned>(
     kind: BillKind,
 ) -> Result<Vec<T>> {
     let parts = merchant.client.bill(merchant.account, (date, kind)).await.map_err(ApiError::from);
-    // The date is well formed, so the only objection to it is that the day is not over.
+    // The date is well formed, so it can be invalid only because the day has not ended.
     let mut parts = pin!(parts.map_err(|error| match error.code {
         Code::PARAM_ERROR => error.with_code(Code::STATEMENT_CREATING),
         _ => error,

@@ -1,6 +1,7 @@
-//! Which events become notifications, and what those say.
+//! Which events become notifications, and their content.
 //!
-//! A notification may be a day late. It reports the state that its event reached, even if the object has moved on since.
+//! A notification may be a day late. It reports the state that its event reached, even if the
+//! object has moved on since.
 
 use client::Time;
 use serde_json::Value;

@@ -15,7 +15,8 @@ use crate::call::header;
 use crate::error::{ApiError, Code, Result};
 use crate::listener::{Listener, Merchant};
 
-/// Checking a webhook's signature costs a call to the cluster. A token in this header keeps strangers from causing one.
+/// Checking a webhook's signature costs a call to the cluster. A token in this header keeps
+/// unauthenticated senders from causing one.
 const TOKEN_HEADER: &str = "Paycore-Listener-Token";
 
 /// A CloudEvent.
@@ -82,7 +83,7 @@ pub(super) async fn open<'a>(
 }
 
 impl Event {
-    /// A text in the event's data, or nothing.
+    /// A string in the event's data. Empty if it is missing.
     pub(super) fn text(&self, pointer: &str) -> &str {
         self.data.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
     }
