@@ -18,7 +18,6 @@ pub enum Audience {
 }
 
 impl Audience {
-    /// All of them.
     pub const ALL: [Self; 3] = [Self::Customer, Self::Merchant, Self::CheckoutLink];
 
     /// The rule that opens a method to this audience. `None` if it is closed.

@@ -12,7 +12,6 @@ use wire::proto::v1;
 pub struct SentAmount {
     /// The JSON pointer of the object that has it.
     pub parent: String,
-    /// Its value.
     pub money: v1::Money,
     /// Whether the object has `units_minor` too.
     pub has_both: bool,

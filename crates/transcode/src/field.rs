@@ -77,7 +77,7 @@ impl Field {
         transfer.find(|field| field.name == "amount").expect("a transfer has an amount")
     }
 
-    /// Sets it, unless another field of its `oneof` is set.
+    /// Sets the field, unless another field of its `oneof` is set.
     pub(crate) fn set(&self, message: &mut DynamicMessage, value: Value) -> Result<(), String> {
         if let Some(oneof) = self.descriptor.containing_oneof()
             && let Some(other) = fields(self.descriptor.parent_message()).iter().find(|other| {

@@ -46,9 +46,7 @@ pub enum Verb {
 /// The HTTP route of a unary method.
 #[derive(Debug)]
 pub struct Route {
-    /// The RPC.
     pub method: MethodDescriptor,
-    /// The HTTP method.
     pub verb: Verb,
     pub(crate) rule: HttpRule,
     pub(crate) template: Template,

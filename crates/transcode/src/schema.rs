@@ -26,7 +26,8 @@ pub(crate) enum Direction {
     Response,
 }
 
-/// The named schemas so far. All requests must be added before the first response, which yields its name to them.
+/// The named schemas so far. Add all requests before the first response, because requests have
+/// priority for names.
 #[derive(Default)]
 pub(crate) struct Schemas {
     pub(crate) named: Map<String, Value>,

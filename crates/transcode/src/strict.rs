@@ -11,7 +11,8 @@ use serde::{Deserialize, de};
 use serde_path_to_error::{Path, Segment};
 use wire::convert::{Refusal, invalid};
 
-/// Reads a whole document; nothing at all is read as `{}`, so that what is missing is named like any other field.
+/// Parses a whole document. An empty body counts as `{}`, so that the error names the missing
+/// field.
 pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Refusal> {
     let mut json = serde_json::Deserializer::from_slice(match bytes {
         [] => b"{}",
@@ -33,8 +34,8 @@ fn wrong(path: &Path, said: &str) -> Refusal {
             Segment::Unknown => {}
         }
     }
-    // These are noticed by the object around the field, and serde names the field only in what it says; one that is not
-    // known is in the path already.
+    // serde reports missing and duplicate fields on the enclosing object, and names the field only
+    // in the message. An unknown field is already in the path.
     let named = ["missing field `", "duplicate field `"]
         .into_iter()
         .find_map(|kind| said.strip_prefix(kind)?.split('`').next());
@@ -44,7 +45,7 @@ fn wrong(path: &Path, said: &str) -> Refusal {
     Refusal::field(pointer, without_sensitive_input(said))
 }
 
-/// serde's messages repeat the input in full before they say what was expected.
+/// Shortens or removes the input that serde quotes in its error messages.
 pub(crate) fn without_sensitive_input(message: &str) -> String {
     let end = message.rfind(", expected ").max(message.rfind(", there are no fields"));
     let Some((found, expected)) = end.map(|end| message.split_at(end)) else {
@@ -63,7 +64,8 @@ pub(crate) fn push(pointer: &mut String, segment: &str) {
     pointer.push_str(&segment.replace('~', "~0").replace('/', "~1"));
 }
 
-/// Reads a text where callers may write a card's number by mistake: whatever stands there instead is not repeated.
+/// Parses a string whose errors never quote the input, because callers may send a card number there
+/// by mistake.
 pub fn quiet<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     match serde_json::Value::deserialize(from) {
         Ok(serde_json::Value::String(text)) => Ok(text),
@@ -71,7 +73,8 @@ pub fn quiet<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     }
 }
 
-/// An object, and nothing but an object: what serde derives reads a list as well, field by field without their names.
+/// Accepts only a JSON object. A derived `Deserialize` would also accept an array of the fields'
+/// values.
 struct Object<T>(T);
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for Object<T> {
@@ -94,7 +97,7 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for ObjectVisitor<T> {
     }
 }
 
-/// Reads an object where it may be absent.
+/// Parses an optional object.
 pub fn object<'de, T, D>(from: D) -> Result<Option<T>, D::Error>
 where
     T: Deserialize<'de>,
@@ -103,13 +106,13 @@ where
     Ok(Option::<Object<T>>::deserialize(from)?.map(|Object(read)| read))
 }
 
-/// A list of objects, of which no more than one past `MAX` are kept: a long list of small things would take far more memory than
-/// its text. Whoever reads it sees by `count` that there were too many.
+/// A list of objects that keeps at most `MAX + 1` of them, because many small items take far more
+/// memory than their text. `count` shows whether there were too many.
 #[derive(Debug)]
 pub struct Bounded<T, const MAX: usize> {
-    /// The first ones.
+    /// The first items.
     pub kept: Vec<T>,
-    /// How many there were.
+    /// The total number of items.
     pub count: usize,
 }
 
@@ -151,12 +154,13 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for ListVisitor<T,
     }
 }
 
-/// Reads a whole number of minor units: `1.0` is refused like `1.5`, because whoever writes it counts something else.
+/// Parses an integer of minor units. `1.0` is refused like `1.5`, because a decimal point suggests
+/// major units.
 pub fn minor<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
     from.deserialize_i64(MinorVisitor)
 }
 
-/// The same where it may be absent.
+/// Like [`minor`], for an optional field.
 pub fn optional_minor<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
     #[derive(Deserialize)]
     struct Minor(#[serde(deserialize_with = "minor")] i64);
@@ -203,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_place() {
+    fn errors_have_a_json_pointer() {
         check(r#"{"units":1.0}"#, "/units", "floating point `1.0`, expected a whole number");
         check(r#"{"units":1e3}"#, "/units", "expected a whole number of minor units");
         check(r#"{"units":"1"}"#, "/units", "string \"1\", expected a whole number");
@@ -225,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_right_is_read_and_no_list_grows_without_bound() {
+    fn valid_input_is_parsed_and_lists_are_bounded() {
         let order: Order = read(b"").unwrap();
         assert_eq!((order.units, order.tip, order.lines.count), (0, None, 0));
         let order: Order = read(br#"{"units":-1,"tip":null,"lines":[{},{"tip":7}]}"#).unwrap();
