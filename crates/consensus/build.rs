@@ -1,9 +1,9 @@
-//! Compiles the protocol between nodes, without a protoc on the machine.
+//! Compiles the peer protocol. Needs no `protoc` on the machine.
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=proto");
     let descriptors = protox::compile(["proto/peer.proto"], ["proto"])?;
-    // `Bytes` fields share the buffer that the socket filled.
+    // `Bytes` fields share the socket's read buffer.
     tonic_prost_build::configure().bytes(".").compile_fds(descriptors)?;
     Ok(())
 }

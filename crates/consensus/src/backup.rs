@@ -1,23 +1,25 @@
-//! Backups: a cluster's state on its way into a folder, checked there, and made the beginning of another cluster.
+//! Backups: writes a cluster's state into folders, verifies them, and restores a new cluster from
+//! them.
 //!
 //! ```text
-//! state cut ─▶ StateImage (on each replica) ─▶ pieces ─▶ FolderWriter ─▶ a folder of the group
+//! state cut ─▶ StateImage (on each replica) ─▶ pieces ─▶ FolderWriter ─▶ the shard's folder
 //!                                                                           │
-//!                         Folder::read: every byte and record proven ◀──────┤
-//!                         restore_node: a new node's data directory  ◀──────┘
+//!                     Folder::read: verifies every byte and record ◀────────┤
+//!                     restore_node: a new node's data directory    ◀────────┘
 //! ```
 //!
-//! A folder holds what a snapshot has: an offer, the pages of the generation, and the volumes, with the same sums and
-//! digests. So it is installed as one, and there is one mechanism to trust. What a checkpoint would put into its next
-//! volume, the records that are still in memory, is written into a last volume on the way.
+//! A folder has the same content as a snapshot: an offer (its manifest), the checkpoint's pages,
+//! and the volumes, with the same checksums and digests. A restore therefore reuses snapshot
+//! installation. Records that were still in memory are written into one extra volume at the end.
 //!
-//! A folder can also be made from checkpoints and the log behind them, by [`Replay`]. They come from a continuous backup, which running
-//! nodes feed (`source`), or from stopped nodes' disks (`disks`).
+//! [`Replay`] can also build a folder from checkpoints and the log entries after them. These come
+//! from a continuous backup of running nodes (`source`), or from the disks of stopped nodes
+//! (`disks`).
 //!
-//! - **Invariant:** the image is that of a state cut: with the other groups' of the same cut it is a state of the whole
+//! - **Invariant:** the images of one state cut together form a consistent state of the whole
 //!   cluster ([`ledger::disagreements`]).
-//! - **Invariant:** a group begins anew in term 0, which no leader ever has, with all its voters at the same entry; their
-//!   data directories are known to one another before any of them has started.
+//! - **Invariant:** a restored group starts in term 0, which no leader ever has, with all voters at
+//!   the same entry. The voters know each other's disk ids before any of them starts.
 
 mod disks;
 mod folder;
@@ -40,22 +42,23 @@ pub(crate) use restore::{UNFINISHED_NAME, await_mark, is_unfinished};
 pub use restore_id::RestoreId;
 pub use source::{CheckpointHead, LogPage, OpenCheckpoint, ShardFiles, encode_stored};
 
-/// Part of a group's state on its way into a folder. They come in this order.
+/// A part of a shard's state, as streamed into a backup folder. Pieces arrive in the order of the
+/// variants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Piece {
-    /// What there is to come. First, once.
+    /// The header. Sent once, first.
     Head(Vec<u8>),
-    /// Bytes of the volumes, one after the other.
+    /// Raw bytes of the volumes, oldest first.
     Volume(Vec<u8>),
-    /// Pages of the generation.
+    /// Pages of the ledger image.
     Pages(Vec<u8>),
-    /// Records that no volume has yet.
+    /// Records that are not in a volume yet.
     Records(Vec<u8>),
-    /// What there was. Last, once.
+    /// The trailer, with counts and checksums. Sent once, last.
     End(Vec<u8>),
 }
 
-/// What stands in front.
+/// The content of [`Piece::Head`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Head {
     shard: u16,
@@ -64,15 +67,16 @@ struct Head {
     records: u64,
     digest: u128,
     volumes: Vec<VolumeFacts>,
-    /// Of the records that no volume has yet: the first's and the last's log time, their digest, a bound on their number.
+    /// The `recent_*` fields describe the records that are not in a volume yet: their first and
+    /// last log time, their digest, and an upper bound on their number.
     recent_ms: (u64, u64),
     recent_digest: u128,
     recent_max: u64,
-    /// The feature level by which all of it is written.
+    /// The feature level that determines the encoding.
     level: u32,
 }
 
-/// What stands at the end.
+/// The content of [`Piece::End`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct End {
     pages: PagesFacts,

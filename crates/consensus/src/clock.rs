@@ -1,21 +1,24 @@
-//! The cluster clock: what a leader stamps its batches with.
+//! The cluster clock, which leaders use to timestamp batches.
 //!
-//! Nodes tell each other their wall clocks. The cluster clock is their median, so one wrong clock among three moves
-//! nothing. A stamp is only a proposal (the ledger takes the maximum), so the clock promises no agreement, only that no
-//! single machine's mistake becomes log time:
+//! Nodes exchange their wall clocks. The cluster clock is the median, so one wrong clock in three
+//! has no effect. A timestamp is only a proposal (the ledger takes the maximum), so nodes need not
+//! agree exactly. The clock guarantees only that one machine's error never becomes log time:
 //!
-//! - it runs at most twice as fast as real time, and stands still while the median is behind it;
-//! - of only two clocks more than a second apart, or of two halves, nobody can say which is wrong: its last value goes on by
-//!   the monotonic clock;
-//! - a node whose own clock is more than a second off the median does not lead;
-//! - a jump of the median by more than a minute (at start: by more than seven days from the log) is not followed until
-//!   an operator accepts it. A cluster that was just restored from a backup follows a jump forward at once;
-//! - a node that missed the acceptance learns of it from the log: once log time has made the jump, waiting protects nothing.
+//! - It runs at most twice as fast as real time, and stops while the median is behind it.
+//! - If two clocks, or two equal halves of the clocks, are more than a second apart, there is no
+//!   median. The last value then advances by the monotonic clock.
+//! - A node whose own clock is more than a second off the median does not lead.
+//! - A jump of the median by more than a minute (at startup: more than seven days from log time) is
+//!   not followed until an operator accepts it. A newly restored cluster follows a forward jump at
+//!   once.
+//! - A node that missed the acceptance follows once log time has jumped, because waiting then
+//!   protects nothing.
 //!
-//! All clocks are kept as offsets to this machine's monotonic clock, so they are compared without asking when each was
-//! heard. [`Clock`] is a plain value: readings come in as numbers, nothing here looks at a clock.
+//! All clocks are stored as offsets from this machine's monotonic clock, so samples of different
+//! ages can be compared. [`Clock`] is a plain value: it takes readings as arguments and reads no
+//! clock itself.
 //!
-//! A cluster that was created with a test clock stamps with that instead (`test_clock`).
+//! A cluster created with a test clock uses that for timestamps instead (`test_clock`).
 
 mod test_clock;
 
@@ -30,21 +33,21 @@ use self::test_clock::TestClock;
 /// How far two clocks may be apart before one of them counts as wrong.
 const APART_MS_MAX: u64 = 1_000;
 
-/// A change of the median that no honest drift explains while nodes talk several times a second.
+/// A larger change of the median cannot be drift, since nodes exchange clocks several times a
+/// second.
 const JUMP_MS_MAX: u64 = 60_000;
 
-/// How far a cluster may have slept: a week of maintenance is normal, a year is a dead clock battery.
+/// The longest plausible downtime: a week may be maintenance, but a year is a dead clock battery.
 const START_JUMP_MS_MAX: u64 = 7 * 24 * 60 * 60 * 1_000;
 
-/// A clock not heard for so long is no longer counted: fifteen missed beats.
+/// A peer's sample expires after this long: fifteen missed heartbeats.
 const FRESH_MS: u64 = 3_000;
 
-/// An answer that took longer says too little about when its clock was read.
+/// A sample with a longer round trip is too imprecise, and is ignored.
 const ROUND_TRIP_MS_MAX: u64 = 1_000;
 
-/// Where wall time and monotonic time come from; the simulator has its own.
+/// The source of wall time and monotonic time. The simulator has its own.
 pub trait TimeSource: Send + Sync {
-    /// Reads both clocks of this machine.
     fn read(&self) -> Reading;
 }
 
@@ -53,11 +56,10 @@ pub trait TimeSource: Send + Sync {
 pub struct Reading {
     /// Milliseconds since 1970-01-01 UTC. May jump.
     pub wall_ms: u64,
-    /// Milliseconds since some fixed moment. Never jumps, never goes back.
+    /// Monotonic milliseconds since an arbitrary start.
     pub uptime_ms: u64,
 }
 
-/// The operating system's clocks.
 #[derive(Debug)]
 pub struct SystemClocks {
     started: Instant,
@@ -78,43 +80,29 @@ impl TimeSource for SystemClocks {
     }
 }
 
-/// What an operator should look at. None of these stops the node.
+/// A clock problem that needs an operator. None of these stops the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClockAlarm {
     /// Repair this machine's time service. The node does not lead until then.
     #[error("this machine's clock is {by_ms} ms off the cluster's")]
-    Off {
-        /// How far, in either direction.
-        by_ms: u64,
-    },
+    Off { by_ms: u64 },
     /// Repair the time service of one of the two machines that are left.
     #[error("the only two clocks are {by_ms} ms apart")]
-    Disagree {
-        /// How far.
-        by_ms: u64,
-    },
+    Disagree { by_ms: u64 },
     /// Find out why most clocks moved. If they are right now, accept the jump.
     #[error("the cluster's clock would jump by {by_ms} ms")]
-    Jump {
-        /// How far, in either direction.
-        by_ms: u64,
-    },
+    Jump { by_ms: u64 },
     /// A wrong time has reached the log, and log time never runs backwards.
     #[error(
         "log time is {by_ms} ms ahead of the clocks and stands still until they catch up; nothing expires or comes due meanwhile"
     )]
-    LogAhead {
-        /// How far.
-        by_ms: u64,
-    },
+    LogAhead { by_ms: u64 },
 }
 
-/// A jump of the median that the cluster clock has not followed.
+/// A jump of the median (`to`) that the cluster clock (`from`) has not followed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Jump {
-    /// What the cluster clock shows.
     pub from: Time,
-    /// What the machines' clocks show.
     pub to: Time,
 }
 
@@ -123,21 +111,21 @@ pub struct Jump {
 #[error("the machines' clocks have moved again")]
 pub struct OtherJump;
 
-/// Another node's clock, as last heard.
+/// The latest sample of another node's clock.
 #[derive(Clone, Copy, Debug)]
 struct Heard {
     offset_ms: i64,
     at_uptime_ms: u64,
 }
 
-/// What the clock showed last.
+/// The last value that the clock returned.
 #[derive(Clone, Copy, Debug)]
 struct Shown {
     time_ms: u64,
     uptime_ms: u64,
 }
 
-/// What the fresh clocks say.
+/// The result of comparing the unexpired samples.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Verdict {
     /// Only this node's clock is known, in a cluster of several.
@@ -154,7 +142,7 @@ pub struct Clock {
     nodes: usize,
     peers: BTreeMap<u64, Heard>,
     shown: Option<Shown>,
-    /// Log time when the node started, until the first reading is judged by it.
+    /// Log time at node start, until the first reading has been checked against it.
     started_from: Option<Time>,
     /// The node's state comes from a backup, and nothing has been logged since.
     is_restored: bool,
@@ -163,12 +151,11 @@ pub struct Clock {
     log_time: Time,
     /// Log time has moved since the clock was last compared with the median.
     log_has_moved: bool,
-    /// Where the last jump landed.
+    /// The target of the last jump.
     jumped_to: Time,
 }
 
 impl Clock {
-    /// A clock for a cluster of `nodes`.
     #[must_use]
     pub fn new(nodes: usize) -> Self {
         Self {
@@ -184,14 +171,14 @@ impl Clock {
         }
     }
 
-    /// The cluster has grown or shrunk.
     pub fn set_nodes(&mut self, nodes: usize) {
         self.nodes = nodes;
     }
 
-    /// Tells the newest log time of a cluster that was there before: the first reading is judged by it.
+    /// Sets the newest log time of an existing cluster. The first reading is checked against it.
     pub fn start_from(&mut self, log_time: Time) {
-        // A status request during the start has read the clock without knowing the log. That reading must not count.
+        // A status request during startup may have read the clock before log time was known.
+        // Discard that reading.
         self.shown = None;
         self.started_from = Some(log_time);
         self.log_time = log_time;
@@ -203,7 +190,7 @@ impl Clock {
         self.is_restored = true;
     }
 
-    /// Takes in the log time of one of this node's replicas.
+    /// Records the log time of one of this node's replicas.
     pub fn observe(&mut self, log_time: Time) {
         if log_time > self.log_time {
             (self.log_time, self.log_has_moved) = (log_time, true);
@@ -216,7 +203,7 @@ impl Clock {
         log_time < self.jumped_to
     }
 
-    /// Takes in another node's wall clock: read by it sometime within the `round_trip_ms` before `now`.
+    /// Records a peer's wall clock, which the peer read during the `round_trip_ms` before `now`.
     pub fn heard(&mut self, peer: u64, wall_ms: u64, round_trip_ms: u64, now: Reading) {
         if round_trip_ms > ROUND_TRIP_MS_MAX {
             return;
@@ -226,11 +213,12 @@ impl Clock {
             .insert(peer, Heard { offset_ms: offset(there_now, now), at_uptime_ms: now.uptime_ms });
     }
 
-    /// The cluster's time. It never runs back, except when an accepted jump does.
+    /// The cluster's time. It goes backwards only through an accepted jump.
     pub fn now(&mut self, reading: Reading) -> Time {
         let verdict = self.verdict(reading);
         let shown = match (self.shown, verdict) {
-            // Whoever is alone leads nothing: its own clock will do, and binds nobody later.
+            // Without a median, the node's own clock is used. It becomes the settled value only if
+            // an operator has accepted it.
             (None, Verdict::Disagree { .. }) if std::mem::take(&mut self.jump_accepted) => {
                 reading.wall_ms
             }
@@ -247,13 +235,14 @@ impl Clock {
         Time(shown)
     }
 
-    /// What [`Self::now`] has shown in this millisecond, unless a jump may be due.
+    /// The value that [`Self::now`] returned in this millisecond, unless a jump may be due.
     fn unchanged(&self, reading: Reading) -> Option<Time> {
         let shown = self.shown.filter(|_| !self.jump_accepted && !self.log_has_moved)?;
         (shown.uptime_ms == reading.uptime_ms).then_some(Time(shown.time_ms))
     }
 
-    /// Whether this node may lead: it has once settled the time with others, and its own clock is not the wrong one.
+    /// Whether this node may lead: its clock is near the median or, without a median, the time was
+    /// settled earlier.
     #[must_use]
     pub fn may_lead(&self, reading: Reading) -> bool {
         match self.verdict(reading) {
@@ -262,7 +251,7 @@ impl Clock {
         }
     }
 
-    /// What an operator should look at now.
+    /// The current alarm, if any.
     #[must_use]
     pub fn alarm(&self, reading: Reading) -> Option<ClockAlarm> {
         match self.verdict(reading) {
@@ -281,7 +270,7 @@ impl Clock {
         }
     }
 
-    /// The jump that waits for an operator, if there is one.
+    /// The jump that awaits an operator's acceptance, if any.
     #[must_use]
     pub fn jump(&self, reading: Reading) -> Option<Jump> {
         let Verdict::Median { offset_ms, .. } = self.verdict(reading) else { return None };
@@ -289,10 +278,10 @@ impl Clock {
         (from.abs_diff(to) > JUMP_MS_MAX).then_some(Jump { from: Time(from), to: Time(to) })
     }
 
-    /// Follows the waiting jump, provided that it leads to about `to`. Returns whether there was one.
+    /// Follows the pending jump, and returns whether there was one.
     ///
     /// # Errors
-    /// When it leads elsewhere.
+    /// If the jump does not end near `to`.
     pub fn accept_jump_to(&mut self, to: Time, reading: Reading) -> Result<bool, OtherJump> {
         self.now(reading);
         let Some(jump) = self.jump(reading) else { return Ok(false) };
@@ -304,14 +293,14 @@ impl Clock {
         Ok(true)
     }
 
-    /// Whether another node has answered a beat lately.
+    /// Whether the peer has answered a heartbeat recently.
     #[must_use]
     pub fn has_heard(&self, peer: u64, now: Reading) -> bool {
         let heard = self.peers.get(&peer);
         heard.is_some_and(|heard| now.uptime_ms.saturating_sub(heard.at_uptime_ms) <= FRESH_MS)
     }
 
-    /// An operator has looked at the jump and says the clocks are right now.
+    /// Records that an operator has confirmed the machines' clocks.
     pub fn accept_jump(&mut self) {
         self.jump_accepted = true;
     }
@@ -328,11 +317,11 @@ impl Clock {
         let by_ms = low.abs_diff(high);
         match offsets.as_slice() {
             [_] if self.nodes > 1 => Verdict::Alone,
-            // As many clocks on one side as on the other: what lies between them is a time that none shows.
+            // The clocks form two equal halves. Their midpoint would be a time that no clock shows.
             _ if by_ms > APART_MS_MAX => Verdict::Disagree { by_ms },
             sorted => {
                 let median = low.midpoint(high);
-                // Of two clocks, both are equally far from their middle.
+                // Two clocks are equally far from their midpoint, so neither counts as off.
                 let own_off_ms = if sorted.len() > 2 { own.abs_diff(median) } else { 0 };
                 Verdict::Median { offset_ms: median, own_off_ms }
             }
@@ -343,7 +332,7 @@ impl Clock {
         self.started_from.map_or(reading.wall_ms, |from| from.0.max(reading.wall_ms))
     }
 
-    /// The first value: the median, unless that is absurdly far from what the log says.
+    /// The first value: the median, unless it is implausibly far from log time.
     fn first(&mut self, target: u64) -> u64 {
         match self.started_from.take() {
             Some(from) if from.0.abs_diff(target) > START_JUMP_MS_MAX => {
@@ -354,7 +343,7 @@ impl Clock {
     }
 
     fn next(&mut self, shown: Shown, target: u64, reading: Reading) -> u64 {
-        // The operator's word is good for the jump he saw, not for a later one.
+        // An acceptance applies only to the jump that the operator saw, not to a later one.
         let is_accepted = std::mem::take(&mut self.jump_accepted);
         let log_has_moved = std::mem::take(&mut self.log_has_moved);
         let carried = carried(shown, reading);
@@ -371,7 +360,7 @@ impl Clock {
         target.clamp(shown.time_ms, carried.saturating_add(elapsed))
     }
 
-    /// Another node has logged a jump. This node goes as far forward as it would if it were started now.
+    /// Follows a jump that another node has logged, as far as a node that started now would.
     fn follow_log(&mut self, target: u64) -> u64 {
         let logged = self.log_time.0;
         let is_near = logged <= target.saturating_add(JUMP_MS_MAX)
@@ -397,7 +386,8 @@ fn carried(shown: Shown, now: Reading) -> u64 {
     shown.time_ms.saturating_add(now.uptime_ms.saturating_sub(shown.uptime_ms))
 }
 
-/// The middle one of sorted numbers, twice; or the two middle ones. Never called without any.
+/// The two middle values of a sorted, non-empty slice. They are the same value if the length is
+/// odd.
 fn middle(sorted: &[i64]) -> (i64, i64) {
     let upper = sorted.len() / 2;
     let lower = sorted.len().saturating_sub(1) / 2;
@@ -414,19 +404,17 @@ pub struct ClusterClock {
 }
 
 impl ClusterClock {
-    /// A clock that reads this source.
     #[must_use]
     pub fn new(source: Arc<dyn TimeSource>, clock: Clock) -> Self {
         Self { source, clock: RwLock::new(clock), test_clock: None }
     }
 
-    /// The same with a test clock that starts at `start`, if that is given.
+    /// Adds a test clock that starts at `start`, if that is given.
     pub(crate) fn with_test_clock(self, start: Option<Time>) -> Self {
         let test_clock = start.map(|start| Mutex::new(TestClock::new(start, self.source.read())));
         Self { test_clock, ..self }
     }
 
-    /// Whether the cluster has a test clock.
     #[must_use]
     pub const fn is_test_clock(&self) -> bool {
         self.test_clock.is_some()
@@ -439,7 +427,7 @@ impl ClusterClock {
         }
     }
 
-    /// The cluster's time: what a leader stamps with.
+    /// The cluster's time, which leaders use for timestamps.
     #[must_use]
     pub fn now(&self) -> Time {
         let reading = self.source.read();
@@ -455,14 +443,13 @@ impl ClusterClock {
         self.source.read()
     }
 
-    /// Whether this node may lead.
     #[must_use]
     pub fn may_lead(&self) -> bool {
         let reading = self.source.read();
         self.read().may_lead(reading)
     }
 
-    /// What an operator should look at now.
+    /// The current alarm, if any.
     #[must_use]
     pub fn alarm(&self) -> Option<ClockAlarm> {
         let reading = self.source.read();
@@ -470,14 +457,14 @@ impl ClusterClock {
         alarm.filter(|alarm| !(self.is_test_clock() && matches!(alarm, ClockAlarm::Jump { .. })))
     }
 
-    /// Whether another node has answered a beat lately.
+    /// Whether the peer has answered a heartbeat recently.
     #[must_use]
     pub fn has_heard(&self, peer: u64) -> bool {
         let reading = self.source.read();
         self.read().has_heard(peer, reading)
     }
 
-    /// The jump that waits for an operator, if there is one.
+    /// The jump that awaits an operator's acceptance, if any.
     #[must_use]
     pub fn jump(&self) -> Option<Jump> {
         let reading = self.source.read();
@@ -485,15 +472,12 @@ impl ClusterClock {
     }
 
     /// See [`Clock::accept_jump_to`].
-    ///
-    /// # Errors
-    /// When the jump leads elsewhere.
     pub fn accept_jump_to(&self, to: Time) -> Result<bool, OtherJump> {
         let reading = self.source.read();
         self.clock().accept_jump_to(to, reading)
     }
 
-    /// Takes in the log time of one of this node's replicas.
+    /// Records the log time of one of this node's replicas.
     pub fn observe(&self, log_time: Time) {
         match self.test_clock() {
             Some(mut test_clock) => test_clock.observe(log_time, self.source.read()),
@@ -510,7 +494,8 @@ impl ClusterClock {
         }
     }
 
-    /// Tells the newest log time on this node's disk, and whether that disk was just restored from a backup.
+    /// Sets the newest log time on this node's disk, and whether that disk was just restored from a
+    /// backup.
     pub(crate) fn start_from(&self, log_time: Time, is_restored: bool) {
         if self.is_test_clock() {
             self.observe(log_time);
@@ -521,12 +506,11 @@ impl ClusterClock {
         }
     }
 
-    /// The cluster has grown or shrunk.
     pub(crate) fn set_nodes(&self, nodes: usize) {
         self.clock().set_nodes(nodes);
     }
 
-    /// Takes in the answer of another node to a question sent at `sent`.
+    /// Records a peer's clock from its reply to a request sent at `sent`.
     pub(crate) fn heard(&self, peer: u64, wall_ms: u64, sent: Reading) {
         let reading = self.source.read();
         let round_trip_ms = reading.uptime_ms.saturating_sub(sent.uptime_ms);
@@ -542,7 +526,7 @@ impl ClusterClock {
     }
 
     fn clock(&self) -> std::sync::RwLockWriteGuard<'_, Clock> {
-        // Every change is a single assignment: a panic elsewhere leaves nothing half done.
+        // Every change is a single assignment, so a poisoned lock still guards a valid state.
         self.clock.write().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,4 +1,4 @@
-//! What a node is told at its start.
+//! A node's startup configuration.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -13,55 +13,51 @@ use storage::store::{Backend, DiskStore, Files, MemoryStore, StateStore};
 use crate::meter::Meter;
 use crate::transport::PeerTls;
 
-/// How a node of a cluster runs its groups.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
-    /// This node. Never given again to another data directory.
+    /// Never reused for another data directory.
     pub node_id: u64,
-    /// Everything the node keeps: `log/`, and a directory for each shard.
+    /// Holds all of the node's data: `log/`, and a directory for each shard.
     pub data_dir: PathBuf,
-    /// All nodes, this one included, and where each listens for its peers (`host:port`).
+    /// The peer address (`host:port`) of every node, including this one.
     pub peers: BTreeMap<u64, String>,
-    /// How many shards the cluster has, for ever.
+    /// Fixed when the cluster is created.
     pub shards: Shards,
     /// How many groups a new cluster has. `None`: one for each shard.
     pub groups: Option<u16>,
     /// The product rules that every ledger of the node applies. They must be the same on all nodes.
     pub products: &'static dyn Products,
-    /// Replicas of each group in a new cluster, as far as there are nodes.
+    /// Replicas per group in a new cluster, capped at the number of nodes.
     pub replicas: usize,
     /// The zone of each node that has one.
     pub zones: BTreeMap<u64, String>,
-    /// How long a group and its nodes must have been stable before its lead moves to a less busy node. `None`: it never does.
+    /// How long a group and its nodes must be stable before its leadership moves to a less busy
+    /// node. `None` disables that.
     pub spread_leaders_after: Option<Duration>,
-    /// The cluster exists, and the node joins it: it keeps nothing before a leader sends it something, and makes no group.
+    /// The node joins an existing cluster. It creates no group, and has no replica until a leader
+    /// sends it one.
     pub joins: bool,
     /// The cluster has a test clock. In a new cluster it starts at this time.
     pub test_clock: Option<Time>,
-    /// Where checkpoints are kept.
     pub store: StoreKind,
-    /// When checkpoints are made.
     pub checkpoint: CheckpointOptions,
-    /// The sizes of the log.
     pub log: log::Options,
-    /// Bytes that may wait for the log's writer.
+    /// The maximum number of bytes queued for the log's writer.
     pub log_queue_bytes: u64,
-    /// How much of the disk stays free.
+    /// The free disk space to preserve.
     pub space: SpaceOptions,
-    /// How often everything on the disk is read again.
     pub scrub: ScrubOptions,
-    /// How quickly a dead leader is noticed.
+    /// Raft's heartbeat and election timeouts.
     pub timing: Timing,
-    /// How peers are dialled with TLS; `None` for plaintext.
+    /// TLS for outgoing peer connections. `None` means plaintext.
     pub tls: Option<PeerTls>,
-    /// Where it counts what it does.
     pub meter: Meter,
     /// The single-threaded runtimes that the groups are spread over. Without any, they run where the node is started.
     pub workers: Vec<tokio::runtime::Handle>,
 }
 
 impl NodeConfig {
-    /// A configuration with the usual sizes and times.
+    /// A configuration with default sizes and timeouts.
     #[must_use]
     pub fn new(
         node_id: u64,
@@ -107,26 +103,31 @@ impl NodeConfig {
 /// When a group's next checkpoint is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CheckpointOptions {
-    /// Bytes of batches since the last one, at the least. 256 MiB: half a second of writing for some seconds of replay.
+    /// The minimum size of the batches between two checkpoints. Default 256 MiB: half a second of
+    /// writing saves several seconds of replay.
     pub log_bytes_min: u64,
-    /// And at the least so many times the last image: a large shard is not rewritten for every few transfers.
+    /// The batches must also reach this multiple of the last image's size, so that a large shard is
+    /// not rewritten too often.
     pub image_factor: u64,
-    /// But no more than this, or half of the image where that is more: a restart applies them again, a hundred megabytes in
-    /// three seconds.
+    /// Caps the threshold from `image_factor`, unless half the image is larger. A restart replays
+    /// these bytes, at about 100 MB in three seconds.
     pub replay_bytes_max: u64,
-    /// In any case when the group's oldest entry keeps so many bytes of the node's log from being removed.
+    /// A checkpoint is always due when the group's oldest entry keeps this many bytes of the node's
+    /// log from being removed.
     pub log_held_bytes_max: u64,
-    /// So many bytes of batches since the last image, and twice what makes the next one due, are all that a restart is given: then
-    /// the leader takes nothing more until it is written.
+    /// Bounds the replay at a restart. The leader refuses proposals while the batches since the
+    /// last image exceed both this and twice the checkpoint threshold.
     pub gathered_bytes_max: u64,
-    /// Before that, history is spilled after so many bytes of batches. 32 MiB: memory has three to five times as many.
+    /// Between checkpoints, history is spilled after this many bytes of batches. Default 32 MiB,
+    /// which takes three to five times as much memory.
     pub spill_bytes: u64,
-    /// With so many the spill is late, and nothing more is applied until the one before is written: memory has the history of twice as
-    /// many at the most. 40 MiB, and no less than [`Self::spill_bytes`].
+    /// At this many bytes, apply waits until the previous spill is written. Memory thus holds the
+    /// history of at most twice this amount. Default 40 MiB. Must be at least
+    /// [`Self::spill_bytes`].
     pub spill_bytes_max: u64,
     /// Memory for the recent history of all the node's shards together.
     pub history_bytes_max: u64,
-    /// How often this is looked at.
+    /// How often to check whether a checkpoint is due.
     pub look_every: Duration,
 }
 
@@ -146,12 +147,12 @@ impl Default for CheckpointOptions {
     }
 }
 
-/// How much of the disk stays free. Below either bound nothing more is proposed.
+/// The free disk space to preserve. Proposals are refused below either bound.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SpaceOptions {
-    /// Bytes: a checkpoint in the making, and log segments prepared ahead. 1 GiB.
+    /// Covers a checkpoint in progress and preallocated log segments. Default 1 GiB.
     pub free_bytes_min: u64,
-    /// In a hundred: file systems grow slow and fragment when they are fuller. 5.
+    /// Nearly full file systems become slow and fragmented. Default 5.
     pub free_percent_min: u8,
 }
 
@@ -161,12 +162,13 @@ impl Default for SpaceOptions {
     }
 }
 
-/// How often everything on the disk is read again, to find what has rotted.
+/// The schedule of the scrub, which rereads everything on disk to find bit rot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScrubOptions {
-    /// From the beginning of a pass to that of the next, if it has ended by then. A day.
+    /// The minimum time between the starts of two passes. Default one day.
     pub every: Duration,
-    /// So fast at the most; never, when it is 0. 16 MiB: a terabyte in a day, and a disk that hardly notices.
+    /// The maximum read rate; 0 disables the scrub. Default 16 MiB, which covers a terabyte a day
+    /// with little load.
     pub bytes_per_second: u64,
 }
 
@@ -176,7 +178,7 @@ impl Default for ScrubOptions {
     }
 }
 
-/// One may die, and the rest still outvote it.
+/// Tolerates one failed node.
 const REPLICAS: usize = 3;
 
 /// The state store behind checkpoints.
@@ -185,14 +187,13 @@ pub enum StoreKind {
     /// sled, written once and then only read.
     #[default]
     Sled,
-    /// redb, used the same way. Checkpoints of either are read whatever stands here.
+    /// redb, used the same way. Checkpoints of both kinds are readable regardless of this setting.
     Redb,
     /// Memory: for simulations and throw-away nodes. Nothing survives the process.
     Memory,
 }
 
 impl StoreKind {
-    /// The store itself.
     pub(crate) fn on(self, files: &Arc<dyn Files>) -> Arc<dyn StateStore> {
         let writes = match self {
             Self::Sled => Backend::Sled,
@@ -203,15 +204,15 @@ impl StoreKind {
     }
 }
 
-/// Raft's times.
+/// Raft's timeouts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// Between two heartbeats.
     pub heartbeat_ms: u64,
-    /// A follower that hears nothing stands for election after this, at the earliest: three heartbeats past half of the
-    /// latest, or later. The first half is the leader's lease, and what is drawn comes on top of it.
+    /// The minimum time without a message from a leader before a follower starts an election. Must
+    /// be at least half of the maximum plus three heartbeats: that half is the leader's lease, and
+    /// the random timeout is added to it.
     pub election_min_ms: u64,
-    /// And after this at the latest.
+    /// The maximum time before a follower starts an election.
     pub election_max_ms: u64,
     /// How long a follower may take to check and install a snapshot.
     pub install_snapshot_ms: u64,
@@ -223,7 +224,8 @@ impl Default for Timing {
             heartbeat_ms: 200,
             election_min_ms: 1_600,
             election_max_ms: 2_000,
-            // 1.3 GB are written, synced and read again in 10 s on a slow disk; a shard may be some times larger.
+            // A slow disk writes, syncs and rereads 1.3 GB in 10 s, and a shard may be several
+            // times larger.
             install_snapshot_ms: 120_000,
         }
     }

@@ -1,16 +1,17 @@
-//! The calling thread's use of the processor's cores. Only Linux tells it, and only there does a thread have a priority of its own.
+//! CPU times and priority of the calling thread. Both are available only on Linux.
 
 use std::fs;
 use std::time::Duration;
 
-/// The lowest priority. Beside one busy thread it still gets 1.5 % of a core, so no lock is held for ever.
+/// The lowest priority. Beside one busy thread it still gets 1.5 % of a core, so a lock that it
+/// holds is eventually released.
 const NICEST: i32 = 19;
 
-/// What the scheduler has counted for a thread.
+/// The scheduler's statistics for a thread.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CoreTimes {
     pub(crate) ran: Duration,
-    /// It could have run, but all cores were taken.
+    /// Time spent runnable while all cores were busy.
     pub(crate) waited: Duration,
 }
 

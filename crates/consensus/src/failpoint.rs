@@ -1,16 +1,16 @@
-//! Failpoints: where a test makes a process die as by `kill -9`, between any two steps of money between shards, or of an
-//! operation of the cluster.
+//! Failpoints, at which a test kills a process as with `kill -9`: between any two steps of a
+//! cross-shard transfer or of a cluster operation.
 //!
-//! Only a build with the feature `planted` has them. In every other one a [`Traffic`] is empty, and looking at it and passing
-//! with it is no instruction at all; nor is reaching a step of an [`Operation`].
+//! Only builds with the feature `planted` have them. In other builds [`Traffic`] is zero-sized, and
+//! reaching a step compiles to nothing.
 //!
-//! A planted process looks, at each step that it reaches, whether the folder that `PAYCORE_FAIL_DIR` names holds a file
-//! of the step's name, as `payment.applied`, or one that names the process beside it, as `payment.applied@n2`; the
-//! process has its name from `PAYCORE_FAIL_AS`. It removes the file and dies. Only one can remove a file, so one file is
-//! one death.
+//! At each step, the process looks in the directory `PAYCORE_FAIL_DIR` for a file with the step's
+//! name, such as `payment.applied`. A file such as `payment.applied@n2` targets the process whose
+//! `PAYCORE_FAIL_AS` is `n2`. The process removes the file and kills itself. Only one process can
+//! remove a file, so each file kills one process.
 //!
 //! ```text
-//!            at home                                    away
+//!            payer's shard                              payee's shard
 //! request    taken proposed logged committed applied
 //! payment    written ─────────────────────────────────▶ taken proposed logged committed applied told
 //!            heard ◀────────────────────────────────────┘
@@ -18,8 +18,8 @@
 //!                                                    └──────────────────────────────────▶ heard
 //! ```
 //!
-//! `logged` and `committed` are reached by followers too, each for itself. An [`Operation`] lists its steps itself; those
-//! of one that changes a group's members are:
+//! Followers also reach `logged` and `committed`. [`Operation`] lists the steps of cluster
+//! operations. Those of a membership change are:
 //!
 //! ```text
 //! learner    introduced reached logged committed made
@@ -28,8 +28,8 @@
 //! removal                       logged committed made
 //! ```
 //!
-//! Beside deaths there is one planted bug, for the audit to find: a file `lose-payment` makes a relay write something
-//! else in the place of the next payment, so that its number arrives and its money does not.
+//! A file `lose-payment` plants a bug for the audit to find. The relay replaces the next payment
+//! with another message, so its sequence number arrives without the money.
 
 #[cfg(not(feature = "planted"))]
 mod absent;
@@ -54,51 +54,49 @@ pub(crate) use planted::{Crew, Shift};
 #[cfg(feature = "planted")]
 pub use planted::{Traffic, arm, loses_payment};
 
-/// What is on its way: a part of one transfer.
+/// One of the three messages of a cross-shard transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
-    /// A client's request, at home.
+    /// The client's request to the payer's shard.
     Request,
-    /// What is paid to another shard.
+    /// The payment to the payee's shard.
     Payment,
-    /// What became of it there.
+    /// The result from the payee's shard.
     Answer,
 }
 
-/// Where it is on its way.
+/// How far a message has progressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Moment {
-    /// Its letter is written, and not sent.
+    /// The cross-shard batch is built but not sent.
     Written,
-    /// It came in at a shard's leader, and nothing was done with it.
+    /// The shard's leader has received it but not processed it.
     Taken,
-    /// Consensus has its entry, and has done nothing with it.
+    /// Its entry has been handed to Raft.
     Proposed,
-    /// This node's log has synced its entry, and consensus has not heard so.
+    /// This node has synced its entry, but has not notified Raft.
     Logged,
-    /// A majority has its entry, and it is this node's turn to apply it.
+    /// Its entry is committed, and this node is about to apply it.
     Committed,
-    /// The leader's ledger has applied it, and the desk has not heard so.
+    /// The leader's ledger has applied it, but the leader state has not seen the result.
     Applied,
-    /// The desk has done what follows from it, and the letter's writer is not told.
+    /// The leader state has processed the result, but the sender has no acknowledgement yet.
     Told,
-    /// The letter's writer is told, and his desk has not heard so.
+    /// The sender has the acknowledgement, but its leader state has not processed it.
     Heard,
 }
 
-/// A step: a part of a transfer at a moment of its way.
+/// A failpoint of a transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Step {
-    /// What is on its way.
     pub part: Part,
-    /// Where it is.
     pub moment: Moment,
 }
 
 impl Part {
     const ALL: [Self; 3] = [Self::Request, Self::Payment, Self::Answer];
 
-    /// Clients do not write letters.
+    /// A client's request skips the moments that concern cross-shard batches.
     const fn passes(self, moment: Moment) -> bool {
         match moment {
             Moment::Written | Moment::Told | Moment::Heard => !matches!(self, Self::Request),

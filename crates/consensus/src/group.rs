@@ -2,10 +2,10 @@
 //!
 //! | Files | Job |
 //! | --- | --- |
-//! | `propose`, `machine`, `apply` | The way of a batch into the log, and from there into the ledgers |
-//! | `reads`, `read_rounds`, `leadership`, `status` | Linearizable reads, and who leads |
+//! | `propose`, `machine`, `apply` | A batch's path into the log, and from there into the ledgers |
+//! | `reads`, `read_rounds`, `leadership`, `status` | Linearizable reads, leadership and status |
 //! | `checkpoint`, `keeper`, `memory`, `merger`, `open` | Writing the shards to disk, and loading them |
-//! | `snapshot`, `rebuild` | A checkpoint for a replica that is behind, or has lost its own |
+//! | `snapshot`, `rebuild` | Sending a checkpoint to a replica that lags or has lost its own |
 //! | `seal` | The entry that ends a group |
 //! | `digest`, `committed` | Checks that replicas agree |
 
@@ -67,13 +67,13 @@ pub struct Group {
     pub(crate) pinned_term: AtomicU64,
     /// Set by the one task that ends the group here, because the node leaves it or its shards go to successors.
     pub(crate) is_ending: AtomicBool,
-    /// Since a leader was last heard.
+    /// The time since the last message from a leader.
     pub(crate) leaderless: Silence,
-    /// This node is out of touch with a majority of the voters.
+    /// This node cannot reach a majority of the voters.
     pub(crate) is_cut_off: AtomicBool,
-    /// The leader of which a gateway has just complained, or 0.
+    /// The leader that a gateway has just reported as unreachable, or 0.
     pub(crate) unreachable_leader: AtomicU64,
-    /// Turns true when the group's tasks are to end.
+    /// Set to true to stop the group's tasks.
     pub(crate) ends: watch::Sender<bool>,
 }
 
@@ -84,56 +84,54 @@ impl std::fmt::Debug for Group {
 }
 
 impl Group {
-    /// Its id, which names its shards.
     #[must_use]
     pub fn id(&self) -> GroupId {
         self.state.id
     }
 
-    /// The thread that runs it.
+    /// The thread that runs the group.
     #[must_use]
     pub const fn worker(&self) -> &Worker {
         &self.worker
     }
 
-    /// Its part of the node's memory for requests that wait to be proposed.
+    /// The group's share of the node's memory for requests that wait to be proposed.
     #[must_use]
     pub fn queue_bytes(&self) -> u64 {
         self.budget.queue_share(self.state.shards.len())
     }
 
-    /// Whether messages may still wait between its shards. Any entry delivers more of them, also an empty batch.
+    /// Whether messages between the group's shards may be undelivered. Any entry, even an empty
+    /// batch, delivers more of them.
     #[must_use]
     pub fn has_backlog(&self) -> bool {
         self.state.has_backlog.load(Ordering::Acquire)
     }
 
-    /// The cluster's clock, which batches are stamped with.
+    /// The cluster clock, for timestamping batches.
     #[must_use]
     pub fn clock(&self) -> &ClusterClock {
         &self.clock
     }
 
-    /// Who leads, as it changes.
+    /// Subscribes to leadership changes.
     #[must_use]
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.clone()
     }
 
-    /// Returns once the ledger here shows everything that was acknowledged, by anybody, before this call.
+    /// Waits until the local ledgers reflect every write that was acknowledged before this call.
     ///
     /// # Errors
-    /// When this node does not lead the group, or cannot confirm in time that it still does.
+    /// If this node is not the leader, or cannot confirm in time that it still is.
     pub async fn read_index(&self) -> Result<(), ReadError> {
         self.reads.confirm().await?;
         // Checked afterwards: a seal that was committed before the call is applied by now.
         if self.state.is_serving() { Ok(()) } else { Err(ReadError::NotLeader { leader: None }) }
     }
 
-    /// Returns once the ledger here has applied an entry, leader or not.
-    ///
-    /// # Errors
-    /// When the group stops before that.
+    /// Waits until this replica, leader or follower, has applied entry `index`. Fails if the group
+    /// stops first.
     pub async fn applied(&self, index: u64) -> Result<(), ReadError> {
         let mut progress = self.raft.watch_apply_progress();
         let reached = progress
@@ -141,26 +139,27 @@ impl Group {
         reached.await.map(|_| ()).map_err(|_| ReadError::Stopped)
     }
 
-    /// The node that keeps this replica.
     #[must_use]
     pub fn node(&self) -> u64 {
         *self.raft.node_id()
     }
 
-    /// Asks this node, if it leads, to make another voter the leader. Returns at once. Watch the leadership, and ask again when that does
-    /// not change: the other one takes over only with the whole log on its disk.
+    /// Starts a leadership transfer to another voter, if this node leads. Returns at once. The
+    /// target takes over only if it has the whole log on disk, so watch the leadership and retry if
+    /// it does not change.
     pub fn transfer_leadership(&self, to: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             if let Err(stopped) = self.raft.trigger().transfer_leader(to).await {
-                tracing::warn!(shard = self.id().first(), %stopped, "no hand-over");
+                tracing::warn!(shard = self.id().first(), %stopped, "leadership transfer failed");
             }
         })
     }
 
-    /// Makes a checkpoint now, lets memory and log go as far as it allows, and returns the entry it covers.
+    /// Takes a checkpoint now, frees the memory and log that it covers, and returns its log index.
     ///
     /// # Errors
-    /// `StorageFull` when the disk has no room for one; others when the group or the store has stopped.
+    /// `StorageFull` if the disk has no room for it. Other errors if the group or the store has
+    /// stopped.
     pub fn checkpoint(&self) -> BoxFuture<'_, std::io::Result<u64>> {
         let keeper = Arc::clone(&self.keeper);
         Box::pin(self.worker.run(Box::pin(async move { keeper.checkpoint().await })))
@@ -170,11 +169,12 @@ impl Group {
     pub(crate) async fn shut_down(&self) {
         self.ends.send_replace(true);
         if let Err(error) = self.raft.shutdown().await {
-            tracing::error!(group = %self.id(), %error, "a group did not end well");
+            tracing::error!(group = %self.id(), %error, "a group did not shut down cleanly");
         }
     }
 
-    /// Keeps this node's present lead from being spread to another node, or allows that again.
+    /// Pins this node's current leadership, so that leader balancing does not move it, or unpins
+    /// it.
     pub(crate) fn set_pinned(&self, is_pinned: bool) {
         let term = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
         self.pinned_term.store(if is_pinned { term } else { 0 }, Ordering::Release);
@@ -198,8 +198,9 @@ impl Group {
         !self.log.is_pristine() || self.state.mark().is_some()
     }
 
-    /// Whether this node is no member of the group, by the word of a leader. A later membership, committed or not, may
-    /// have it back. Whose word it is does not matter: what is committed stays true.
+    /// Whether a leader's report shows that this node is not a member. A later local membership,
+    /// committed or not, overrides the report. The report may come from any leader, because a
+    /// committed membership stays committed.
     pub(crate) fn is_foreign(&self, node: u64, said: &Foreign) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();

@@ -1,44 +1,56 @@
-//! Replicates the ledgers: Raft groups over a synced log of our own, with checkpoints in sled.
+//! Replicates the ledgers: Raft groups over paycore's own synced log, with checkpoints in sled or
+//! redb.
 //!
-//! This crate decides *when* a ledger's one function is called: once a majority of replicas has the batch on disk, and in the same
-//! order everywhere. It knows no accounts and no money, and the crates above it know nothing of votes and log entries.
+//! This crate decides *when* a batch is applied: after a majority of replicas has synced it, and in
+//! the same order on every replica. The `ledger` crate decides what the batch does. This crate also
+//! serves queries of a shard's accounts, orders and history ([`Replica`]), because they span memory
+//! and disk. Callers see terms and log indexes ([`Leadership`], [`Applied`], [`ReplicaStatus`]),
+//! but take no part in elections or replication.
 //!
 //! # Shards and groups
 //!
-//! A **shard** is a ledger, with its history files. An account's id fixes its shard for ever. A **group** is one Raft log that carries
-//! a run of neighbouring shards. It is the unit of leadership, placement and threads, and it can change.
+//! A **shard** is one ledger with its history files, called *volumes*. An account's id determines
+//! its shard permanently. A **group** is one Raft log that carries a contiguous range of shards. It
+//! is the unit of leadership, placement and threading. Groups can be split and merged.
 //!
-//! The two are apart because a log entry is expensive and a request in it is cheap. An entry costs a sync on three disks and a dozen
-//! task switches, whether it has one request or two thousand. With a log for each of 16 shards, a payment takes three nearly empty
-//! entries: the debit, the credit and the confirmation. With one log, it takes a place in one full entry. So a small cluster has one
-//! group, and a large one about as many as it has busy cores.
+//! The two are separate because a log entry is expensive and a request in it is cheap. An entry
+//! costs a sync on three disks and a dozen task switches, whether it has one request or two
+//! thousand. With a log for each of 16 shards, a cross-shard payment takes three nearly empty
+//! entries: the debit, the credit and the confirmation. With one log, it is one request in a full
+//! entry. So a small cluster has one group, and a large one about as many as it has busy cores.
 //!
-//! # The way of an entry
+//! # The path of an entry
 //!
 //! ```text
 //!  Group::propose ─▶ openraft ─▶ log store ─▶ one file stream and one sync for all groups of the node
 //!                       ├──────▶ transport ─▶ the followers
 //!                       ▼ committed
-//!                    machine ─▶ apply: deal the requests out to the shards
-//!                                 │  joint step   shard 0 debits A, and shard 1 credits B
-//!                                 │  rounds       any messages that are left, and their answers
-//!                                 ▼
-//!                    each step of a shard: fetch what memory lacks ─▶ Ledger::apply
-//!                                 ├──▶ spill: the shard's history goes into a volume
+//!                    machine ─▶ apply: distribute the requests to the shards
+//!                                 │  joint step   GroupEntry::apply: shard 0 debits A, shard 1 credits B
+//!                                 │  rounds       Ledger::apply: the remaining messages, and their replies
+//!                                 │  (before each step, a shard fetches the records it needs from its volumes)
+//!                                 ├──▶ spill: a shard's recent history is written into a volume
 //!                                 └──▶ checkpoint: all shards at one entry; the log is purged
 //! ```
 //!
-//! Shards talk through numbered channels, whether or not they share a group. Inside a group, every replica moves the messages itself
-//! while it applies. Between groups, the leader relays them into the other log. A message that a regrouping sends both ways is applied
-//! once. Most payments inside a group need no message at all: see [`ledger::GroupEntry`].
+//! Start reading at `group/propose.rs` and `group/apply.rs`.
 //!
-//! A shard may take several *steps* in one entry, or none, so it counts them itself. Transfer names, cursors and volumes use steps, and
-//! keep rising when the shard changes its group. Only in a group of epoch 0, which has one shard, is the step the log index.
+//! Shards exchange messages through numbered channels, whether or not they share a group. Inside a
+//! group, every replica delivers the messages itself during apply. Between groups, the leader's
+//! relay (in the `shard` crate) sends them into the other log. During a split or a merge a message
+//! may take both routes, and is still applied only once. Most payments inside a group need no
+//! message at all: see [`ledger::GroupEntry`].
+//!
+//! A *step* is one batch applied to one shard. A shard may take several steps in one entry, or
+//! none, so it numbers them itself. Transfer names, cursors and volumes use step numbers, which
+//! keep rising when the shard changes its group. Only in a group of epoch 0, which has one shard,
+//! does the step number equal the log index.
 //!
 //! # Splits and merges
 //!
-//! A group never gains or loses a shard. It *ends*, with an entry called its seal, and new groups on the same nodes go on from exactly
-//! that state. So apply, snapshots and a leader's queues never deal with a changing set of shards.
+//! A group never gains or loses a shard. It *ends* with an entry called its *seal*, and new groups
+//! of a higher *epoch* continue from exactly that state on the same nodes. So apply, snapshots and
+//! a leader's queues never deal with a changing set of shards.
 //!
 //! ```text
 //!  epoch 1   0-15 ────────── seal
@@ -47,29 +59,35 @@
 //!  epoch 3                                                  └─ 0-15 ──────▶
 //! ```
 //!
-//! A shard never has two owners, because a successor starts only from committed seals, and a sealed group applies no request and
-//! confirms no read. Ordinary changes of membership then move the new groups to other nodes. `group/seal.rs` has the rules,
-//! `node/regroup.rs` the leaders' part, and `node/hand_over.rs` what every replica does, and how it recovers from a crash.
+//! A shard never has two owners (I17), because a successor starts only from committed seals, and a
+//! sealed group applies no request and confirms no read. Ordinary membership changes then move the
+//! new groups to other nodes. `group/seal.rs` has the rules, `node/regroup.rs` the leaders' part,
+//! and `node/hand_over.rs` every replica's part, including crash recovery.
 //!
 //! # Modules
 //!
 //! | Module | Job |
 //! | --- | --- |
-//! | `shard` | A ledger and its files. Knows nothing of Raft |
+//! | `shard` | A ledger and its files, independent of Raft |
 //! | `raft` | openraft's types made concrete, their encoding, and its log store |
 //! | `group` | One group's replica: proposals, apply, reads, checkpoints and snapshots |
 //! | `replica` | Queries of one shard |
-//! | `peers`, `transport` | What nodes know of each other and tell each other, and how it travels |
-//! | `node` | Opens, starts, moves, splits and merges the groups of one process |
-//! | `workers`, `stall` | Which thread runs a group; what it waited for in a pause |
-//! | `clock`, `backup` | The cluster's time; state cuts and restores |
+//! | `peers`, `transport` | What a node knows of the other nodes, the peer protocol, and its connections |
+//! | `node`, `placement` | Opens, starts, moves, splits and merges the groups of one process; places those of a new cluster |
+//! | `workers`, `offload` | The threads that run groups and blocking work |
+//! | `clock`, `backup` | Cluster time; backups and restores |
+//! | `space`, `stop` | The disk reserve; stopping the node on a fault |
+//! | `meter`, `stall`, `failpoint` | Metrics, the causes of pauses, and fault injection |
 //!
 //! # Invariants
 //!
-//! - Nothing is answered before a majority has synced it (A8), and nothing is applied twice.
-//! - A disk error, an unreadable entry or a panic of a ledger stops the node, and never becomes an outcome ([`StopReason`]).
-//! - A node that has forgotten a vote or an entry takes no part. It asks its peers before it votes ([`Node::start`]).
-//! - No type of openraft leaves this crate.
+//! - No write is acknowledged before a majority has synced it (A8). Each entry takes effect once: a
+//!   restart replays only the entries after the checkpoint that it loads.
+//! - A disk error, an unreadable entry or a ledger panic stops the node, and never becomes an
+//!   outcome ([`StopReason`]).
+//! - A node whose peers remember a vote or an entry that its disk has lost does not start. It
+//!   checks before it votes ([`Node::start`]).
+//! - No openraft type is part of this crate's API.
 
 #[cfg(test)]
 extern crate self as consensus;

@@ -1,7 +1,7 @@
-//! What a node measures about its disk while it works.
+//! A node's metrics for its disk, checkpoints, scrub and stalls.
 //!
-//! The handles are made once, when the node is configured, and touched once a frame of the log, once a checkpoint and
-//! once a second: never once a request. A node that nobody watches has handles that lead nowhere.
+//! The handles are created once, at configuration. They are updated per log frame, per checkpoint
+//! or per second, never per request. Without a recorder they are no-ops.
 
 use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -21,7 +21,7 @@ const SCRUB_PASS: &str = "paycore_scrub_pass_timestamp_seconds";
 const DISK_FREE: &str = "paycore_disk_free_bytes";
 const DISK_SIZE: &str = "paycore_disk_size_bytes";
 
-/// Every series that a node's consensus has, and what it says.
+/// The name and help text of every metric of this crate.
 pub const SERIES: &[(&str, &str)] = &[
     (
         FSYNC,
@@ -44,14 +44,13 @@ pub const SERIES: &[(&str, &str)] = &[
     (DISK_SIZE, "The size of the disk that holds the node's data."),
 ];
 
-/// The buckets of its histograms, in seconds.
+/// The histogram buckets, in seconds.
 pub const BUCKETS: &[(&str, &[f64])] = &[
     (FSYNC, &[0.000_1, 0.000_25, 0.000_5, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0]),
     (STALL, &[0.5, 1.0, 2.0, 4.0, 8.0, 16.0]),
     (CHECKPOINT, &[0.01, 0.05, 0.1, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0, 120.0]),
 ];
 
-/// A node's handles.
 #[derive(Clone)]
 pub struct Meter {
     fsync: Histogram,
@@ -61,12 +60,12 @@ pub struct Meter {
     scrubbed: Counter,
     scrub_findings: Counter,
     scrub_pass: Gauge,
-    /// For what has a label of its own for each shard, made when the shard is opened.
+    /// For metrics with a label, whose handles are looked up on use.
     recorder: Option<std::sync::Arc<dyn Recorder + Send + Sync>>,
 }
 
 impl Default for Meter {
-    /// Handles that lead nowhere.
+    /// No-op handles.
     fn default() -> Self {
         Self {
             fsync: Histogram::noop(),
@@ -88,7 +87,6 @@ impl fmt::Debug for Meter {
 }
 
 impl Meter {
-    /// Handles of this recorder.
     #[must_use]
     pub fn new(recorder: std::sync::Arc<dyn Recorder + Send + Sync>) -> Self {
         let handles = metrics::with_local_recorder(&recorder, || Self {
@@ -108,7 +106,7 @@ impl Meter {
         Self { recorder: Some(recorder), ..handles }
     }
 
-    /// What is told how long each write and sync of the log took.
+    /// The callback that records the duration of each write and sync of the log.
     pub(crate) fn on_commit(&self) -> Box<dyn Fn(Duration) + Send> {
         let meter = self.clone();
         Box::new(move |took| {
@@ -126,29 +124,27 @@ impl Meter {
         }
     }
 
-    /// The disk was asked.
     pub(crate) fn disk(&self, free_bytes: u64, size_bytes: u64) {
         self.disk_free.set(float(free_bytes));
         self.disk_size.set(float(size_bytes));
     }
 
-    /// The scrubber has read so many bytes.
     pub(crate) fn scrubbed(&self, bytes: u64) {
         self.scrubbed.increment(bytes);
     }
 
-    /// The scrubber has found something bad.
     pub(crate) fn scrub_found(&self) {
         self.scrub_findings.increment(1);
     }
 
-    /// The scrubber has read everything, or begins.
+    /// Records that a scrub pass has finished, or that scrubbing has started.
     pub(crate) fn scrub_passed(&self) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.scrub_pass.set(now.as_secs_f64());
     }
 
-    /// A shard's checkpoint was written. Seldom enough to look its series up.
+    /// Records a shard's checkpoint. These are rare enough to look up the labelled series each
+    /// time.
     pub(crate) fn checkpoint(&self, shard: u16, took: Duration) {
         self.checkpoint.record(took);
         let Some(recorder) = &self.recorder else { return };
@@ -165,7 +161,7 @@ fn stalls(recorder: &dyn Recorder, cause: Cause) -> Histogram {
     metrics::with_local_recorder(recorder, || histogram!(STALL, "cause" => cause.name()))
 }
 
-/// Bytes as a gauge holds them: exact below 8 PiB.
+/// Converts bytes for a gauge. Exact below 8 PiB.
 #[expect(clippy::cast_precision_loss, reason = "a gauge is a float")]
 const fn float(bytes: u64) -> f64 {
     bytes as f64

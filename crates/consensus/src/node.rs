@@ -1,8 +1,13 @@
-//! A node: one log, one link to each peer, and the replicas of the shards it keeps.
+//! A node: one log, one link to each peer, and the replicas of its groups.
 //!
-//! A start has three steps. [`Node::open`] reads what is on the disk; the caller then mounts [`Node::peer_service`];
-//! [`Node::start`] asks a majority what this node promised before, and lets its groups take part only when its disk has
-//! kept it all. [`Node::initialize`] makes a new cluster out of nodes that have nothing.
+//! Startup has three steps:
+//!
+//! 1. [`Node::open`] reads the disk.
+//! 2. The caller mounts [`Node::peer_service`].
+//! 3. [`Node::start`] asks a majority which votes and entries this node has acknowledged. It starts
+//!    the groups only if the disk still has them all.
+//!
+//! [`Node::initialize`] then creates a new cluster, if all nodes are empty.
 
 mod catch_up;
 mod change;
@@ -71,7 +76,7 @@ type Found = BTreeMap<GroupId, (LogStore, Arc<GroupState>)>;
 /// One process's part in a cluster.
 pub struct Node(Arc<Site>);
 
-/// What the node's shards do one at a time: a permit each.
+/// Semaphores that limit how many of the node's shards do each kind of background work at once.
 #[derive(Debug)]
 struct Turns {
     checkpoint: Arc<Semaphore>,
@@ -87,7 +92,7 @@ impl Turns {
     }
 }
 
-/// Everything a node has; shared with the tasks that open and close its groups.
+/// The node's state, shared with the tasks that open and close its groups.
 pub(crate) struct Site {
     config: NodeConfig,
     log: Log,
@@ -99,7 +104,7 @@ pub(crate) struct Site {
     clock: Arc<ClusterClock>,
     offload: Offload,
     stop: StopSwitch,
-    /// Set once, when the node goes down in good order.
+    /// Set once, at a clean shutdown.
     going_down: watch::Sender<bool>,
     has_room: watch::Sender<bool>,
     turns: Turns,
@@ -110,13 +115,13 @@ pub(crate) struct Site {
     /// Notified when a group is sealed, or its leadership changes.
     regrouping: Arc<Notify>,
     replicas: watch::Sender<Replicas>,
-    /// What was found on the disk, until the node starts.
+    /// The groups found on disk, held until the node starts.
     found: Mutex<Found>,
-    /// To whom a checkpoint of which group is on its way, because its own is lost.
+    /// The checkpoints being sent to rebuilding peers, by group and peer.
     sending: Mutex<BTreeSet<(GroupId, u64)>>,
     /// See [`Vitals::backup_lag`].
     backed_up_ms: Arc<AtomicU64>,
-    /// What leaders want of this node, until somebody listens.
+    /// The queue of requests from peers, held until the node starts and a task takes it.
     calls: Mutex<Option<mpsc::Receiver<Call>>>,
 }
 
@@ -127,12 +132,12 @@ impl std::fmt::Debug for Node {
     }
 }
 
-/// Where the nodes of a cluster listen, as far as a node knows now. Clones share what it learns.
+/// The peer addresses that a node currently knows. Clones share updates.
 #[derive(Clone, Debug)]
 pub struct AddressBook(Arc<Roster>);
 
 impl AddressBook {
-    /// Where a node listens for its peers.
+    /// A node's peer address.
     #[must_use]
     pub fn get(&self, node: u64) -> Option<String> {
         self.0.address(node)
@@ -144,7 +149,7 @@ impl AddressBook {
     }
 }
 
-/// What may be asked about a node from outside.
+/// A handle for a node's health checks and metrics.
 #[derive(Clone)]
 pub struct Vitals {
     node_id: u64,
@@ -156,20 +161,19 @@ pub struct Vitals {
 }
 
 impl Vitals {
-    /// The node's id.
     #[must_use]
     pub const fn id(&self) -> u64 {
         self.node_id
     }
 
-    /// Whether the disk has room for more: below its bound the node proposes nothing.
+    /// Whether free disk space is above the reserve. Below it, the node refuses proposals.
     #[must_use]
     pub fn has_room(&self) -> bool {
         *self.has_room.borrow()
     }
 
-    /// A shard whose state is lost here, and is to come from a peer; and whether every other replica has lost it too. Then
-    /// nothing comes: the cluster is to be restored from a backup.
+    /// A shard that is being rebuilt from a peer, and whether every other replica has lost it too.
+    /// In that case the cluster must be restored from a backup.
     #[must_use]
     pub fn rebuilding(&self) -> Option<(u16, bool)> {
         self.responder.rebuilds.first()
@@ -188,7 +192,7 @@ impl Vitals {
         (until_ms > 0).then(|| Duration::from_millis(self.clock.now().0.saturating_sub(until_ms)))
     }
 
-    /// What an operator should look at about the clocks.
+    /// The current clock alarm, if any.
     #[must_use]
     pub fn clock_alarm(&self) -> Option<ClockAlarm> {
         self.clock.alarm()
@@ -196,13 +200,12 @@ impl Vitals {
 }
 
 impl Node {
-    /// This node's id.
     #[must_use]
     pub fn id(&self) -> u64 {
         self.0.config.node_id
     }
 
-    /// A shard's replica, once the node has started, if it keeps one.
+    /// This node's replica of a shard. `None` if it has none, or has not started.
     #[must_use]
     pub fn replica(&self, shard: u16) -> Option<Arc<Replica>> {
         self.0.replicas.borrow().get(&shard).cloned()
@@ -220,52 +223,52 @@ impl Node {
         self.0.groups()
     }
 
-    /// Whether the node takes part: it has been allowed to vote in what it keeps.
+    /// Whether the node has passed its startup check, and may vote.
     #[must_use]
     pub fn has_started(&self) -> bool {
         self.0.calls.lock().unwrap_or_else(PoisonError::into_inner).is_none()
     }
 
-    /// All replicas of the node, as they come and go.
+    /// Subscribes to changes of the node's replicas.
     #[must_use]
     pub fn watch_replicas(&self) -> watch::Receiver<Replicas> {
         self.0.replicas.subscribe()
     }
 
-    /// What peers talk to. Mount it before the node starts; [`crate::tune`] gives the server what it needs.
+    /// The gRPC service for peers. Mount it before the node starts, on a server configured with
+    /// [`crate::tune`].
     #[must_use]
     pub fn peer_service(&self) -> PeerServer<PeerService> {
         PeerService::new(Arc::clone(&self.0.responder), self.0.config.tls.is_some())
     }
 
-    /// Where this node's shards send what they write to others.
+    /// The sender for this node's cross-shard batches.
     #[must_use]
     pub fn shard_lane(&self) -> ShardLane {
         ShardLane::new(Arc::clone(&self.0.responder), Arc::clone(&self.0.peers), None)
     }
 
-    /// The same for the groups of one worker, over that thread's own connections.
+    /// Like [`Self::shard_lane`], but over one worker thread's own connections.
     #[must_use]
     pub fn shard_lane_of(&self, worker: usize) -> ShardLane {
         let lanes = self.0.worker_lanes.get(worker).cloned();
         ShardLane::new(Arc::clone(&self.0.responder), Arc::clone(&self.0.peers), lanes)
     }
 
-    /// Takes in cross-shard batches from now on; before that, nobody here reads any.
+    /// Sets the handler for incoming cross-shard batches. None are accepted before that.
     ///
     /// # Panics
-    /// When somebody reads them already.
+    /// If a handler is already set.
     pub fn handle_batches(&self, handler: BatchHandler) {
         assert!(self.0.responder.handler.set(handler).is_ok(), "a node has one handler");
     }
 
-    /// The cluster's clock.
     #[must_use]
     pub fn clock(&self) -> &Arc<ClusterClock> {
         &self.0.clock
     }
 
-    /// What may be asked about the node from outside, whatever it does.
+    /// A handle for health checks and metrics, usable before and after the start.
     #[must_use]
     pub fn vitals(&self) -> Vitals {
         Vitals {
@@ -278,36 +281,36 @@ impl Node {
         }
     }
 
-    /// Notes up to when a continuous backup is complete.
+    /// Records the time up to which the continuous backup is complete.
     pub fn note_backed_up(&self, until_ms: u64) {
         self.0.backed_up_ms.fetch_max(until_ms, Ordering::Relaxed);
     }
 
-    /// The reason for which the process must end, once there is one.
+    /// Receives the reason when the process must exit.
     #[must_use]
     pub fn stopped(&self) -> watch::Receiver<Option<StopReason>> {
         self.0.stop.watch()
     }
 
-    /// What its data directory was born with.
+    /// The id of this node's data directory.
     #[must_use]
     pub fn disk(&self) -> DiskId {
         self.0.peers.roster.disk
     }
 
-    /// What another node's data directory was born with, as far as this one knows.
+    /// The id of another node's data directory, if known.
     #[must_use]
     pub fn disk_of(&self, node: u64) -> Option<DiskId> {
         self.0.peers.roster.disk_of(node)
     }
 
-    /// Where the nodes of the cluster listen.
+    /// The cluster's peer addresses.
     #[must_use]
     pub fn addresses(&self) -> AddressBook {
         AddressBook(Arc::clone(&self.0.peers.roster))
     }
 
-    /// Takes the node out of service in good order: what it acknowledged is durable anyway.
+    /// Shuts the node down cleanly. Acknowledged writes are durable without this.
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.0.going_down.send_replace(true);
@@ -333,13 +336,14 @@ impl Site {
         groups
     }
 
-    /// Shows these groups as the owners of their shards, all at once.
+    /// Publishes these groups as the owners of their shards, atomically.
     fn publish(&self, groups: &[Arc<Group>]) {
         let new = groups.iter().flat_map(Group::replicas).map(|replica| (replica.shard(), replica));
         self.replicas.send_modify(|replicas| Arc::make_mut(replicas).extend(new));
     }
 
-    /// Ends a group whose shards go to no successor here. It counts as running until their folders are closed.
+    /// Stops a group that has no successor on this node. It counts as running until its shards'
+    /// folders are closed.
     async fn close_group(&self, group: &Group) {
         self.replicas.send_modify(|replicas| {
             Arc::make_mut(replicas).retain(|_, replica| replica.group().id() != group.id());

@@ -1,4 +1,4 @@
-//! Where work goes that waits for a disk: off the threads that run tasks.
+//! Runs blocking disk work off the async threads.
 
 use std::thread;
 use std::time::Duration;
@@ -14,7 +14,8 @@ pub enum Offload {
 }
 
 impl Offload {
-    /// Lets blocking work that can wait do so. Inline it does not: there everything else would wait with it.
+    /// Pauses low-priority blocking work. Does nothing when inline, where it would pause every
+    /// task.
     pub(crate) fn rest(self, time: Duration) {
         match self {
             Self::Inline => {}
@@ -22,15 +23,17 @@ impl Offload {
         }
     }
 
-    /// Gives the calling thread the lowest priority, for good. Call it only within [`Self::run_on_own_thread`].
+    /// Permanently gives the calling thread the lowest priority. Call it only within
+    /// [`Self::run_on_own_thread`].
     pub(crate) fn give_way(self) {
         if self == Self::Threads {
             crate::cores::lower_priority();
         }
     }
 
-    /// As [`Self::run`], on a thread that ends with the work. Use it for work with large buffers: the allocator keeps pages for each
-    /// living thread, and every thread of the pool would come to hold some 15 MB.
+    /// Like [`Self::run`], on a thread that ends with the work. Use it for work with large buffers:
+    /// the allocator keeps pages for each live thread, and every thread of the pool would end up
+    /// holding about 15 MB.
     pub(crate) async fn run_on_own_thread<T: Send + 'static>(
         self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -42,10 +45,10 @@ impl Offload {
         ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
-    /// Runs blocking work, and waits for it without blocking. The work goes on when the waiting is given up.
+    /// Runs blocking work, and awaits it. The work continues if the future is dropped.
     ///
     /// # Panics
-    /// When the work panics.
+    /// If the work panics.
     pub(crate) async fn run<T: Send + 'static>(
         self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -56,7 +59,7 @@ impl Offload {
                 Ok(done) => done,
                 Err(error) => match error.try_into_panic() {
                     Ok(panic) => std::panic::resume_unwind(panic),
-                    // Only a runtime that is going down takes no more work; so is whoever waits here.
+                    // The runtime is shutting down, and will drop this task too.
                     Err(_cancelled) => std::future::pending().await,
                 },
             },

@@ -1,4 +1,5 @@
-//! What a node knows of the other nodes, and what it tells and answers them. [`crate::transport`] carries the messages.
+//! A node's knowledge of the other nodes, and the protocol between them. [`crate::transport`]
+//! carries the messages.
 
 pub(crate) mod detour;
 pub(crate) mod failover;

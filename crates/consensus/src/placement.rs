@@ -1,6 +1,7 @@
-//! Which nodes vote in which group of a new cluster.
+//! Assigns the voters of each group in a new cluster.
 //!
-//! All nodes compute the same from the same topology. Once a group exists, its membership says who votes, and this does not.
+//! All nodes compute the same placement from the same topology. Once a group exists, its membership
+//! takes precedence.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,7 @@ const RELEASED_NODES_MAX: usize = 9;
 /// The voters of each group. The first of them creates the group, and is its first leader.
 type Placement = BTreeMap<GroupId, Vec<u64>>;
 
-/// The voters of a group in a new cluster. The first of them makes the group.
+/// The voters of a group in a new cluster. The first of them creates the group.
 pub(crate) fn voters(group: GroupId, config: &NodeConfig) -> Vec<u64> {
     let mut placement = if is_released(config) { in_turn(config) } else { by_load(config) };
     placement.remove(&group).unwrap_or_default()
@@ -41,7 +42,7 @@ fn in_turn(config: &NodeConfig) -> Placement {
     groups.map(|(rank, group)| (group, from(rank))).collect()
 }
 
-/// A node, and what it has been given so far.
+/// A node, and the replicas assigned to it so far.
 #[derive(Clone, Copy)]
 struct Load<'a> {
     node: u64,
@@ -50,7 +51,8 @@ struct Load<'a> {
     leads: usize,
 }
 
-/// Gives each replica to the least loaded node of the zones that have least of the group.
+/// Gives each replica to the least loaded node among the zones with the fewest replicas of its
+/// group.
 fn by_load(config: &NodeConfig) -> Placement {
     let idle =
         |node: &u64| Load { node: *node, zone: config.zones.get(node), replicas: 0, leads: 0 };

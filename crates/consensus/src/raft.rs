@@ -1,7 +1,8 @@
-//! openraft, made concrete: every generic name of it that the rest of the crate uses is fixed here, once.
+//! Binds openraft's generic types for the rest of the crate.
 //!
-//! An entry carries a batch's bytes exactly as they were proposed; applying it gives one answer per request. A log id is
-//! a term and an index (standard Raft: at most one leader a term).
+//! An entry carries a batch's bytes exactly as they were proposed, and applying it gives one answer
+//! per request. A log id is a term and an index, as in standard Raft with at most one leader per
+//! term.
 
 pub(crate) mod codec;
 pub(crate) mod log_store;
@@ -55,13 +56,12 @@ pub(crate) type StoredMembership = alias::StoredMembershipOf<Types>;
 pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<Types>;
 pub(crate) type Snapshot = alias::SmSnapshotOf<Types, Machine>;
 
-/// The leader that a refused call is to go to, when openraft `named` nobody. It names only members, and a node hears of its
-/// first leader before it knows them.
+/// The leader to redirect a refused call to. openraft names only members, and a node can learn of
+/// its first leader before it has a membership, so this falls back to the metrics.
 pub(crate) fn leader_of(raft: &Raft, named: Option<u64>) -> Option<u64> {
     named.or_else(|| raft.server_metrics().borrow_watched().current_leader)
 }
 
-/// A log id from its parts.
 pub(crate) fn log_id(term: u64, index: u64) -> LogId {
     LogId::new(alias::CommittedLeaderIdOf::<Types>::new(term), index)
 }
@@ -82,9 +82,10 @@ impl fmt::Debug for BatchBytes {
     }
 }
 
-/// What became of the requests of a batch, in their order.
+/// The result of applying an entry.
 ///
-/// Answers never travel inside Raft: whoever proposed is on this node. openraft asks for the serde bounds all the same.
+/// It never leaves the node, because the proposer is local. openraft still requires the serde
+/// bounds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Answers {
     /// `None` if the entry came after its group's seal, and had no effect.
@@ -95,15 +96,15 @@ pub(crate) struct Answers {
     pub(crate) applied: Option<(Instant, Instant)>,
 }
 
-/// Sixteen random bytes that a data directory is born with.
+/// Sixteen random bytes that identify a data directory. They are chosen when it is created.
 pub use storage::log::DiskId;
 
 /// A node, as a group's membership records it.
 #[derive(Clone, Debug, Default, Eq, Serialize, Deserialize)]
 pub(crate) struct Member {
-    /// Where it listens for its peers.
+    /// Its peer address.
     pub(crate) address: String,
-    /// Its data directory. A node that comes back with another one has lost what it promised.
+    /// Its disk id. A node that returns with another one has lost its votes and entries.
     pub(crate) disk: DiskId,
     /// The feature level that the group was created at. A group's first entry is always its
     /// membership, so the level travels in it, and is in force before any request. Only log entries

@@ -40,7 +40,7 @@ impl std::fmt::Debug for Replica {
 }
 
 impl Group {
-    /// Its shards, in the order of their numbers.
+    /// A replica for each of the group's shards, in shard order.
     pub fn replicas(self: &Arc<Self>) -> impl Iterator<Item = Arc<Replica>> {
         self.state
             .shards
@@ -56,7 +56,6 @@ impl Replica {
         &self.group
     }
 
-    /// The shard.
     #[must_use]
     pub fn shard(&self) -> u16 {
         self.shard.number
@@ -67,22 +66,22 @@ impl Replica {
         read(&self.shard.state.ledger())
     }
 
-    /// Whether a key's outcome may have left memory; `false` is certain. It reads no disk, and may be asked within [`Self::with_ledger`],
-    /// where nothing leaves memory meanwhile.
+    /// Whether a key's outcome may be in a volume. `false` is certain. It reads no disk, and may be
+    /// called within [`Self::with_ledger`], which keeps records from leaving memory meanwhile.
     #[must_use]
     pub fn may_be_cold(&self, scoped: &ScopedKey) -> bool {
         let cold = self.shard.checkpoints.cold();
         cold::may_have_outcome(&cold, cold.newest(), scoped)
     }
 
-    /// The cluster's clock: what to stamp batches with.
+    /// The cluster clock, for timestamping batches.
     #[must_use]
     pub fn clock(&self) -> &ClusterClock {
         &self.group.clock
     }
 
-    /// Looks up records that may have left memory. Ask the ledger first: what it has is not looked for again. Those that
-    /// do not exist are left out.
+    /// Looks up records in the volumes. Check the ledger first, because memory is not searched.
+    /// Missing records are left out.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
@@ -127,7 +126,8 @@ impl Replica {
         Ok(postings)
     }
 
-    /// Before which place in an account's statement the lines are older than a log time. What is applied meanwhile is not before it.
+    /// The position in an account's statement before which all postings are older than `at`.
+    /// Postings applied during the call are not before it.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
@@ -146,15 +146,15 @@ impl Replica {
         Ok(key(found.unwrap_or((next, 0))))
     }
 
-    /// All of the shard's state as a state cut found it, while this replica keeps it: for a minute of log time, until a
-    /// later cut, and not in a replica that was restored behind the cut.
+    /// The shard's state at a state cut. It is kept for a minute of log time, or until a later cut.
+    /// A replica whose state was loaded from after the cut does not have it.
     #[must_use]
     pub fn state_image(&self, cut: u64) -> Option<Arc<StateImage>> {
         self.shard.state.state_image(cut)
     }
 
-    /// Sends such a state piece by piece, until `take` says that nobody takes it any more. Blocks, on the disk and for as
-    /// long as `take` does.
+    /// Passes a state image to `take` in pieces, until it returns false. Blocks on the disk and on
+    /// `take`.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
@@ -177,8 +177,8 @@ impl Replica {
     }
 }
 
-/// The log index from which on the lines of an account that lie in volumes are at or after a log time; `None` when all are older. Of the first
-/// volume that ends so late the index is halved, again and again.
+/// The step from which an account's postings in the volumes are at or after `at`. `None` if all are
+/// older. Uses binary search in the first volume that ends at or after `at`.
 fn first_at(cold: &Cold, account: AccountId, at: Time) -> Result<Option<u64>, StoreError> {
     let (_, past_all) = posting_range(account);
     let volumes = cold.volumes();

@@ -1,7 +1,8 @@
-//! What this crate takes from its runtime: tasks, sleeping, deadlines, chance.
+//! This crate's tasks, timers and randomness.
 //!
-//! Everything here comes from the crate `runtime`, and everything in openraft through [`Runtime`]: tokio, or with the feature
-//! `simulated` one thread with a clock and a chance of its own. The rules that make such runs repeatable are that crate's.
+//! They all come from the `runtime` crate, and openraft gets them through [`Runtime`]. That is
+//! tokio, or with the feature `simulated` a single thread with a simulated clock and a seeded RNG.
+//! The `runtime` crate documents the rules that keep such runs deterministic.
 
 use std::time::Duration;
 
@@ -11,11 +12,10 @@ pub(crate) use ::runtime::{
     Instant, random_between, sleep, sleep_until, spawn, timeout, timeout_at,
 };
 
-/// What runs.
 #[cfg(not(feature = "simulated"))]
 pub(crate) type Runtime = openraft_rt_tokio::TokioRuntime;
 
-/// So long after now.
+/// The instant `duration` from now.
 #[allow(
     clippy::arithmetic_side_effects,
     reason = "deadlines are seconds away, and clocks run for centuries"
@@ -25,7 +25,7 @@ pub(crate) fn instant_in(duration: Duration) -> Instant {
     now.checked_add(duration).unwrap_or(now)
 }
 
-/// Whether a point on the clock is reached.
+/// Whether `instant` has been reached.
 pub(crate) fn is_past(instant: Instant) -> bool {
     Instant::now() >= instant
 }

@@ -1,7 +1,7 @@
 //! A shard on this node: its ledger in memory, and its folder of checkpoints and volumes.
 //!
-//! A shard knows nothing of Raft. Its group gives it one batch at a time, a *step*. It outlives the group: a split or a merge hands
-//! the same [`Shard`] to the successor.
+//! A shard is independent of Raft. Its group gives it one batch at a time, a *step*. It outlives
+//! the group: a split or a merge hands the same [`Shard`] to the successor.
 
 pub(crate) mod cold;
 pub(crate) mod image;
@@ -48,25 +48,26 @@ impl Shard {
         Self { number: books.shard, books, state, checkpoints, offload, stop, publishing }
     }
 
-    /// About what its next checkpoint takes on disk.
+    /// The estimated size of its next checkpoint on disk.
     pub(crate) fn checkpoint_bytes(&self) -> u64 {
         image::disk_bytes(self.state.image_bytes(), self.state.bytes_since_history())
     }
 
-    /// Stops the node, and gives openraft something to stop its group with.
+    /// Stops the node, and returns an error that makes openraft stop the group.
     pub(crate) fn fail(&self, reason: StopReason) -> io::Error {
         let error = io::Error::other(reason.to_string());
         self.stop.stop(reason);
         error
     }
 
-    /// Waits until nobody writes in its directory any more. Another replica of the group may be opened in it then.
+    /// Waits for all writes to its directory to end. The directory may then be opened again.
     pub(crate) async fn close(&self) {
         let checkpoints = Arc::clone(&self.checkpoints);
         self.offload.run(move || checkpoints.close()).await;
     }
 
-    /// A checkpoint or a volume that is bad is set aside, so that the next start has its content from the log or a peer.
+    /// Stops the node for a store error. A damaged checkpoint or volume is set aside, so that the
+    /// next start recovers its content from the log or a peer.
     pub(crate) fn store_failed(&self, error: StoreError) -> io::Error {
         if matches!(error, StoreError::Stopped) {
             // The first failure was reported already, or the shard is merely closing.

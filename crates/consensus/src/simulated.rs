@@ -1,4 +1,5 @@
-//! Nodes on simulated ground: what belongs to one node runs within a life of `runtime::simulated`. The disk is
-//! [`storage::log::SimDisk`] under the log and [`storage::store::SimFiles`] under the checkpoints, the network is [`SimNetwork`].
+//! Support for simulated nodes. Each node's tasks run in a simulated process of
+//! `runtime::simulated`. The log uses [`storage::log::SimDisk`], the checkpoints use
+//! [`storage::store::SimFiles`], and the network is [`SimNetwork`].
 
 pub use crate::transport::simulated::{Passage, SimNetwork, Weather};

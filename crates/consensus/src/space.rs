@@ -1,6 +1,7 @@
-//! Free disk. A node keeps a reserve, below which it takes no new payments. Reads and payments in flight go on.
+//! Free disk space. A node keeps a reserve, below which it accepts no new payments. Reads and
+//! payments in flight continue.
 //!
-//! The upper half of the reserve is for what an operator needs then: backups, audits and freezes.
+//! The upper half of the reserve stays usable for operator actions: backups, audits and freezes.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,10 +13,9 @@ use crate::meter::Meter;
 use crate::offload::Offload;
 use crate::runtime;
 
-/// How often the disk is asked. At 200 MB/s a fifth of the reserve is written in between.
+/// The polling interval. At 200 MB/s, a fifth of the reserve is written between two polls.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 
-/// What is free, and of how much.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Space {
     pub(crate) free_bytes: u64,
@@ -30,7 +30,7 @@ impl Space {
     }
 }
 
-/// What is free on the disk of a directory. Blocks.
+/// Measures the file system that holds `dir`. Blocks.
 pub(crate) fn ask(dir: &std::path::Path) -> std::io::Result<Space> {
     let stat = rustix::fs::statvfs(dir)?;
     Ok(Space {
@@ -39,24 +39,24 @@ pub(crate) fn ask(dir: &std::path::Path) -> std::io::Result<Space> {
     })
 }
 
-/// What a long write asks before it begins: one that finds no room half-way stops the node.
+/// Checks for space before a long write, because running out halfway stops the node.
 #[derive(Clone, Debug)]
 pub(crate) struct Room {
     pub(crate) dir: PathBuf,
     pub(crate) offload: Offload,
-    /// What the node keeps free.
+    /// The reserve.
     pub(crate) options: SpaceOptions,
-    /// What a simulated disk says of itself.
+    /// Used instead of a measurement on a simulated disk.
     pub(crate) has_room: watch::Receiver<bool>,
 }
 
 impl Room {
-    /// Whether so many bytes more fit on the disk.
+    /// Whether `bytes` more fit on the disk.
     pub(crate) async fn fits(&self, bytes: u64) -> bool {
         self.is(move |space| space.free_bytes >= bytes).await
     }
 
-    /// Whether they fit, and leave what the node keeps free.
+    /// Whether `bytes` more fit without using the reserve.
     pub(crate) async fn fits_beside(&self, bytes: u64) -> bool {
         let options = self.options;
         self.is(move |space| {
@@ -66,7 +66,8 @@ impl Room {
         .await
     }
 
-    /// Whether half of the reserve is left. It asks the disk at once, so that proposals keep their order.
+    /// Whether half of the reserve is left. It measures synchronously, so that proposals keep their
+    /// order.
     pub(crate) fn has_reserve(&self) -> bool {
         let doubled =
             |space: Space| Space { free_bytes: space.free_bytes.saturating_mul(2), ..space };
@@ -79,7 +80,7 @@ impl Room {
             return *self.has_room.borrow();
         }
         let dir = self.dir.clone();
-        // A disk that cannot say what is free will say more when it is written.
+        // If the measurement fails, let the write proceed and report the real error.
         self.offload.run(move || ask(&dir)).await.map_or(true, enough)
     }
 }
@@ -104,8 +105,8 @@ pub(crate) async fn watch(
                     tracing::warn!(is_enough, free_bytes, total_bytes, "free disk");
                 }
             }
-            // A disk that cannot say what is free will say more when it is written.
-            Err(error) => tracing::warn!(%error, "cannot learn what is free on the disk"),
+            // If the disk is really failing, the next write reports it.
+            Err(error) => tracing::warn!(%error, "cannot measure free disk space"),
         }
         tokio::select! {
             biased;
@@ -133,12 +134,12 @@ mod tests {
     }
 
     #[test]
-    fn this_machine_can_be_asked() {
+    fn the_local_disk_can_be_measured() {
         let space = ask(std::path::Path::new("/")).unwrap();
         assert!(space.free_bytes <= space.total_bytes && space.total_bytes > 0);
     }
     #[tokio::test]
-    async fn what_fits_is_asked_of_the_disk_itself() {
+    async fn room_is_measured_on_the_disk() {
         let (_says, has_room) = watch::channel(false);
         let (dir, offload) = (PathBuf::from("/"), Offload::Threads);
         let options = SpaceOptions { free_bytes_min: 0, free_percent_min: 101 };
@@ -146,6 +147,6 @@ mod tests {
         assert!(room.fits(0).await && !room.fits(u64::MAX).await);
         assert!(!room.fits_beside(0).await, "no disk leaves more than all of it");
         let room = Room { offload: Offload::Inline, ..room };
-        assert!(!room.fits(0).await, "a simulated one says so itself");
+        assert!(!room.fits(0).await, "a simulated disk uses `has_room`");
     }
 }

@@ -11,19 +11,20 @@ use crate::meter::Meter;
 /// Shorter waits are ordinary latency, which the other histograms show.
 pub(crate) const STALL_MIN: Duration = Duration::from_millis(250);
 
-/// How often a thread checks that it gets its turn. A stall is measured short by up to this much.
+/// How often a thread checks that it is being scheduled. A stall is underestimated by up to this
+/// much.
 const PROBE_EVERY: Duration = Duration::from_millis(100);
 
 /// What payments waited for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cause {
-    /// The disk, to write and sync the log.
+    /// A write and sync of the log.
     Sync,
-    /// History to leave memory.
+    /// A spill of history.
     Spill,
     /// The start of a checkpoint.
     Checkpoint,
-    /// Old records that an entry names, from the disk.
+    /// Reading old records from the volumes.
     Fetch,
     /// One step of a ledger.
     Apply,
@@ -58,7 +59,7 @@ impl Cause {
     }
 }
 
-/// Reports late timers of the thread that runs it, until the node goes down.
+/// Reports late timers on the current thread, until shutdown.
 pub(crate) async fn watch_thread(meter: Meter, going_down: watch::Receiver<bool>) {
     let (mut woke, mut used) = (Instant::now(), cpu_time());
     while going_down.has_changed().is_ok() && !*going_down.borrow() {
@@ -80,7 +81,7 @@ fn late_cause(late: Duration, ran: Duration) -> Cause {
     }
 }
 
-/// The calling thread's time on a processor, where Linux tells it.
+/// The calling thread's CPU time. Available only on Linux.
 fn cpu_time() -> Option<Duration> {
     Some(crate::cores::times()?.ran)
 }

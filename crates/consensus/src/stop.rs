@@ -1,4 +1,4 @@
-//! Why a node must stop. The first reason stands; the binary ends the process.
+//! The reasons for which a node must stop. The first reason is kept, and the binary then exits.
 
 use std::sync::Arc;
 
@@ -9,114 +9,84 @@ use crate::peers::witness::Forgotten;
 use storage::log::{ADVICE_NEW_ID, LogError};
 use storage::store::{ADVICE_NEWER, StoreError};
 
-/// A bug, corruption, or a disk that said no: nothing that a node may go on from.
+/// A bug, corruption or a disk error, after which the node must not continue.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum StopReason {
-    /// The log failed. What to do depends on the error; see there.
+    /// The log failed. The advice depends on the error.
     #[error("the log stopped: {0}")]
     Log(#[from] LogError),
-    /// A checkpoint or a volume could not be written or read. Look at the disk, then start the node again.
+    /// A checkpoint or a volume could not be written or read. Check the disk, then restart the
+    /// node.
     #[error("shard {shard}: {error}")]
-    Store {
-        /// The shard.
-        shard: u16,
-        /// What the store says.
-        error: Arc<StoreError>,
-    },
-    /// The roster's file could not be written. Look at the disk, then start the node again.
+    Store { shard: u16, error: Arc<StoreError> },
+    /// The roster file could not be written. Check the disk, then restart the node.
     #[error("the roster: {error}")]
-    Roster {
-        /// What the store says.
-        error: Arc<StoreError>,
-    },
-    /// An entry of the log cannot be read. Keep the data directory for study; this is a bug or corruption.
+    Roster { error: Arc<StoreError> },
+    /// A log entry cannot be decoded, because of a bug or corruption. Keep the data directory for
+    /// analysis.
     #[error("shard {shard}, entry {index}: {error}")]
-    Entry {
-        /// The shard.
-        shard: u16,
-        /// The entry.
-        index: u64,
-        /// What is wrong with it.
-        error: BatchError,
-    },
-    /// A record in a volume cannot be read. Keep the data directory for study; this is a bug or corruption.
+    Entry { shard: u16, index: u64, error: BatchError },
+    /// A record in a volume cannot be decoded, because of a bug or corruption. Keep the data
+    /// directory for analysis.
     #[error("shard {shard}: {error}")]
-    Record {
-        /// The shard.
-        shard: u16,
-        /// What is wrong with it.
-        error: Corrupt,
-    },
+    Record { shard: u16, error: Corrupt },
     /// The cluster's feature level was raised above what this release knows. Start the newer release.
     #[error("shard {shard}, entry {index}: {unknown}")]
     Newer {
-        /// The shard.
         shard: u16,
-        /// The entry that raises it.
+        /// The entry that raises the level.
         index: u64,
-        /// The level.
         unknown: LevelUnknown,
     },
-    /// The ledger refused to go on: a bug, or a log that is wrong. Report it: the other nodes will stop there too.
+    /// The ledger panicked, because of a bug or a wrong log. Report it: the other replicas will
+    /// stop at the same entry.
     #[error("shard {shard}, entry {index}: the ledger panicked: {why}")]
     Ledger {
-        /// The shard.
         shard: u16,
         /// The entry that was being applied.
         index: u64,
-        /// What it said.
+        /// The panic message.
         why: Arc<str>,
     },
-    /// This replica differs from a majority. Keep the data directory for study; let the node rejoin under a new id.
+    /// This replica differs from a majority. Keep the data directory for analysis, and rejoin under
+    /// a new id.
     #[error("shard {shard}: the ledger differs from a majority's at entry {index} (DIVERGED)")]
     Diverged {
-        /// The shard.
         shard: u16,
         /// The entry after which they differ.
         index: u64,
     },
-    /// The disk has lost writes that were promised to last. The node must rejoin under a new id.
+    /// The disk has lost writes that the node had acknowledged. The node must rejoin under a new
+    /// id.
     #[error("shard {shard}: the disk went backwards: {forgotten}")]
-    Forgot {
-        /// The shard.
-        shard: u16,
-        /// What is missing.
-        forgotten: Forgotten,
-    },
-    /// The leader's log lacks entries that this node knows to be committed, so a majority of disks went backwards.
+    Forgot { shard: u16, forgotten: Forgotten },
+    /// The leader's log lacks entries that this node knows to be committed, so a majority of disks
+    /// was rolled back.
     #[error(
         "shard {shard}: entries up to {committed} were committed, but the leader of term {term} has another history"
     )]
     CommittedLost {
-        /// The shard.
         shard: u16,
         /// The last entry that this node knows to be committed.
         committed: u64,
-        /// The leader's term.
         term: u64,
     },
-    /// A shard's checkpoints are bad, its log does not reach back to its beginning, and nobody else keeps it. Restore the
-    /// cluster from a backup; keep the data directory until that is done.
+    /// A shard has no usable checkpoint, its log is partly purged, and no other node has a replica.
+    /// Restore the cluster from a backup, and keep the data directory until that is done.
     #[error(
-        "shard {shard}: the state is lost, the log begins behind entry {from}, and no other node keeps the shard"
+        "shard {shard}: the state is lost, the log begins after entry {from}, and no other node keeps the shard"
     )]
     StateLost {
-        /// The shard.
         shard: u16,
-        /// The last entry that the log has let go.
+        /// The last purged entry.
         from: u64,
     },
     /// The cluster knows this node id with another data directory. The node must rejoin under a new id.
     #[error("the cluster knows this node with another data directory")]
     DiskReplaced,
-    /// Raft itself stopped. Report it with the node's output; starting the node again is safe.
+    /// Raft itself stopped. Report it with the node's output. Restarting the node is safe.
     #[error("shard {shard}: Raft stopped: {error}")]
-    Raft {
-        /// The shard.
-        shard: u16,
-        /// What it said.
-        error: Arc<str>,
-    },
+    Raft { shard: u16, error: Arc<str> },
 }
 
 impl StopReason {
@@ -135,7 +105,7 @@ impl StopReason {
             )
     }
 
-    /// What an operator does about it.
+    /// What the operator should do.
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match self {
@@ -162,7 +132,7 @@ impl StopReason {
     }
 }
 
-/// Turned once, by whoever finds a reason first.
+/// Holds the first reason to stop.
 #[derive(Clone, Debug)]
 pub(crate) struct StopSwitch(Arc<watch::Sender<Option<StopReason>>>);
 
@@ -171,7 +141,8 @@ impl StopSwitch {
         Self(Arc::new(watch::Sender::new(None)))
     }
 
-    /// Stops the node, unless it stops already. Gives the first reason: of whatever else fails then, it is the cause.
+    /// Stops the node, unless it is already stopping. Returns the first reason, since later
+    /// failures follow from it.
     pub(crate) fn stop(&self, reason: StopReason) -> StopReason {
         let mut stands = reason.clone();
         self.0.send_if_modified(|first| {
@@ -186,7 +157,7 @@ impl StopSwitch {
         stands
     }
 
-    /// The reason, once there is one.
+    /// Subscribes to the stop reason.
     pub(crate) fn watch(&self) -> watch::Receiver<Option<StopReason>> {
         self.0.subscribe()
     }
@@ -200,9 +171,10 @@ impl StopSwitch {
 mod tests {
     use super::*;
 
-    /// A group that cannot apply an entry ends, and openraft says so too: an operator must hear of the entry.
+    /// When a group cannot apply an entry, openraft also reports a fatal error. The operator must
+    /// see the original reason.
     #[test]
-    fn what_fails_because_the_node_stops_is_not_why_it_does() {
+    fn a_later_failure_does_not_replace_the_first_stop_reason() {
         let switch = StopSwitch::new();
         let newer = StopReason::Newer { shard: 4, index: 7, unknown: LevelUnknown { level: 9 } };
         assert!(matches!(switch.stop(newer), StopReason::Newer { .. }));

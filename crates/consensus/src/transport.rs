@@ -1,18 +1,24 @@
-//! How nodes talk: up to four lanes from every node to every other one, each a bidirectional stream of parcels.
+//! The transport between nodes. Every node has up to four *lanes* to every other, each a
+//! bidirectional stream of *parcels*.
 //!
-//! - **bulk** carries entries of all groups, pipelined; **control** carries votes, heartbeats and beats, which must not
-//!   wait behind entries; **snapshot** carries pages and volumes, which must not hold up either.
-//! - A parcel is everything that waited while the parcel before was being written: under load many groups share one
-//!   write, an idle link sends each message at once. No timer is involved.
-//! - The dialer asks, the listener answers under the request's number. The other direction has lanes of its own, so
-//!   nobody waits for his own questions to be answered first.
-//! - On a node with several threads, a busy worker dials further lanes of its own ([`worker_lanes`]).
-//! - Both sides begin with a greeting: who they are, from which data directory, whom they mean. A node whose data
-//!   directory is not the one its peers know is turned away ([`crate::peers::roster`]), and so is one whose certificate is
-//!   another node's ([`tls`]).
+//! - The **bulk** lane carries the entries of all groups, pipelined. The **control** lane carries
+//!   votes and heartbeats, which must not wait behind entries. The **snapshot** lane carries pages
+//!   and volumes, which must not delay either. The **cross-shard** lane carries batches between
+//!   shards.
+//! - A parcel holds all messages that were queued while the previous parcel was being written.
+//!   Under load many groups share one write, and an idle link sends each message at once. No timer
+//!   is involved.
+//! - The dialler sends requests, and the listener replies with the request's number. The opposite
+//!   direction has its own lanes, so a node's replies never queue behind its own requests.
+//! - On a node with several threads, a busy worker dials additional lanes for itself
+//!   ([`worker_lanes`]).
+//! - Both sides begin with a greeting, which has their node id, their disk id and the intended
+//!   peer. A node is refused if its disk id is not the recorded one ([`crate::peers::roster`]), or
+//!   if its certificate is another node's ([`tls`]).
 //!
-//! tonic is known to [`dial`] and [`service`] alone. Everything else speaks [`Message`]s to a [`link::Link`], and hears them
-//! with a [`listener::Listener`], so that a simulated network stands in their place ([`Roads`]).
+//! Only [`dial`] and [`service`] use tonic's streams. All other code sends [`Message`]s through a
+//! [`link::Link`] and receives them with a [`listener::Listener`], so a simulated network can
+//! replace gRPC ([`Roads`]).
 
 mod dial;
 mod lanes;
@@ -51,41 +57,45 @@ pub(crate) mod proto {
     tonic::include_proto!("paycore.peer.v1");
 }
 
-/// Messages that may wait for one lane. The senders bound what they have in flight; this bounds their mistakes.
+/// The capacity of a lane's queue. Senders limit their own requests in flight, so this is only a
+/// safety net.
 const QUEUE_MESSAGES_MAX: usize = 4_096;
 
-/// What one parcel carries at the most, unless a single message is longer: large enough that its overhead is nothing,
-/// small enough that the receiver begins soon.
+/// The maximum size of a parcel, unless a single message is larger. The overhead is then
+/// negligible, and the receiver can still start early.
 const PARCEL_BYTES_MAX: usize = 1 << 20;
 const PARCEL_MESSAGES_MAX: usize = 512;
 
-/// The longest parcel a node reads: a parcel that is full, and one message of entries (4 MiB) or of one entry beyond it.
+/// The largest parcel that a node accepts: a full parcel, plus one message of entries (4 MiB) or
+/// one larger entry.
 const PARCEL_READ_BYTES_MAX: usize = 32 << 20;
 
-/// HTTP/2 windows: what a 10 Gb/s link with 5 ms of delay has under way.
+/// The HTTP/2 window: the bandwidth-delay product of a 10 Gb/s link with 5 ms of delay.
 const WINDOW_BYTES: u32 = 8 << 20;
 
-/// HTTP/2 frames: entries come in pieces of a hundred kilobytes, and 16 KiB would cut each into six.
+/// The HTTP/2 frame size. Entries are about 100 kB, and the default of 16 KiB would cut each into
+/// six frames.
 const FRAME_BYTES: u32 = 256 << 10;
 
-/// Whoever dialled probes a silent connection this often, and gives it up when the probe is not answered as long again:
-/// together well below the shortest election.
+/// The dialler's keepalive interval, and also its keepalive timeout. Their sum is well below the
+/// shortest election timeout.
 const PROBE_EVERY: Duration = Duration::from_millis(300);
 
-/// The same where nobody waits for the news: snapshots have time, and who was dialled only cleans up. There are eight
-/// connections between two nodes, and an idle node has little else to do.
+/// The keepalive interval where fast detection is not needed: on snapshot lanes, to far peers, and
+/// on the listening side. Two nodes have up to eight connections, so keepalives are much of an idle
+/// node's work.
 const PROBE_SELDOM: Duration = Duration::from_secs(2);
 
-/// A stream between two nodes, and what may wait on it.
+/// One of the streams between two nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Lane {
-    /// Entries.
+    /// Log entries.
     Bulk,
-    /// Votes, heartbeats, beats.
+    /// Votes, Raft heartbeats and node heartbeats.
     Control,
     /// Pages and volumes.
     Snapshot,
-    /// What shards write to one another.
+    /// Cross-shard batches.
     CrossShard,
 }
 
@@ -101,7 +111,7 @@ impl Lane {
         }
     }
 
-    /// How often whoever dialled probes it while it is silent.
+    /// The dialler's keepalive interval on this lane.
     const fn probe_every(self, is_near: bool) -> Duration {
         match self {
             Self::Bulk | Self::Control | Self::CrossShard if is_near => PROBE_EVERY,
@@ -114,46 +124,46 @@ impl Lane {
     }
 }
 
-/// What a message asks, or answers.
+/// The type of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// An answer; the head depends on the question.
+    /// A reply. Its content depends on the request.
     Answer,
-    /// An answer that says why there is none.
+    /// A reply that carries a [`Refusal`].
     Refusal,
-    /// Entries within a session: answered in order, the session ends with the first that does not fit.
+    /// Entries within a session. Replies come in order, and the session ends with the first
+    /// rejected request.
     Append,
-    /// A heartbeat, or the confirmation of a read: no entries, no session.
+    /// A Raft heartbeat, which also confirms reads. It has no entries and no session.
     Heartbeat,
-    /// A vote.
     Vote,
-    /// Whether one would vote.
+    /// Asks whether the receiver would grant its vote.
     PreVote,
-    /// The leader steps back in the receiver's favour.
+    /// The leader transfers leadership to the receiver.
     Transfer,
     /// Clock, acknowledgements and digests, several times a second.
     NodeHeartbeat,
-    /// What the receiver remembers of the sender's promises.
+    /// Asks for the sender's promises, as the receiver witnessed them.
     Recall,
-    /// A snapshot's parts are offered: which are wanted, and from where on.
+    /// Offers a snapshot. The reply is the first range needed.
     Offer,
     /// A piece of a snapshot.
     Piece,
-    /// The snapshot is complete: check and install it.
+    /// The snapshot is complete: verify and install it.
     Install,
-    /// A letter to a shard from another one.
+    /// A cross-shard batch.
     CrossShard,
-    /// A replica whose state is lost wants a checkpoint that reaches to where its log begins.
+    /// A rebuilding replica requests a checkpoint that reaches its log's purge point.
     Want,
     /// Groups that the sender leads, and would hand to a less busy node.
     OfferLead,
     /// An operator chose the receiver as the leader.
     PinLead,
-    /// How far the receiver has applied a group's log.
+    /// Asks how far the receiver has applied a group's log.
     AppliedIndex,
     /// A cross-shard batch for a node that the sender cannot reach.
     Detour,
-    /// A gateway reaches the sender, and not the leader: the sender asks for the lead.
+    /// The sender requests leadership, because a gateway reaches it but not the leader.
     AskForLead,
 }
 
@@ -210,13 +220,13 @@ impl Kind {
 }
 
 impl Message {
-    /// A question. The link gives it its number.
+    /// A request. The link assigns its number.
     pub(crate) fn question(group: ledger::GroupId, kind: Kind, head: Bytes) -> Self {
         let (bodies, acked) = (Vec::new(), Bytes::new());
         Self { group: group.to_bits(), request: 0, kind: kind.number(), head, bodies, acked }
     }
 
-    /// The answer to a question.
+    /// The reply to a request.
     fn answer(group: u32, request: u64, answer: Result<Bytes, Refusal>) -> Self {
         let (kind, head) = match answer {
             Ok(head) => (Kind::Answer, head),
@@ -228,7 +238,7 @@ impl Message {
 
     fn bytes(&self) -> usize {
         let bodies: usize = self.bodies.iter().map(Bytes::len).sum();
-        // A number and a length for each field, generously.
+        // A generous allowance for each field's tag and length.
         bodies
             .saturating_add(self.head.len())
             .saturating_add(self.acked.len())
@@ -237,19 +247,19 @@ impl Message {
     }
 }
 
-/// Why a node does not answer a question.
+/// Why a peer refuses a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Refusal {
-    /// It has not started yet, or keeps no replica of the group, or stops.
-    #[error("the group is not running there")]
+    /// The peer has not started, has no replica of the group, or is stopping.
+    #[error("the group is not running on the peer")]
     NotRunning,
-    /// It could not read the question.
-    #[error("the question makes no sense there")]
+    /// The peer could not decode the request.
+    #[error("the peer cannot decode the request")]
     Unreadable,
-    /// It cannot take the snapshot's piece; the offer has to be made again.
-    #[error("the snapshot's piece does not fit there")]
+    /// The peer cannot accept the snapshot's piece. Send the offer again.
+    #[error("the peer did not expect this piece of the snapshot")]
     OutOfStep,
-    /// An operator wants nothing led from there.
+    /// The peer must not lead.
     #[error("the node is drained")]
     Drained,
 }
@@ -271,7 +281,7 @@ impl Refusal {
     }
 }
 
-/// What a queue holds, packed into parcels: whatever waits when the stream can take the next one.
+/// Packs a queue into parcels. Each parcel takes what is queued when the stream is ready for it.
 fn parcels(queue: mpsc::Receiver<Message>) -> impl Stream<Item = Parcel> + Send + 'static {
     futures::stream::unfold((queue, None::<Message>), |(mut queue, left_over)| async move {
         let first = match left_over {

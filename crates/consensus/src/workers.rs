@@ -27,7 +27,7 @@ impl Worker {
         Self { index, runtime: config.workers.get(index).cloned() }
     }
 
-    /// Its place in [`NodeConfig::workers`]; 0 if there are none.
+    /// Its index in [`NodeConfig::workers`]; 0 if there are none.
     #[must_use]
     pub const fn index(&self) -> usize {
         self.index
@@ -58,13 +58,14 @@ impl Worker {
     }
 }
 
-/// Which worker has which group.
+/// The assignment of groups to workers.
 #[derive(Debug)]
 pub(crate) struct Assignments {
     workers: usize,
-    /// After so many groups, the deal moves on by one worker.
+    /// The round-robin assignment shifts by one worker after this many groups.
     ///
-    /// With three replicas a node leads every third of its groups. Dealt strictly in turn to three workers, those would all share one.
+    /// With three replicas a node leads every third of its groups. With three workers and no shift,
+    /// those would all share one worker.
     period: usize,
     meta: u16,
     groups: BTreeMap<GroupId, usize>,

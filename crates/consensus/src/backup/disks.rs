@@ -1,7 +1,8 @@
 //! Makes a backup from the disks of stopped nodes, when no majority is left to run the cluster.
 //!
-//! Opening a log or a checkpoint writes to it, so both are copied first. Each group is taken from the disk with the newest log, by
-//! Raft's own rule, and is [replayed](super::Replay) from that disk's *older* checkpoint: another group's log may end before the newer one.
+//! Opening a log or a checkpoint writes to it, so both are copied first. Each group is taken from
+//! the disk with the most up-to-date log, as Raft defines it. It is [replayed](super::Replay) from
+//! that disk's *older* checkpoint, because another group's log may end before the newer one.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -25,32 +26,31 @@ use crate::peers::roster::Known;
 use crate::raft::log_store::{LogStore, READ_BYTES_MAX};
 use crate::raft::{BatchBytes, LogId, codec};
 
-/// Requests that are listed for one shard. The rest are only counted.
+/// The maximum number of omitted requests listed per shard. The rest are only counted.
 const LISTED_MAX: usize = 10_000;
 
-/// What was recovered of one shard.
+/// The result of recovering one shard.
 #[derive(Clone, Debug)]
 pub struct Recovery {
-    /// The shard. The meta group follows the last one.
+    /// The meta group has the number after the last shard.
     pub shard: u16,
-    /// The data directory that it came from.
     pub from: PathBuf,
     /// Every request with an earlier outcome is included.
     pub complete_until: Time,
-    /// Entries of its group that are included although the disks do not say that they were committed.
+    /// The number of included entries that no disk marks as committed.
     pub unconfirmed_entries: u64,
-    /// What its log has, and the backup has not.
+    /// Requests that are in the shard's log but not in the backup.
     pub left_out: LeftOut,
 }
 
-/// Clients' requests that are in a log, but behind a message that its sender's log lacks.
+/// Client requests that cannot be replayed, because they follow a message that is missing from its
+/// sender's log.
 #[derive(Clone, Debug, Default)]
 pub struct LeftOut {
-    /// That sender.
+    /// The shard that sent the missing message.
     pub waits_for: Option<u16>,
-    /// How many there are.
     pub count: u64,
-    /// The first of them, with their log times.
+    /// The first requests, with their log times.
     pub requests: Vec<(Time, Request)>,
 }
 
@@ -60,7 +60,7 @@ struct Disk {
     log: Log,
     id: DiskId,
     known: Known,
-    /// Keeps the node from starting meanwhile.
+    /// Keeps the node from starting during the recovery.
     _lock: File,
 }
 
@@ -70,7 +70,7 @@ struct Source<'a> {
     dir: &'a Path,
     log: LogStore,
     last: Option<LogId>,
-    /// For each shard; none if the log reaches back to the group's beginning.
+    /// One per shard. Empty if the log reaches back to the group's first entry.
     checkpoints: Vec<Checkpoint>,
 }
 
@@ -147,7 +147,7 @@ impl Disk {
         Ok(Self { dir: dir.to_owned(), log, id: recovered.disk_id, known, _lock: lock })
     }
 
-    /// `None` if the disk has no state that the group's log goes on from.
+    /// `None` if the disk has no state from which the group's log continues.
     fn source(&self, group: GroupId, shards: Shards) -> io::Result<Option<Source<'_>>> {
         let log = LogStore::new(self.log.group(group.to_bits()), Offload::Inline);
         let (purged, last) = (log.purge_point()?, block_on(log.last_log_id())?);
@@ -194,7 +194,8 @@ fn best_sources(disks: &[Disk], shards: Shards) -> io::Result<BTreeMap<GroupId, 
     Ok(best)
 }
 
-/// Groups that have each shard from `first` on exactly once, of the newest epochs possible. Otherwise a shard that is missing.
+/// Picks groups that cover each shard from `first` on exactly once, preferring the newest epochs.
+/// The error is a missing shard.
 fn cover(
     sources: &BTreeMap<GroupId, Source<'_>>,
     first: u16,
@@ -217,7 +218,7 @@ fn cover(
 }
 
 impl Source<'_> {
-    /// Gives a group its next entries, once it has applied those that it had.
+    /// Queues a group's next entries once it has applied the previous ones.
     fn refill(&self, group: &mut Replayed) -> io::Result<()> {
         if group.waiting.is_empty() && !group.is_over {
             group.waiting.extend(block_on(self.log.bodies(group.next..u64::MAX, READ_BYTES_MAX))?);

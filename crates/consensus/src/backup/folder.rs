@@ -1,8 +1,8 @@
-//! A group's part of a backup: a folder with its offer, its pages and its volumes.
+//! One shard's part of a backup: a folder with an offer, pages and volumes.
 //!
 //! ```text
-//! offer                        sealed: index, counts, digests, and what follows
-//! pages                        the generation, as a snapshot streams it
+//! offer                        checksummed manifest: index, counts, digests and the other files
+//! pages                        the ledger image, in the stream format of a snapshot
 //! vol-<first>-<last>-<number>  the volumes, oldest first; the last has what was still in memory
 //! ```
 
@@ -26,10 +26,10 @@ use crate::shard::image;
 const OFFER_NAME: &str = "offer";
 const PAGES_NAME: &str = "pages";
 
-/// The longest offer that is read: it names every volume.
+/// The maximum size of an offer file, which lists every volume.
 const OFFER_LEN_MAX: u64 = 16 << 20;
 
-/// Writes a group's folder from the pieces of its state.
+/// Writes a shard's backup folder from a stream of [`Piece`]s.
 pub struct FolderWriter {
     dir: PathBuf,
     begun: Option<Begun>,
@@ -38,10 +38,8 @@ pub struct FolderWriter {
     end: Option<End>,
 }
 
-/// What is known once the head has come.
 struct Begun {
     head: Head,
-    /// The volumes as they are named here; the first `done` are complete.
     volumes: Vec<VolumeFacts>,
     done: usize,
     open: Option<OpenVolume>,
@@ -58,17 +56,12 @@ struct OpenVolume {
 /// A file of a folder.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FolderFile {
-    /// Its name.
     pub name: String,
-    /// Its length in bytes.
     pub len: u64,
 }
 
 impl FolderWriter {
-    /// Makes the folder; there must be none.
-    ///
-    /// # Errors
-    /// What the disk says.
+    /// Creates the folder, which must not exist yet.
     pub fn create(dir: &Path) -> Result<Self, StoreError> {
         RealFiles.create_dir(dir)?;
         let pages = RealFiles.create(&dir.join(PAGES_NAME))?;
@@ -76,10 +69,7 @@ impl FolderWriter {
         Ok(Self { dir: dir.to_path_buf(), begun: None, pages, pages_facts, end: None })
     }
 
-    /// Takes the next piece.
-    ///
-    /// # Errors
-    /// What the disk says, and when the piece is damaged or out of its turn.
+    /// Writes the next piece. Fails if it is damaged or out of order.
     pub fn take(&mut self, piece: &Piece) -> Result<(), StoreError> {
         match (piece, &mut self.begun) {
             (Piece::Head(head), None) => {
@@ -111,16 +101,13 @@ impl FolderWriter {
         }
     }
 
-    /// Makes the folder last, once the last piece was taken.
-    ///
-    /// # Errors
-    /// What the disk says, and when something is missing.
+    /// Writes the offer and syncs the folder. Fails if a piece is missing.
     pub fn finish(mut self) -> Result<(), StoreError> {
         let (Some(begun), Some(end)) = (self.begun.take(), self.end) else {
-            return Err(StoreError::Refused { what: "the state ends in the middle" });
+            return Err(StoreError::Refused { what: "the state is incomplete" });
         };
         if !end.pages.are_same_pages(&self.pages_facts) {
-            return Err(StoreError::Refused { what: "pages were damaged on their way" });
+            return Err(StoreError::Refused { what: "pages were damaged in transit" });
         }
         self.pages.sync()?;
         let checkpoint = begun.finish(self.pages_facts, end.recent)?;
@@ -156,7 +143,7 @@ impl Begun {
             return Ok(());
         }
         if open.received > facts.len || open.hash.digest128() != facts.file_digest {
-            return Err(StoreError::Refused { what: "a volume was damaged on its way" });
+            return Err(StoreError::Refused { what: "a volume was damaged in transit" });
         }
         self.done = self.done.saturating_add(1);
         open.file.sync()
@@ -172,7 +159,8 @@ impl Begun {
         Ok(())
     }
 
-    /// The volume of what was still in memory: it begins behind the last one.
+    /// Plans the extra volume for the records that were still in memory. It starts after the last
+    /// volume.
     fn plan(&self) -> VolumePlan {
         let (first_ms, last_ms) = self.head.recent_ms;
         let before = self.volumes.last().map(|last| last.interval.last.0.saturating_add(1));
@@ -213,17 +201,16 @@ impl Begun {
     }
 }
 
-/// A group's folder, opened.
 pub struct Folder {
     dir: PathBuf,
     checkpoint: Checkpoint,
 }
 
 impl Folder {
-    /// Opens a folder: reads its offer, and nothing else yet.
+    /// Opens a folder and reads only its offer.
     ///
     /// # Errors
-    /// [`StoreError::Corrupt`] when it is not as it was written.
+    /// [`StoreError::Corrupt`] if the offer is damaged.
     pub fn open(dir: &Path) -> Result<Self, StoreError> {
         let path = dir.join(OFFER_NAME);
         let file = RealFiles.open(&path)?;
@@ -249,23 +236,20 @@ impl Folder {
         self.checkpoint.digest
     }
 
-    /// How many accounts, holds and facts the pages have.
+    /// The number of accounts, holds and other records in the pages.
     #[must_use]
     pub const fn records(&self) -> u64 {
         self.checkpoint.records
     }
 
-    /// How many records the volumes have: outcomes, history, what ended.
+    /// The number of records in the volumes: outcomes, history, and ended holds and orders.
     #[must_use]
     pub fn cold_records(&self) -> u64 {
         let volumes = self.checkpoint.volumes.iter();
         volumes.map(|volume| volume.records).fold(0, u64::saturating_add)
     }
 
-    /// The files that the folder must have, its offer included.
-    ///
-    /// # Errors
-    /// When the offer is gone meanwhile.
+    /// The files that the folder must contain, including the offer.
     pub fn files(&self) -> Result<Vec<FolderFile>, StoreError> {
         let offer_len = RealFiles.open(&self.dir.join(OFFER_NAME))?.file_len()?;
         let pages_len = self.checkpoint.pages.stream_len;
@@ -276,11 +260,11 @@ impl Folder {
         Ok(fixed.into_iter().chain(volumes).collect())
     }
 
-    /// Reads everything, and proves it: every byte by the sums of the offer, every record by decoding it, the books by
-    /// themselves, all of it by the digests. Takes the memory that the group's ledger takes.
+    /// Reads and verifies the whole folder: checksums, the decoding of every record, the ledger's
+    /// audit and the digests. Needs as much memory as the shard's ledger.
     ///
     /// # Errors
-    /// The first thing that is not as it was written, with its file.
+    /// The first damage found, with its file.
     pub fn read(&self, books: Books) -> Result<Ledger, StoreError> {
         let mut sealed = 0_u128;
         for facts in &self.checkpoint.volumes {
@@ -330,14 +314,14 @@ impl Folder {
         Ok(())
     }
 
-    /// What would be offered to a replica, with this kept beside it.
+    /// The folder as a snapshot offer, with the given log index and label.
     pub(super) fn offer(&self, index: u64, meta: Vec<u8>) -> Offer {
         Offer {
             checkpoint: Checkpoint { log_index: LogIndex(index), meta, ..self.checkpoint.clone() },
         }
     }
 
-    /// A piece of a file of the offer.
+    /// Reads a chunk of one of the offer's files.
     pub(super) fn chunk(&self, wanted: store::Wanted) -> Result<Chunk, StoreError> {
         let volume = usize::try_from(wanted.file.0).ok().and_then(|file| file.checked_sub(1));
         let name = match volume.and_then(|volume| self.checkpoint.volumes.get(volume)) {
@@ -351,7 +335,7 @@ impl Folder {
     }
 }
 
-/// The pages of a file, one after the other, counted and summed.
+/// Iterates over the pages of a file, and counts and checksums them.
 struct PageStream {
     file: Box<dyn FileReader>,
     path: PathBuf,
@@ -402,7 +386,7 @@ impl Iterator for PageStream {
     }
 }
 
-/// Calls for each frame of a run: whole frames, one after the other.
+/// Calls `each` for every frame in `bytes`, which must contain only whole frames.
 fn for_each_frame(
     mut bytes: &[u8],
     mut each: impl FnMut(&[u8], &[u8]) -> Result<(), StoreError>,
@@ -419,5 +403,5 @@ fn for_each_frame(
 }
 
 fn out_of_turn() -> StoreError {
-    StoreError::Refused { what: "a piece of a state that is damaged, or out of its turn" }
+    StoreError::Refused { what: "a piece of the state is damaged or out of order" }
 }

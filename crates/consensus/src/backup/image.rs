@@ -1,4 +1,4 @@
-//! What a replica keeps of a state cut, and how it is sent.
+//! The image that a replica keeps of a state cut, and its streaming to a backup.
 
 use std::sync::Arc;
 
@@ -8,11 +8,12 @@ use super::{End, Head, Piece};
 use crate::raft::codec;
 use storage::store::{self, PagesFacts, StoreError, Volume};
 
-/// Bytes of a piece, about: few messages, little memory.
+/// The approximate size of a piece in bytes. It balances the number of messages against memory.
 const PIECE_LEN: usize = 512 << 10;
 
-/// One group's whole state as a state cut found it: pages that are shared with the ledger, and volumes that stay readable
-/// after their files are gone. It costs memory as the ledger writes its pages, at the most once more what it had.
+/// One shard's whole state at a state cut. The pages are shared copy-on-write with the ledger, so
+/// the image at most doubles the ledger's memory. The volumes stay readable after their files are
+/// deleted.
 #[derive(Debug)]
 pub struct StateImage {
     shard: u16,
@@ -22,8 +23,8 @@ pub struct StateImage {
 }
 
 impl StateImage {
-    /// An image with the volumes that belong to it. `None` when those are not among the ones that there are: then a
-    /// snapshot has replaced them.
+    /// Pairs an image with its volumes. `None` if they are not in `volumes`, because a snapshot has
+    /// replaced them.
     pub(crate) fn new(
         (shard, cut): (u16, u64),
         image: Image,
@@ -33,7 +34,6 @@ impl StateImage {
         Some(Self { shard, cut, image, volumes })
     }
 
-    /// The cut's number.
     #[must_use]
     pub const fn cut(&self) -> u64 {
         self.cut
@@ -51,7 +51,7 @@ impl StateImage {
         self.image.index()
     }
 
-    /// Hands out the pieces in order, until `take` says that nobody takes them any more.
+    /// Passes the pieces to `take` in order, until it returns false.
     pub(crate) fn send(&self, mut take: impl FnMut(Piece) -> bool) -> Result<(), StoreError> {
         if !take(Piece::Head(codec::encode(&self.head()).into())) {
             return Ok(());
@@ -98,8 +98,8 @@ impl StateImage {
     }
 }
 
-/// The first of the volumes, those whose records an image counts as sealed. A checkpoint may have sealed one more that it
-/// still has in memory.
+/// The leading volumes whose digests add up to `sealed`. A checkpoint may have written one more,
+/// whose records the image still has in memory.
 fn belonging(sealed: u128, volumes: &[Arc<Volume>]) -> Option<Vec<Arc<Volume>>> {
     let mut sum = 0_u128;
     let mut behind = 0_usize;

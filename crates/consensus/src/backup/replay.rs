@@ -1,11 +1,14 @@
-//! Replays the groups' logs on top of their checkpoints, without a cluster, up to the newest state in which all channels agree.
+//! Replays the groups' logs on top of their checkpoints, without a cluster, up to the newest state
+//! in which all channels agree.
 //!
-//! The groups are checkpointed and logged independently, so their logs may end at any points. Only messages connect them. An entry is
-//! therefore applied once the senders of its messages have come far enough to have sent them, and the groups take turns until none can go
-//! on. What is left then depends on an entry that is missing, or that is later than the time asked for.
+//! Groups log and checkpoint independently, so their logs may end at unrelated points. Only
+//! messages connect them. An entry is therefore applied only after the senders of its messages have
+//! sent them, and the groups take turns until none can advance. Each remaining entry depends on one
+//! that is missing or later than the target time.
 //!
-//! **Invariant:** no step is taken back, and no marker is needed. If the checkpoints depend only on entries that the logs have, the result
-//! is a consistent cut: [`ledger::disagreements`] finds nothing in it.
+//! **Invariant:** no step is undone, and no marker is needed. If the checkpoints depend only on
+//! entries that are in the logs, the result is a consistent cut: [`ledger::disagreements`] finds
+//! nothing in it.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -35,10 +38,10 @@ use crate::raft::{BatchBytes, codec, start_level};
 use crate::shard::{Shard, image, spill};
 use crate::stop::StopSwitch;
 
-/// Bytes of requests whose history all shards together keep in memory. It takes about four times as much.
+/// The history that all shards together keep in memory, measured in request bytes. The real memory
+/// use is about four times this.
 const HISTORY_BYTES: u64 = 128 << 20;
 
-/// Why a replay failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
     /// A checkpoint or a volume is damaged, or the disk failed.
@@ -47,7 +50,7 @@ pub enum ReplayError {
     /// A file cannot be read, or an entry cannot be applied.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// What was given is not enough, or does not belong together.
+    /// The inputs are incomplete or do not belong together.
     #[error("{0}")]
     Unusable(String),
 }
@@ -64,7 +67,7 @@ pub struct Replay {
 pub(super) struct Replayed {
     pub(super) state: Arc<GroupState>,
     applier: Applier,
-    /// The entries that wait, with their indexes.
+    /// The entries not yet applied, with their indexes.
     pub(super) waiting: VecDeque<(u64, Bytes)>,
     /// The index of the next entry to be added.
     pub(super) next: u64,
@@ -74,7 +77,7 @@ pub(super) struct Replayed {
     pub(super) complete_until: Time,
     /// The shard whose message the first waiting entry depends on.
     pub(super) waits_for: Option<u16>,
-    /// It has reached its seal, or the time asked for.
+    /// The group has reached its seal or the target time.
     pub(super) is_over: bool,
 }
 
@@ -84,10 +87,11 @@ fn open_shard(work: &Path, books: Books) -> Result<(Checkpoints, Opened<Ledger>)
     image::open(&shard_dir(work, books.shards, books.shard), parts, books)
 }
 
-/// Puts a shard's checkpoint into a replay's working directory. `open` gives the pages for 0, and the volumes from 1 on.
+/// Puts a shard's checkpoint into a replay's working directory. `open` returns the pages for file
+/// 0, and the volumes from file 1 on.
 ///
 /// # Errors
-/// When a file is not what the offer says.
+/// If a file does not match the offer.
 pub fn install(
     work: &Path,
     books: Books,
@@ -173,16 +177,13 @@ impl Replay {
         }
     }
 
-    /// Bytes of the entries that wait for another group.
+    /// The size of the entries that are blocked on another group.
     #[must_use]
     pub fn waiting_bytes(&self) -> usize {
         self.groups.iter().flat_map(|group| &group.waiting).map(|(_, body)| body.len()).sum()
     }
 
-    /// Applies all that can be applied, and says whether there was anything. Blocks.
-    ///
-    /// # Errors
-    /// When an entry cannot be read or applied, or the disk fails.
+    /// Applies every entry that can be applied, and returns whether there was any. Blocks.
     pub fn advance(&mut self) -> Result<bool, ReplayError> {
         let mut has_moved = false;
         loop {
@@ -204,9 +205,6 @@ impl Replay {
     }
 
     /// Writes each shard's folder into `dir`, and empties the working directory as it goes. Blocks.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub fn finish(self, dir: &Path) -> Result<(), ReplayError> {
         drop(self.groups);
         for shard in self.shards {
@@ -280,7 +278,7 @@ impl Replayed {
         Ok(true)
     }
 
-    /// The sender of a message that has not been sent yet.
+    /// The sender of the request's message, if the replay of that shard has not sent it yet.
     fn missing_sender(&self, request: &Request, all: &[Shard]) -> Option<u16> {
         let Command::Deliver { from, acked, message, .. } = &request.command else { return None };
         let (sender, to) = (all.get(usize::from(*from))?, self.shard_of(request));

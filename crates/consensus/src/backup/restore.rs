@@ -1,14 +1,16 @@
-//! One node's data directory, made from a backup before the node's first start.
+//! Builds a node's data directory from a backup, before the node's first start.
 //!
-//! All first voters of a group begin at the same entry, in term 0, with a membership that names them and their data
-//! directories. The entry's index and the directories' ids follow from the [`RestoreId`]. So every node knows the others
-//! before any has started, and refuses a node of the old cluster or of another restore.
+//! All initial voters of a group start at the same entry, in term 0, with a membership that lists
+//! them and their disk ids. The entry's index and the disk ids are derived from the [`RestoreId`].
+//! So every node knows the others before any has started, and refuses nodes of the old cluster or
+//! of another restore.
 //!
-//! While a directory is being made, a file in it says so, and no node starts from it: half of a node would take itself for
-//! a new one.
+//! A marker file keeps a node from starting on a partly restored directory, which would otherwise
+//! look like a new node's.
 //!
-//! The meta group's directory is brought up to what is so now: nodes of the old cluster are retired, the new ones stand
-//! there with their directories, and who keeps what is as the topology says. Shards hear of it as of any other change.
+//! The meta group's directory is updated for the new cluster: the old nodes are retired, the new
+//! ones are added with their disk ids, and placement follows the topology. Shards learn of this
+//! like any other directory change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -32,19 +34,21 @@ use crate::placement::voters;
 use crate::raft::{LogId, Member, Membership, codec, log_id};
 use crate::shard::image;
 
-/// Says that a directory is only half made.
+/// A marker file for a data directory whose restore has not finished.
 pub(crate) const UNFINISHED_NAME: &str = "RESTORING";
 
-/// What the name of a replay's working directory begins with. One may lie in the directory that is being restored.
+/// The name prefix of a replay's working directory, which may be inside the directory being
+/// restored.
 pub const WORK_PREFIX: &str = ".paycore-work-";
 
-/// With a node's id behind it: the first start waits for that node, whose restore made the [`RestoreId`].
+/// The prefix of a marker file, followed by a node id. The first start waits for that node, whose
+/// restore created the [`RestoreId`].
 const AWAITS_PREFIX: &str = "AWAITS-NODE-";
 
-/// Why a data directory was not made. What was begun of it is of no use: remove it before you try again.
+/// Why a restore failed. Remove the partial data directory before retrying.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
-    /// The directory has something in it. Give one that is empty, or not there.
+    /// The directory must be empty or absent.
     #[error("{} is not empty", .0.display())]
     NotEmpty(PathBuf),
     /// The directory lies inside a node's data directory.
@@ -63,13 +67,10 @@ pub enum RestoreError {
         "the backup is at feature level {0}, and `groups` needs level 3; restore it without that key, raise the level, and run `paycore cluster scale`"
     )]
     LevelTooLow(u32),
-    /// The disk, or the backup; see there.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The log; see there.
     #[error("the log: {0}")]
     Log(#[from] LogError),
-    /// The system refuses.
     #[error("the data directory: {0}")]
     Disk(#[from] io::Error),
 }
@@ -77,19 +78,16 @@ pub enum RestoreError {
 /// A shard that was restored on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Restored {
-    /// Which one.
     pub group: u16,
-    /// The last entry that its state has.
+    /// The last log index that the state covers.
     pub index: u64,
-    /// The digest of its state: the backup's, but for the meta group, whose directory names other nodes.
+    /// The digest of the state. It equals the backup's, except for the meta group, whose directory
+    /// now lists other nodes.
     pub digest: u128,
 }
 
-/// Makes one node's data directory. `folders` are those of all groups, the meta group's last. `finish` adds the caller's own
-/// files, before a node can start from it. Blocks.
-///
-/// # Errors
-/// See [`RestoreError`].
+/// Builds one node's data directory. `folders` has one folder per shard, with the meta group's
+/// last. `finish` adds the caller's own files before the directory is marked complete. Blocks.
 pub fn restore_node(
     config: &NodeConfig,
     id: RestoreId,
@@ -144,7 +142,7 @@ pub fn restore_node(
     Ok(restored)
 }
 
-/// Whether somebody has begun to make a data directory from a backup, and has not finished.
+/// Whether a restore into `data_dir` began and did not finish.
 pub(crate) fn is_unfinished(data_dir: &Path) -> bool {
     let is_work =
         |entry: std::fs::DirEntry| entry.file_name().to_string_lossy().starts_with(WORK_PREFIX);
@@ -154,14 +152,15 @@ pub(crate) fn is_unfinished(data_dir: &Path) -> bool {
         || data_dir.read_dir().ok().and_then(has_only_work) == Some(true)
 }
 
-/// The node that a restored one must hear before its first start, and the file that says so.
+/// The node that a restored node must reach before its first start, and the path of the marker
+/// file.
 pub(crate) fn await_mark(data_dir: &Path) -> Option<(u64, PathBuf)> {
     data_dir.read_dir().ok()?.flatten().find_map(|entry| {
         Some((entry.file_name().to_str()?.strip_prefix(AWAITS_PREFIX)?.parse().ok()?, entry.path()))
     })
 }
 
-/// What all groups of the new cluster begin with.
+/// The inputs from which the initial state of every group is derived.
 struct Beginning<'a> {
     config: &'a NodeConfig,
     id: RestoreId,
@@ -207,16 +206,16 @@ impl Beginning<'_> {
         Ok(Restored { group: shard, index: folder.index(), digest: ledger.digest() })
     }
 
-    /// Brings the directory up to what is so now. Two checkpoints are kept, so it is written twice: there must be none to
-    /// fall back to that has the old one.
+    /// Updates the directory for the new cluster. Two checkpoints are kept, so it is written twice:
+    /// the fallback must not have the old directory.
     fn rewrite(
         &self,
         ledger: &mut Ledger,
         checkpoints: &Checkpoints,
         meta: &Meta,
     ) -> Result<(), StoreError> {
-        // Every node must write the same records, whichever release restores it. Each reports the
-        // level that it really knows when it starts.
+        // Every node must write the same records, whichever release restores it. Each node reports
+        // its real maximum level when it starts.
         let level_max = ledger.directory().level();
         let record = |(node, member): (u64, Member)| {
             let Member { address, disk, .. } = member;
@@ -241,8 +240,7 @@ impl Beginning<'_> {
         let voters: BTreeMap<u64, Member> =
             voters(group, self.config).into_iter().map(|node| (node, self.member(node))).collect();
         let ids: BTreeSet<u64> = voters.keys().copied().collect();
-        let membership =
-            Membership::new(vec![ids], voters).expect("every voter stands among the members");
+        let membership = Membership::new(vec![ids], voters).expect("every voter is a member");
         Meta::origin(group, self.start(group).index, membership)
     }
 
@@ -267,7 +265,7 @@ impl Beginning<'_> {
         Member::new(address, self.disk(node))
     }
 
-    /// Writes down whom the node knows: everybody, and that the cluster exists.
+    /// Writes the roster: all nodes are known, and the cluster already exists.
     fn keep_roster(&self) -> Result<(), StoreError> {
         let (config, files) = (self.config, Arc::new(RealFiles));
         let (register, _nothing) = Register::open(&config.data_dir, files, true)?;
@@ -280,7 +278,7 @@ impl Beginning<'_> {
         register.keep(&roster)
     }
 
-    /// Begins a log in which everything up to the start is purged.
+    /// Creates a log in which everything up to the start entry is purged.
     fn begin_log(&self) -> Result<(), RestoreError> {
         let disk = RealDisk::new(self.config.data_dir.join("log"))?;
         let disk_id = self.disk(self.config.node_id);

@@ -1,20 +1,24 @@
-//! The restore id: what the nodes of one restored cluster share, and what each of them derives from it alone.
+//! The restore id, which all nodes of a restored cluster share, and the values that each node
+//! derives from it.
 //!
-//! Transfers and events are named by their log index. The old cluster went on after the backup, and customers hold
-//! receipts from that time, so a restored log must not continue at the backup's index. It continues at the time of the
-//! restore in microseconds. No log grows by a million entries a second, so that lies beyond every index of the old cluster
-//! and of every earlier restore. It also stays below 2^53, which JSON readers and metrics hold exactly.
+//! Transfers and events are named by their log index. The old cluster kept running after the
+//! backup, and customers hold receipts from that time, so a restored log must not continue at the
+//! backup's index. It continues at the time of the restore in microseconds. No log grows by a
+//! million entries a second, so that is beyond every index of the old cluster and of every earlier
+//! restore. It also stays below 2^53, which JSON readers and metrics hold exactly.
 //!
-//! Two clusters with one id would give out the same names. So an id names the node whose restore made it. That node cannot be restored
-//! with it again, and the others wait for that node at their first start.
+//! Two clusters with the same id would issue the same names. So an id names the node whose restore
+//! created it. That node cannot be restored with the id again, and the other nodes wait for it at
+//! their first start.
 
 use storage::log::DiskId;
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
 
-/// Marks an id that begins with its time, as release 0.2.0 made them. Operators may pass any sixteen bytes.
+/// Marks an id that starts with its creation time and names no node. The mark is needed because
+/// operators may pass any sixteen bytes.
 const TIMED: u32 = 0x7061_7963;
 
-/// Marks one that also names its first node, and one that does so for a drill.
+/// These mark an id that also names its first node, for a production restore or for a drill.
 const FOR_SERVICE: u32 = 0x7061_7964;
 const FOR_DRILL: u32 = 0x7061_7965;
 
@@ -29,7 +33,8 @@ const SKIP_MASK: u64 = (1 << 48) - 1;
 pub struct RestoreId(pub [u8; 16]);
 
 impl RestoreId {
-    /// The id of a restore that begins at `now_ms`, with the node at this place among the topology's, in the order of their ids.
+    /// The id of a restore that starts at `now_ms`. `first_node` is the node's position in the
+    /// topology, ordered by node id.
     #[must_use]
     pub fn new(now_ms: u64, first_node: u16, is_drill: bool, random: u32) -> Self {
         let mark = if is_drill { FOR_DRILL } else { FOR_SERVICE };
@@ -42,7 +47,7 @@ impl RestoreId {
         u32::from_be_bytes([a, b, c, d])
     }
 
-    /// When it was made, unless an operator chose it.
+    /// The id's creation time. `None` if an operator chose the id.
     #[must_use]
     pub fn made_ms(self) -> Option<u64> {
         let made = u64::try_from(u128::from_be_bytes(self.0) >> 80).ok();
@@ -55,7 +60,7 @@ impl RestoreId {
         self.mark() == FOR_DRILL
     }
 
-    /// Which of these nodes made it, unless an operator or an older release did.
+    /// The node that created the id. `None` if an operator or an older release did.
     #[must_use]
     pub fn first_node(self, mut nodes: impl Iterator<Item = u64>) -> Option<u64> {
         let [.., high, low, _, _, _, _] = self.0;

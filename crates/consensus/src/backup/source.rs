@@ -1,6 +1,8 @@
-//! What a running replica gives to a continuous backup: its committed log, and now and then a checkpoint.
+//! Serves a continuous backup from a running replica: the committed log, and occasional
+//! checkpoints.
 //!
-//! The node keeps nothing for the backup's sake. If the backup falls behind the log's purge, it needs a new checkpoint.
+//! The node retains nothing for the backup. If the log is purged past the backup's position, the
+//! backup needs a new checkpoint.
 
 use std::io;
 use std::sync::Arc;
@@ -19,13 +21,14 @@ use crate::group::checkpoint::Meta;
 use crate::group::reads::ReadError;
 use crate::runtime;
 
-/// Bytes of entries in one page, unless a single entry is longer.
+/// The maximum size of a page's entries, unless a single entry is larger.
 const PAGE_BYTES: u64 = 2 << 20;
 
-/// A merged volume is sent again if the backup has its records in more pieces than this, so that a restore gets few files.
+/// A merged volume is sent again if the backup has its records in more files than this, so that a
+/// restore reads few files.
 const PIECES_MAX: usize = 32;
 
-/// Opening fails while the next checkpoint is half written, and is tried again for about a minute.
+/// Opening fails while the next checkpoint is being written, and is retried for about a minute.
 const OPEN_ATTEMPTS: u32 = 240;
 const OPEN_PAUSE: Duration = Duration::from_millis(250);
 
@@ -36,22 +39,22 @@ pub struct LogPage {
     pub entries: Option<Vec<Bytes>>,
     /// Everything that was acknowledged before `asked_at` is at or before this index.
     pub last_index: u64,
-    /// The cluster's time when the page was asked for.
+    /// Cluster time when the page was requested.
     pub asked_at: Time,
     /// No entry of the page has a later time.
     pub log_time: Time,
 }
 
-/// One shard of a checkpoint on its way to a backup.
+/// One shard of a checkpoint that is sent to a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardFiles {
-    /// The checkpoint, with the backup's own volumes in the place of those that are not sent.
+    /// The checkpoint. Volumes that are not sent are replaced by the backup's own.
     pub offer: Offer,
-    /// For each of its volumes, whether it is sent. They follow the pages, in order.
+    /// Whether each volume is sent. The sent ones follow the pages, in order.
     pub is_sent: Vec<bool>,
 }
 
-/// What precedes a checkpoint's files.
+/// The header that precedes a checkpoint's files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckpointHead {
     /// The last log entry that it covers.
@@ -66,7 +69,7 @@ pub struct OpenCheckpoint {
     files: Vec<(Snapshot, Vec<FileNumber>)>,
 }
 
-/// A bound on the encoding of all volumes of a group: 100,000 of them.
+/// The maximum encoded size of a group's volume list, enough for 100,000 volumes.
 const FACTS_BYTES_MAX: usize = 16 << 20;
 
 fn encode(value: &impl Serialize) -> Vec<u8> {
@@ -86,17 +89,15 @@ pub fn encode_stored(stored: &[&[VolumeFacts]]) -> Vec<u8> {
 }
 
 impl CheckpointHead {
-    /// Reads the first piece of [`OpenCheckpoint::send`].
-    ///
-    /// # Errors
-    /// If the bytes are no head.
+    /// Decodes the first piece of [`OpenCheckpoint::send`].
     pub fn decode(bytes: &[u8]) -> io::Result<Self> {
         decode(bytes)
     }
 }
 
 impl Group {
-    /// Reads committed entries after an index. Only the leader can tell that they are all there are.
+    /// Reads the committed entries after an index. Requires the leader, which alone knows that
+    /// there are no more.
     ///
     /// # Errors
     /// As [`Self::read_index`].
@@ -127,7 +128,7 @@ impl Group {
             }
             let covered = self.state.mark().map(|mark| mark.index);
             if covered < Some(self.state.applied_index()) {
-                // An older one serves too, with more log.
+                // An older checkpoint also works; the backup then needs more log.
                 self.checkpoint().await.or_else(|error| covered.ok_or(error))?;
             }
             for _ in 0..OPEN_ATTEMPTS {
@@ -182,10 +183,7 @@ impl OpenCheckpoint {
         Ok(Some(Self { head: CheckpointHead { index, shards }, files }))
     }
 
-    /// Hands out the head, and then the files in pieces, until `take` says no. Blocks.
-    ///
-    /// # Errors
-    /// When a file cannot be read.
+    /// Passes the header and then the files to `take` in pieces, until it returns false. Blocks.
     pub fn send(&self, mut take: impl FnMut(Vec<u8>) -> bool) -> Result<(), StoreError> {
         let mut goes_on = take(encode(&self.head));
         for (snapshot, files) in &self.files {
@@ -200,7 +198,8 @@ impl OpenCheckpoint {
     }
 }
 
-/// The stored volumes that together have a volume's records. Merges rewrite the files, but keep their ranges of steps and their digests.
+/// The stored volumes that together hold a volume's records. Merges rewrite the files, but preserve
+/// their step ranges and digests.
 fn pieces_of<'a>(volume: &VolumeFacts, stored: &'a [VolumeFacts]) -> Option<&'a [VolumeFacts]> {
     let first = stored.iter().position(|piece| piece.interval.first == volume.interval.first)?;
     let last = stored.iter().position(|piece| piece.interval.last == volume.interval.last)?;

@@ -13,7 +13,7 @@ use crate::node::{Ground, Node, OpenError};
 use crate::raft::log_id;
 use storage::store::{RealFiles, SledStore, Volume};
 
-/// A group with something of everything: volumes, records that no volume has yet, accounts.
+/// A shard with accounts, volumes, and records that are not in a volume yet.
 struct Sample {
     _home: tempfile::TempDir,
     books: Books,
@@ -68,7 +68,7 @@ impl Sample {
     }
 }
 
-/// Opens an account and pays it; what a batch does, its index says.
+/// Opens two accounts and transfers between them. The batch is derived from `index`.
 fn apply(ledger: &mut Ledger, index: u64) {
     let account = |number: u64| AccountId::in_slot(u128::from(number) << 12, Slot::of(0));
     let (amount, currency) = (Amount::from_minor(500).unwrap(), Currency::CNY);
@@ -125,7 +125,7 @@ fn a_folder_has_the_whole_state_and_every_flipped_byte_is_found_with_its_file() 
 }
 
 #[test]
-fn a_state_that_ends_in_the_middle_makes_no_folder() {
+fn an_incomplete_state_makes_no_folder() {
     let (sample, home) = (Sample::of(0), tempfile::tempdir().unwrap());
     let mut pieces = Vec::new();
     sample
@@ -150,7 +150,7 @@ fn a_state_that_ends_in_the_middle_makes_no_folder() {
             sent < 2
         })
         .unwrap();
-    assert_eq!(sent, 2, "nobody takes more");
+    assert_eq!(sent, 2, "sending stops when the receiver declines");
 }
 
 #[test]
@@ -164,11 +164,11 @@ fn the_volumes_of_an_image_are_those_that_it_counts() {
     assert_eq!(again(volumes), Some(2));
     let one_more: Vec<_> = volumes.iter().chain(volumes.first()).cloned().collect();
     assert_eq!(again(&one_more), Some(2), "a checkpoint has sealed one that is still in memory");
-    assert_eq!(again(&volumes[..1]), None, "they are another history's");
+    assert_eq!(again(&volumes[..1]), None, "the volumes belong to another history");
 }
 
 #[tokio::test]
-async fn a_node_starts_from_what_was_restored_and_knows_whom_it_belongs_with() {
+async fn a_restored_node_starts_and_knows_its_peers() {
     let (shard, meta) = (Sample::of(0), Sample::of(1));
     let home = tempfile::tempdir().unwrap();
     let dirs = [home.path().join("shard-00"), home.path().join("meta")];
@@ -190,13 +190,13 @@ async fn a_node_starts_from_what_was_restored_and_knows_whom_it_belongs_with() {
         Err(RestoreError::NotEmpty(dir)) if dir == data
     ));
 
-    // What was begun and not finished says so, and is refused.
+    // An unfinished restore is refused.
     std::fs::write(data.join("RESTORING"), "").unwrap();
     let refused = Node::open(config.clone()).await.err();
     assert!(matches!(refused, Some(OpenError::HalfRestored)), "{refused:?}");
     std::fs::remove_file(data.join("RESTORING")).unwrap();
 
-    // Without the recorded count and without entries, the checkpoints tell it.
+    // Without the marker file and without entries, the shard count comes from the checkpoints.
     std::fs::remove_file(data.join("SHARDS-1")).unwrap();
     let refused =
         Node::open(NodeConfig { shards: Shards::new(2).unwrap(), ..config.clone() }).await.err();
@@ -208,7 +208,7 @@ async fn a_node_starts_from_what_was_restored_and_knows_whom_it_belongs_with() {
         assert_eq!(
             node.disk_of(other),
             Some(id.disk(other, digests)),
-            "before anybody has started"
+            "before any node has started"
         );
     }
     assert_ne!(RestoreId([8; 16]).disk(1, digests), node.disk());

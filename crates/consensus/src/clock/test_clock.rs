@@ -1,11 +1,12 @@
-//! The test clock: cluster time that starts where a test wants it and can be moved forward.
+//! The test clock: cluster time that starts at a configured value and can be moved forward.
 //!
-//! It needs no replicated state of its own, because log time already is replicated, durable and monotonic. A node's test clock
-//! shows the newest log time that the node has seen, carried on by the monotonic clock. An advance moves the clock of each
-//! leader; the leader's next stamp carries the new time into the log, and from there to every replica.
+//! It needs no replicated state of its own, because log time is already replicated, durable and
+//! monotonic. A node's test clock is the newest log time that the node has seen, advanced by the
+//! monotonic clock. An advance moves each leader's clock. The leader's next timestamp carries the
+//! new time into the log, and so to every replica.
 //!
-//! Leaders stamp at least once a second, so a restart loses about a second at most. The clock stands still while the whole
-//! cluster is down. It never reads the wall clock.
+//! Leaders log a timestamp at least once a second, so a restart loses about a second at most. The
+//! clock stops while the whole cluster is down. It never reads the wall clock.
 
 use ledger::Time;
 
@@ -18,7 +19,7 @@ const STAMP_EVERY_MS: u64 = 1_000;
 #[derive(Debug)]
 pub(super) struct TestClock {
     anchor: Shown,
-    /// The clock still runs from its configured start, which only a new cluster may believe.
+    /// The clock still runs from its configured start, which is valid only in a new cluster.
     is_provisional: bool,
 }
 
@@ -32,7 +33,8 @@ impl TestClock {
         Time(carried(self.anchor, reading))
     }
 
-    /// Takes in a replica's log time. The first one replaces the configured start, even if it is earlier.
+    /// Records a replica's log time. The first one replaces the configured start, even if it is
+    /// earlier.
     pub(super) fn observe(&mut self, log_time: Time, reading: Reading) {
         if log_time > Time(0) && (self.is_provisional || log_time > self.now(reading)) {
             self.set(log_time, reading);
@@ -79,7 +81,7 @@ mod tests {
     fn the_log_overrules_the_configured_start_and_brings_advances() {
         let mut clock = TestClock::new(START, after(0));
         clock.observe(Time(0), after(0));
-        assert_eq!(clock.now(after(0)), START, "an empty log says nothing");
+        assert_eq!(clock.now(after(0)), START, "an empty log is ignored");
         let logged = START.minus_ms(90_000);
         clock.observe(logged, after(0));
         assert_eq!(clock.now(after(10)), logged.plus_ms(10));

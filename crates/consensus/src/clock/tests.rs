@@ -5,12 +5,12 @@ use super::*;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const NOON: u64 = 1_800_000_000_000;
 
-/// A node whose machine has been up for `uptime_ms` and whose wall clock is right but for `wrong_ms`.
+/// A reading after `uptime_ms` of uptime, with a wall clock that is off by `wrong_ms`.
 fn reading(uptime_ms: u64, wrong_ms: i64) -> Reading {
     Reading { wall_ms: (NOON + uptime_ms).saturating_add_signed(wrong_ms), uptime_ms }
 }
 
-/// Three nodes: this one wrong by `own`, the others by `others`, all just heard.
+/// Three nodes with fresh samples. This node is off by `own`, and the others by `others`.
 fn three(own: i64, others: [i64; 2]) -> (Clock, Reading) {
     let now = reading(10_000, own);
     let mut clock = Clock::new(3);
@@ -39,7 +39,7 @@ fn the_travel_time_of_an_answer_is_split_in_half() {
     clock.heard(2, now.wall_ms - 200, 400, now);
     clock.heard(3, now.wall_ms - 200, 400, now);
     assert_eq!(clock.now(now).0, now.wall_ms);
-    // An answer that took too long is no answer.
+    // A sample with too long a round trip is ignored.
     clock.heard(2, now.wall_ms + 50_000, 1_001, now);
     assert_eq!(clock.now(now).0, now.wall_ms);
 }
@@ -54,7 +54,7 @@ fn it_runs_at_most_twice_as_fast_and_never_back() {
         clock.heard(peer, reading(10_100, 30_000).wall_ms, 0, later);
     }
     assert_eq!(clock.now(later).0, first + 200);
-    // They go back to 30 s behind: it stands still.
+    // They fall 30 s behind, and the cluster clock stops.
     let later = reading(10_200, 0);
     for peer in [2, 3] {
         clock.heard(peer, reading(10_200, -30_000).wall_ms, 0, later);
@@ -64,7 +64,7 @@ fn it_runs_at_most_twice_as_fast_and_never_back() {
 }
 
 #[test]
-fn of_two_clocks_apart_neither_is_believed() {
+fn two_clocks_that_disagree_are_both_ignored() {
     let mut clock = Clock::new(3);
     let now = reading(10_000, 0);
     clock.heard(2, now.wall_ms + 800, 0, now);
@@ -73,7 +73,7 @@ fn of_two_clocks_apart_neither_is_believed() {
     clock.heard(2, later.wall_ms + 5_000, 0, later);
     assert_eq!(clock.now(later).0, later.wall_ms + 400, "carried on by the monotonic clock");
     assert_eq!(clock.alarm(later), Some(ClockAlarm::Disagree { by_ms: 5_000 }));
-    assert!(clock.may_lead(later), "nobody can say whose clock is wrong");
+    assert!(clock.may_lead(later), "neither clock is known to be wrong");
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn a_start_far_from_the_log_waits_too() {
 }
 
 #[test]
-fn alone_it_binds_nobody_and_may_not_lead() {
+fn an_isolated_node_settles_no_time_and_may_not_lead() {
     let wrong = reading(1_000, 90_000);
     let mut clock = Clock::new(3);
     assert_eq!(clock.now(wrong).0, wrong.wall_ms);
@@ -116,29 +116,29 @@ fn alone_it_binds_nobody_and_may_not_lead() {
     }
     assert_eq!(clock.now(wrong).0, NOON + 1_000, "the first settled value is the median, no jump");
     assert!(!clock.may_lead(wrong), "its own clock is the wrong one");
-    // Cut off from the others, it goes on by the monotonic clock.
+    // Cut off from the others, the clock advances by the monotonic clock.
     let later = reading(1_000 + FRESH_MS + 1, 90_000);
     assert_eq!(clock.now(later).0, NOON + later.uptime_ms);
-    // Two clocks that never agreed settle nothing, until an operator says that they are good enough.
+    // Two clocks that never agreed do not settle the time until an operator accepts them.
     let now = reading(10_000, 0);
     let mut clock = Clock::new(3);
     clock.heard(2, now.wall_ms + 5_000, 0, now);
     assert_eq!((clock.now(now).0, clock.may_lead(now)), (now.wall_ms, false));
     clock.accept_jump();
     assert_eq!((clock.now(now).0, clock.may_lead(now)), (now.wall_ms, true));
-    // A cluster of one has nobody to ask.
+    // A single-node cluster needs no peer.
     assert!(Clock::new(1).may_lead(wrong));
 }
 
 #[test]
-fn of_two_halves_nobody_can_say_which_is_wrong() {
+fn two_equal_halves_give_no_median() {
     let now = reading(10_000, 0);
     let hour = 3_600_000;
     let mut clock = Clock::new(7);
     for (peer, wrong) in [(2, 5), (3, hour), (4, hour)] {
         clock.heard(peer, reading(10_000, wrong).wall_ms, 0, now);
     }
-    // Nothing is settled by a time that lies between the two and that no clock shows.
+    // The midpoint of the two halves does not settle the time.
     assert_eq!(clock.now(now).0, now.wall_ms);
     assert!(!clock.may_lead(now));
     assert!(matches!(clock.alarm(now), Some(ClockAlarm::Disagree { .. })));
@@ -146,7 +146,7 @@ fn of_two_halves_nobody_can_say_which_is_wrong() {
     assert!(clock.now(now).0.abs_diff(now.wall_ms) <= 5 && clock.may_lead(now));
 }
 
-/// A node of its own that starts with a log `slept_ms` old.
+/// A single node that starts with a log that is `slept_ms` old.
 fn after_sleeping(slept_ms: u64) -> (Clock, Reading) {
     let now = reading(1_000, 0);
     let mut clock = Clock::new(1);

@@ -1,17 +1,17 @@
-//! Lets the simulator watch its nodes from the inside. In every other build a report is no instruction at all.
+//! Lets the simulator observe its nodes' internals. In other builds a report compiles to nothing.
 
 use ledger::{GroupId, Time};
 
 use super::Operation;
 
-/// What a node is doing at this moment.
+/// An event inside a node.
 #[derive(Clone, Copy, Debug)]
 pub enum Observed {
-    /// It has reached a failpoint.
+    /// The node reached a failpoint.
     Reached(Operation),
-    /// It builds a replica of a group.
+    /// The node opened a replica of a group.
     Opened(GroupId),
-    /// It applies a batch to a shard.
+    /// The node is applying a batch to a shard.
     Stepped(ShardStep),
 }
 
@@ -20,9 +20,7 @@ pub enum Observed {
 pub struct ShardStep {
     /// The group that applies it.
     pub group: GroupId,
-    /// The shard.
     pub shard: u16,
-    /// The step's number.
     pub index: u64,
     /// The batch's time.
     pub at: Time,

@@ -1,11 +1,11 @@
-//! The steps of the cluster's operations.
+//! The failpoints of cluster operations.
 
 use std::fmt;
 
-/// Lists the steps once: each with what has happened when it is reached, and its name.
+/// Defines [`Operation`] from a list of steps and their names.
 macro_rules! steps {
     ($($(#[$doc:meta])* $step:ident = $name:literal,)*) => {
-        /// A step of an operation of the cluster: what an operator asks for, or what follows from it on a node.
+        /// A step of a cluster operation, at which a failpoint can kill the process.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Operation {
             $($(#[$doc])* $step,)*
@@ -15,7 +15,6 @@ macro_rules! steps {
             /// Every step, in the order in which operations pass them.
             pub const ALL: &[Self] = &[$(Self::$step,)*];
 
-            /// What it is called.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {
@@ -27,117 +26,118 @@ macro_rules! steps {
 }
 
 steps! {
-    /// The leader knows where a node listens that is to get a replica, and has not reached it.
+    /// The leader has the new learner's address, but has not contacted it.
     LearnerIntroduced = "learner.introduced",
-    /// It knows the node's data directory, and has proposed nothing.
+    /// The leader has the learner's disk id, but has proposed nothing.
     LearnerReached = "learner.reached",
-    /// This node's log has synced the entry that adds a learner, and consensus has not heard so.
+    /// This node has synced the entry that adds a learner, but has not notified Raft.
     LearnerLogged = "learner.logged",
-    /// A majority has it, and it is this node's turn to apply it.
+    /// The entry that adds a learner is committed, but not applied here.
     LearnerCommitted = "learner.committed",
-    /// The leader has added the learner, and its asker is not told.
+    /// The leader has added the learner, but has not replied.
     LearnerMade = "learner.made",
-    /// This node's log has synced the entry with both sets of voters, and consensus has not heard so.
+    /// This node has synced the joint configuration, but has not notified Raft.
     JointLogged = "joint.logged",
-    /// A majority of both sets has it, and nobody has proposed the second half.
+    /// The joint configuration is committed, but the final one is not proposed.
     JointCommitted = "joint.committed",
-    /// This node's log has synced the entry with the new voters alone, and consensus has not heard so.
+    /// This node has synced the final configuration, but has not notified Raft.
     UniformLogged = "uniform.logged",
-    /// A majority has it, and it is this node's turn to apply it.
+    /// The final configuration is committed, but not applied here.
     UniformCommitted = "uniform.committed",
-    /// The leader has changed the voters, and its asker is not told.
+    /// The leader has changed the voters, but has not replied.
     VotersMade = "voters.made",
-    /// This node's log has synced the entry that lets a learner go, and consensus has not heard so.
+    /// This node has synced the entry that removes a learner, but has not notified Raft.
     RemovalLogged = "removal.logged",
-    /// A majority has it, and it is this node's turn to apply it.
+    /// The entry that removes a learner is committed, but not applied here.
     RemovalCommitted = "removal.committed",
-    /// The leader has let the learner go, and its asker is not told.
+    /// The leader has removed the learner, but has not replied.
     RemovalMade = "removal.made",
-    /// The leader is asked to hand over, and has told nobody.
+    /// The leader has received a request to transfer leadership, but has not acted on it.
     LeadAsked = "lead.asked",
-    /// The heir is told that it may lead, and has not stood for election.
+    /// The target has received the transfer, but has not started an election.
     LeadTold = "lead.told",
-    /// The heir is elected, and has told nobody.
+    /// The target has won the election, but has not announced it.
     LeadWon = "lead.won",
-    /// The old leader knows the new one, and its asker is not told.
+    /// The old leader knows the new one, but has not replied.
     LeadSeen = "lead.seen",
-    /// A node that starts knows whether it is drained, and not yet what it promised.
+    /// A starting node knows whether it is drained, but has not checked its votes and entries with
+    /// its peers.
     StartRecalled = "start.recalled",
-    /// It takes part, and has done nothing of what leaders want of it.
+    /// A starting node has joined its groups, but has not acted on any leader's request.
     StartRunning = "start.running",
-    /// A leader has sent something of a shard that does not run here, and nothing of it is opened.
+    /// A leader has contacted this node about a group that it does not run. Nothing is opened yet.
     JoinCalled = "join.called",
-    /// The shard's part of the disk is opened, and its group is not built.
+    /// The shards' files are open, but the group is not built.
     JoinOpened = "join.opened",
-    /// The group is built, and the roster's file does not say that the node is in it.
+    /// The group is built, but the roster file does not list this node as a member.
     JoinBuilt = "join.built",
-    /// The roster's file says so, and the group does not run.
+    /// The roster file lists this node as a member, but the group is not running.
     JoinKept = "join.kept",
-    /// The group runs.
+    /// The group is running.
     JoinRunning = "join.running",
-    /// The roster's new file is synced, and does not have its name.
+    /// The new roster file is synced, but not renamed.
     RosterWritten = "roster.written",
-    /// It has its name, and the directory is not synced.
+    /// The new roster file is renamed, but its directory is not synced.
     RosterNamed = "roster.named",
-    /// A snapshot is offered, and its first piece has not come.
+    /// A snapshot has been offered, but no piece has arrived.
     SnapshotOffered = "snapshot.offered",
-    /// All of it is here, and none of it installed.
+    /// The whole snapshot has arrived, but is not installed.
     SnapshotReceived = "snapshot.received",
-    /// It lies where it belongs, and nothing names it.
+    /// The snapshot's files are in place, but `CURRENT` does not refer to them.
     SnapshotInstalled = "snapshot.installed",
-    /// It is named, and the state machine does not have it.
+    /// `CURRENT` refers to the snapshot, but the state machine has not loaded it.
     SnapshotNamed = "snapshot.named",
-    /// The state machine has it, and its sender is not told.
+    /// The state machine has loaded the snapshot, but the sender has no reply.
     SnapshotTaken = "snapshot.taken",
-    /// A leader has said that this node is no member, and nothing is done about it.
+    /// A leader has reported that this node is no longer a member. The node has not acted on it.
     LeaveTold = "leave.told",
-    /// The last checkpoint is made, and the roster's file does not say that the node has left.
+    /// The final checkpoint is written, but the roster file does not record that the node has left.
     LeaveCovered = "leave.covered",
-    /// The roster's file says so, and the group still runs.
+    /// The roster file records that the node has left, but the group is still running.
     LeaveKept = "leave.kept",
-    /// The group has ended, and its log is all there.
+    /// The group has stopped, but its log is not purged.
     LeaveEnded = "leave.ended",
-    /// The log is let go.
+    /// The group's log is purged.
     LeavePurged = "leave.purged",
-    /// The leader has checked a split or a merge, and has proposed nothing.
+    /// The leader has validated a split or a merge, but has proposed nothing.
     RegroupAsked = "regroup.asked",
-    /// A donor's seal is committed, and this node has not applied it.
+    /// A donor's seal is committed, but not applied here.
     RegroupYielded = "regroup.yielded",
-    /// The leader has seen a donor, and has not proposed the seal that it owes.
+    /// The leader has seen a donor, but has not proposed the seal that absorbs it.
     RegroupFollowing = "regroup.following",
-    /// The seal that names the successors is committed, and this node has not applied it.
+    /// The seal that names the successors is committed, but not applied here.
     RegroupSealed = "regroup.sealed",
-    /// The successors have their logs, and do not run.
+    /// The successors have their logs, but are not running.
     RegroupBuilt = "regroup.built",
-    /// A successor has had a leader, and none has a checkpoint here.
+    /// A successor has had a leader, but none has a checkpoint here.
     RegroupEstablished = "regroup.established",
     /// Some of a group's shards have their new checkpoint, and others do not.
     RegroupCheckpointing = "regroup.checkpointing",
-    /// All successors have a checkpoint, and their predecessors are not retired.
+    /// All successors have a checkpoint, but their predecessors are not retired.
     RegroupCheckpointed = "regroup.checkpointed",
-    /// The roster's file says that the predecessors are retired, and their logs are all there.
+    /// The roster file marks the predecessors as retired, but their logs are not purged.
     RegroupRetired = "regroup.retired",
-    /// A node is asked to be drained, and has not written it down.
+    /// The node has received a drain request, but has not persisted it.
     DrainAsked = "drain.asked",
-    /// It has written it down, and goes on as before.
+    /// The drain is persisted, but not in effect.
     DrainWritten = "drain.written",
-    /// A drained node is asked to be drained no more, and has not written it down.
+    /// The node has received an undrain request, but has not persisted it.
     UndrainAsked = "undrain.asked",
-    /// It has written it down, and goes on as before.
+    /// The undrain is persisted, but not in effect.
     UndrainWritten = "undrain.written",
-    /// A node is asked to end for a restart, and goes on as before.
+    /// The node has received a restart request, but has not acted on it.
     RestartAsked = "restart.asked",
-    /// It has handed over what it led, and has not ended.
+    /// The node has transferred its leaderships, but has not exited.
     RestartReady = "restart.ready",
-    /// A node is asked to say that another has left for good, and has told nobody.
+    /// The node has received a request to retire another node, but has not acted on it.
     RetireAsked = "retire.asked",
-    /// The directory says so, and the asker is not told.
+    /// The directory records the retirement, but the caller has no reply.
     RetireHeard = "retire.heard",
-    /// The operator's command has its plan, and has asked for nothing.
+    /// The operator's command has made its plan, but has sent no request.
     CommandPlanned = "command.planned",
-    /// It has the answer to something that it asked for, and has not looked what came of it.
+    /// The command has received a reply, but has not checked the effect.
     CommandAnswered = "command.answered",
-    /// It has brought one thing about, and not begun the next.
+    /// The command has finished one step, but has not begun the next.
     CommandDone = "command.done",
 }
 

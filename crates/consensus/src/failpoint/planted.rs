@@ -1,4 +1,4 @@
-//! Failpoints that are there.
+//! The working failpoints, in builds with the feature `planted`.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -13,7 +13,7 @@ use storage::failpoint::Failpoint;
 use super::{Moment, Observed, Operation, Part, Step};
 use crate::raft::Membership;
 
-/// Where files say who is to die, and what this process is called there.
+/// The directory of trigger files, and this process's name in them.
 static ORDERS: LazyLock<Option<(PathBuf, String)>> = LazyLock::new(|| {
     let dir = std::env::var_os("PAYCORE_FAIL_DIR")?;
     let name = std::env::var("PAYCORE_FAIL_AS").unwrap_or_default();
@@ -37,14 +37,13 @@ pub fn arm() {
     });
 }
 
-/// What some records carry past the steps: of several parts, the one that comes last in a transfer.
+/// The part of a transfer that some records contain. With several parts, it is the latest one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
     part: Option<Part>,
 }
 
 impl Traffic {
-    /// What a run of records carries.
     #[must_use]
     pub fn of(run: &[u8]) -> Self {
         let requests = records(run).map_while(Result::ok);
@@ -52,19 +51,18 @@ impl Traffic {
         Self { part: requests.filter_map(|request| part(request.command.detached())).max() }
     }
 
-    /// What a batch carries.
     #[must_use]
     pub fn of_batch(batch: &[u8]) -> Self {
         Self::of(batch.get(BATCH_HEAD_BYTES..).unwrap_or_default())
     }
 
-    /// What both carry.
+    /// Combines two sets of records.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self { part: self.part.max(other.part) }
     }
 
-    /// It has come to a step: who is to die there does.
+    /// Reaches a step, and kills the process if its failpoint is armed.
     pub fn reaches(self, moment: Moment) {
         if let Some(part) = self.part {
             strike(&Step { part, moment });
@@ -73,14 +71,14 @@ impl Traffic {
 }
 
 impl Operation {
-    /// The step is reached: who is to die there does.
+    /// Reaches the step, and kills the process if its failpoint is armed.
     pub fn reached(self) {
         Observed::Reached(self).report();
         strike(&self);
     }
 }
 
-/// Who is in a group, by its newest entry that says so.
+/// A group's latest membership, as far as failpoints need it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Crew {
     learners: BTreeSet<u64>,
@@ -88,7 +86,7 @@ pub(crate) struct Crew {
 }
 
 impl Crew {
-    /// Takes in an entry's membership, and says what it changes.
+    /// Records an entry's membership, and returns the kind of change.
     pub(crate) fn next(&mut self, membership: &Membership) -> Shift {
         let after = Self {
             learners: membership.learner_ids().collect(),
@@ -108,7 +106,7 @@ impl Crew {
     }
 }
 
-/// What an entry changes about who is in a group; of several, the one that comes last in a change of its members.
+/// The kind of membership change in some entries. With several changes, it is the latest stage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Shift {
     kind: Option<Kind>,
@@ -123,12 +121,12 @@ enum Kind {
 }
 
 impl Shift {
-    /// What two runs of entries change.
+    /// Combines the changes of two runs of entries.
     pub(crate) fn and(self, other: Self) -> Self {
         Self { kind: self.kind.max(other.kind) }
     }
 
-    /// This node's log has it.
+    /// Reaches the change's `logged` step.
     pub(crate) fn logged(self) {
         let step = self.kind.map(|kind| match kind {
             Kind::Learner => Operation::LearnerLogged,
@@ -139,7 +137,7 @@ impl Shift {
         step.into_iter().for_each(Operation::reached);
     }
 
-    /// A majority has it.
+    /// Reaches the change's `committed` step.
     pub(crate) fn committed(self) {
         let step = self.kind.map(|kind| match kind {
             Kind::Learner => Operation::LearnerCommitted,
@@ -151,7 +149,7 @@ impl Shift {
     }
 }
 
-/// Dies, if a file says that this process is to die at this step.
+/// Kills the process if there is a trigger file for this step.
 fn strike(step: &impl Display) {
     let Some((dir, name)) = &*ORDERS else { return };
     let is_meant = |file: String| std::fs::remove_file(dir.join(file)).is_ok();
@@ -160,7 +158,7 @@ fn strike(step: &impl Display) {
     }
 }
 
-/// Which part of a transfer a command is; an audit's marker is none, and neither is what concerns the directory.
+/// The part of a transfer that a command is. `None` for audit markers and directory commands.
 fn part(command: &Command) -> Option<Part> {
     let Command::Deliver { message: Some((_, message)), .. } = command else {
         return (!command.is_for_meta()).then_some(Part::Request);
@@ -172,14 +170,15 @@ fn part(command: &Command) -> Option<Part> {
     }
 }
 
-/// Whether the payment that is being written to another shard is to be lost: a file `lose-payment` says so, once.
+/// Whether to lose the payment that is being sent to another shard. True once for each file
+/// `lose-payment`.
 #[must_use]
 pub fn loses_payment() -> bool {
     let dir = ORDERS.as_ref().map(|(dir, _)| dir.join("lose-payment"));
     dir.is_some_and(|file| std::fs::remove_file(file).is_ok())
 }
 
-/// Nothing is dropped, flushed or said.
+/// Exits without destructors, flushes or output.
 fn die() -> ! {
     let _killed = kill_process(getpid(), Signal::KILL);
     std::process::abort()

@@ -1,11 +1,20 @@
-//! Applies one entry to the shards of a group, and delivers the messages between them.
+//! Applies one committed entry to the shards of a group, and delivers the messages between them.
 //!
-//! An entry is one batch, with the requests of all the group's shards. The shards apply them in one [joint step](GroupEntry), in which
-//! most payments reach their payees directly. Any messages that are left travel in *rounds*: in the order of their numbers, the shards
-//! take one more step with whatever their neighbours' outboxes hold for them. Those payments too are final within the entry.
+//! An entry is one batch, with the requests for all of the group's shards. A *step* is one batch
+//! applied to one shard's ledger. An entry is applied in two phases:
 //!
-//! **Invariant:** which steps are taken, and with what, follows from the entry and the ledgers alone. The bounds are counts and log
-//! time. They are part of feature level 3, since other values would give other transfer names.
+//! 1. The shards apply the requests together, in one [joint step](GroupEntry). Most payments credit
+//!    their payees directly.
+//! 2. Any remaining messages are delivered in *rounds*. In each round the shards, in order of their
+//!    numbers, take one more step with the messages that the group's other shards have queued for
+//!    them. These payments also become final within the entry, unless they need more than
+//!    [`ROUNDS_MAX`] rounds.
+//!
+//! A group of epoch 0 has one shard, and applies each entry as a single step.
+//!
+//! **Invariant:** the steps and their contents depend only on the entry and the ledgers. All limits
+//! are counts or log time, never wall time. [`ROUNDS_MAX`] and [`IDLE_STEP_MS`] are part of feature
+//! level 3, because transfer names contain step numbers.
 
 use std::fmt::Debug;
 use std::io;
@@ -21,32 +30,35 @@ use crate::group::state::GroupState;
 use crate::shard::Shard;
 use crate::stop::StopReason;
 
-/// Enough for a payment that passes through three orders on different shards. What is left goes on in the next entry.
+/// Enough rounds for a payment that passes through three orders on different shards. Remaining
+/// messages are delivered with the next entry.
 const ROUNDS_MAX: usize = 8;
 
-/// A shard without requests takes a step when its log time is so far behind, so that its timers run while its neighbours are busy.
+/// A shard without requests still takes a step when its log time lags by this much, so that its
+/// timers fire while other shards are busy.
 const IDLE_STEP_MS: u64 = 20;
 
-/// What a message counts for towards the next spill and checkpoint: its size if it had gone through the log.
+/// The size that a message adds towards the next spill and checkpoint: what it would have taken in
+/// the log.
 const MESSAGE_BYTES: usize = 128;
 
-/// Requests after which others get their turn on the thread: a long run of entries, half a millisecond of
-/// it, must not keep heartbeats and other groups waiting.
+/// Apply yields the thread after this many requests, about half a millisecond of work, so that it
+/// does not delay heartbeats and other groups.
 const TURN_REQUESTS: usize = 2_048;
 
-/// What an order counts for that was settled unasked, among the bytes behind which a checkpoint is due: no request has announced it in
-/// the log, and it takes about as much memory.
+/// The size that an order settled without a request adds towards the next spill and checkpoint. It
+/// has no record in the log, but takes about as much memory as a request.
 const SETTLED_BYTES: usize = 256;
 
-/// Bytes of history in memory for each byte that a plain transfer has in the log. Child records count at that rate.
+/// Bytes of in-memory history per log byte of a plain transfer. Converts the size of child records
+/// into log bytes.
 const MEMORY_PER_LOG_BYTE: usize = 4;
 
 /// What the leader must do for one shard after a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShardEffects {
-    /// The shard.
     pub shard: u16,
-    /// The shards of other groups for which it has new messages.
+    /// The shards of other groups for which this shard has new messages.
     pub sent_to: PeerSet,
     /// The orders whose external calls are due.
     pub external_calls: Vec<OrderId>,
@@ -54,7 +66,7 @@ pub struct ShardEffects {
     pub reported: Vec<(TenantId, AccountId)>,
 }
 
-/// What an entry brought.
+/// The result of applying one entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Output {
     pub(crate) decided: Decided,
@@ -66,11 +78,12 @@ pub(crate) struct Output {
 pub(crate) struct Applier {
     state: Arc<GroupState>,
     memory: GroupMemory,
-    /// For each shard, the neighbours that may have messages for it. It only saves looking: any superset gives the same steps.
+    /// For each shard, the shards of this group that may have messages for it. This is only an
+    /// optimization: any superset gives the same steps.
     senders: Vec<PeerSet>,
     requests_in_turn: usize,
     entry: GroupEntry,
-    /// The messages of one step.
+    /// A reused buffer for the messages of one step.
     messages: Batch,
 }
 
@@ -84,7 +97,7 @@ impl Applier {
         applier
     }
 
-    /// Call it when the ledgers were replaced: any channel may hold messages.
+    /// Marks every channel as possibly non-empty. Call it after the ledgers were replaced.
     pub(crate) fn reset(&mut self) {
         let id = self.state.id;
         let others = |shard| {
@@ -122,7 +135,8 @@ impl Applier {
         Ok(output)
     }
 
-    /// Applies the entry's requests. Returns the step of each shard that took part.
+    /// Applies the entry's requests. Returns each shard's step number, or `None` for a shard that
+    /// took no part.
     async fn joint_step(
         &mut self,
         index: u64,
@@ -143,7 +157,8 @@ impl Applier {
             });
         }
         let (answers, results) = state.first().guarded(index, &state.meter, || {
-            // Nothing else holds one of the group's ledgers while it waits for another.
+            // This cannot deadlock: no other code holds one of the group's ledgers while it locks
+            // another.
             let ledgers = state.shards.iter().zip(&fetched);
             let mut ledgers: Vec<_> = ledgers
                 .map(|(shard, it)| it.as_ref().map(|it| (shard.state.ledger(), it)))
@@ -167,7 +182,7 @@ impl Applier {
         Ok(steps)
     }
 
-    /// A shard's next step, if it takes part in the entry's joint step.
+    /// A shard's next step number, if it takes part in the entry's joint step.
     fn next_step(&self, shard: &Shard) -> Option<u64> {
         let (ledger, place) = (shard.state.ledger(), self.place(shard.number));
         let needs_time = self.entry.requests() == 0
@@ -175,7 +190,7 @@ impl Applier {
         (needs_time || self.entry.work(place) > 0).then(|| ledger.index().saturating_add(1))
     }
 
-    /// Gives each shard the messages that wait for it. Returns whether there were any.
+    /// Delivers each shard's pending messages. Returns whether there were any.
     async fn round(&mut self, output: &mut Output) -> io::Result<bool> {
         let (state, mut has_stepped) = (Arc::clone(&self.state), false);
         for shard in &state.shards {
@@ -201,7 +216,8 @@ impl Applier {
         shard.wrapping_sub(self.state.id.first()).into()
     }
 
-    /// Collects the neighbours' messages that a ledger has not applied, as many as fit into a batch.
+    /// Collects the messages from the group's other shards that `to` has not applied, as many as
+    /// fit into a batch.
     fn gather_messages(&mut self, to: &Ledger) {
         let (shard, place) = (to.books().shard, self.place(to.books().shard));
         let Self { state, senders, messages, entry, .. } = self;
@@ -219,9 +235,10 @@ impl Applier {
         }
     }
 
-    /// Answers the payments that began and were posted in this entry in place, which saves the leader looking each up by its key.
+    /// Moves the outcomes of payments that began and were posted in this entry from `finals` into
+    /// `answers`. This saves the leader a lookup by key for each.
     fn answer_finals(&self, steps: &[Option<u64>], Decided { answers, finals, .. }: &mut Decided) {
-        // A repetition waits under its key, and needs the final outcome there.
+        // A retry of a pending request waits under its key, so it needs the outcome in `finals`.
         if finals.is_empty() || answers.contains(&Said::Later { replayed: true }) {
             return;
         }
@@ -248,7 +265,7 @@ impl Applier {
         Observed::Stepped(ShardStep { group, shard: shard.number, index, at, requests }).report();
     }
 
-    /// Adds a step's result to the entry's, and counts its history.
+    /// Adds a step's result to the entry's output, and accounts for the history that it created.
     async fn stepped(
         &mut self,
         shard: &Shard,
@@ -293,7 +310,7 @@ impl Applier {
         }
     }
 
-    /// Lets the thread's other tasks run, if this one has had its turn.
+    /// Yields to the thread's other tasks after [`TURN_REQUESTS`] requests.
     pub(crate) async fn share_thread(&mut self) {
         if self.requests_in_turn >= TURN_REQUESTS {
             self.requests_in_turn = 0;
@@ -302,10 +319,10 @@ impl Applier {
     }
 }
 
-/// How much a step had to do.
+/// The amount of work in a step.
 #[derive(Clone, Copy)]
 struct Size {
     requests: usize,
-    /// What they take, or would take, in the log.
+    /// The size that the requests have, or would have, in the log.
     bytes: usize,
 }

@@ -1,8 +1,10 @@
-//! A group's checkpoint: all of its shards at one log entry, written while the group goes on.
+//! A group's checkpoint: all of its shards at one log entry, written while the group keeps running.
 //!
-//! It is also what openraft calls a snapshot. The state machine freezes the images between two entries, and another thread writes
-//! them, shard by shard. Each shard's folder keeps its last two, each labelled with the group and the entry ([`Meta`]). A crash halfway
-//! therefore leaves every shard with the previous checkpoint, and [opening](super::open) picks the newest that all of them have.
+//! openraft calls this a snapshot. The state machine freezes the images between two entries, and
+//! another thread writes them shard by shard. Each shard's folder keeps its last two checkpoints,
+//! each labelled with the group and the entry ([`Meta`]). After a crash halfway, every shard
+//! therefore still has the previous one, and [opening](super::open) picks the newest that all
+//! shards have.
 
 use std::fmt::Debug;
 use std::io;
@@ -37,7 +39,8 @@ pub(crate) struct Meta {
 }
 
 impl Meta {
-    /// In epoch 0 only the first two fields are stored, as feature levels 1 and 2 have it.
+    /// In epoch 0 only the first two fields are stored, which is the format of feature levels 1 and
+    /// 2.
     pub(crate) fn encode(&self) -> Vec<u8> {
         match self.group.epoch() {
             0 => codec::encode(&(&self.last_log_id, &self.last_membership)).into(),
@@ -56,7 +59,8 @@ impl Meta {
         })
     }
 
-    /// Where a group begins that is given its state: in term 0, which no leader has, so that no other entry matches it.
+    /// The start of a group that is created with existing state. No leader has term 0, so no other
+    /// entry matches it.
     pub(crate) fn origin(group: GroupId, index: u64, membership: Membership) -> Self {
         let last_log_id = Some(log_id(0, index));
         let last_membership = StoredMembership::new(last_log_id, membership);
@@ -67,14 +71,15 @@ impl Meta {
         self.last_log_id.map_or(0, |last| last.index)
     }
 
-    /// Lets a ledger that was read from this checkpoint go on at the checkpoint's step. A restore has moved that ahead.
+    /// Advances a ledger loaded from this checkpoint to the checkpoint's step, which a restore
+    /// moves ahead.
     pub(crate) fn resume(&self, ledger: &mut Ledger, checkpoint: &Checkpoint) {
         if self.group.epoch() > 0 {
             ledger.skip_to(checkpoint.log_index.0);
         }
     }
 
-    /// The step up to which a shard's volumes reach at this checkpoint.
+    /// The last step that a shard's volumes cover at this checkpoint.
     fn step(&self, image: &Image) -> LogIndex {
         LogIndex(if self.group.epoch() == 0 { self.index() } else { image.index() })
     }
@@ -86,7 +91,7 @@ impl From<Meta> for SnapshotMeta {
     }
 }
 
-/// A group's newest checkpoint, for those who must not wait for the disk.
+/// An in-memory summary of a group's newest checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Mark {
     /// The last entry that it covers.
@@ -103,7 +108,7 @@ impl Mark {
         Self { index: meta.index(), purge_upto, is_written: true, meta }
     }
 
-    /// As openraft sees it.
+    /// Converts it to openraft's snapshot type.
     pub(crate) fn into_snapshot(self, state: &Arc<GroupState>) -> Snapshot {
         Snapshot { meta: self.meta.into(), snapshot: Source::Here(Arc::clone(state)) }
     }
@@ -155,7 +160,7 @@ impl RaftSnapshotBuilder<Types> for Builder {
     }
 }
 
-/// Blocks. All history comes first, because a shard's next spill waits for it.
+/// Blocks. The history of all shards is written first, because a shard's next spill waits for it.
 fn write(shards: &[Shard], frozen: Vec<(Image, Writing)>, meta: &Meta) -> io::Result<()> {
     let mut images = Vec::with_capacity(shards.len());
     for (shard, (mut image, writing)) in shards.iter().zip(frozen) {

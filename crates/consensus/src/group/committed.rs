@@ -1,8 +1,9 @@
 //! Refuses a leader whose log contradicts what this replica knows to be committed.
 //!
-//! Raft rules that out, so openraft assumes that committed entries match. It does happen when a majority of disks is set
-//! back while the whole cluster is down ([`crate::peers::witness`] covers the other cases). The replica then holds the only copy
-//! of acknowledged payments, and stops before it is overwritten.
+//! Raft rules that out, so openraft assumes that committed entries match. It does happen when a
+//! majority of disks is rolled back while the whole cluster is down ([`crate::peers::witness`]
+//! covers the other cases). The replica then holds the only copy of acknowledged payments, and
+//! stops before it is overwritten.
 
 use std::cmp::Ordering;
 
@@ -51,7 +52,7 @@ impl Group {
     }
 }
 
-/// Terms never fall along a log.
+/// Terms never decrease along a log.
 fn can_share_a_log(one: LogId, other: LogId) -> bool {
     let by_term = term(one).cmp(&term(other));
     by_term == Ordering::Equal || by_term == one.index.cmp(&other.index)

@@ -1,49 +1,49 @@
-//! Do the replicas still agree? Each compares what the others' ledgers add up to at the same entry.
+//! Detects diverged replicas by comparing their ledgers' digests at the same entry.
 //!
-//! At every thousandth entry a replica notes its ledger's digest; beats carry the newest few. Whoever differs from a
-//! majority of the voters has a bug or bad memory behind it and stops. When all voters have spoken and no majority
-//! agrees, nobody can tell who is right, and the shard takes no more writes.
+//! A replica records its digest at every thousandth entry, and heartbeats carry the newest few. A
+//! replica that differs from a majority of the voters has a bug or bad memory, and stops. If all
+//! voters have reported and no majority agrees, the correct state is unknown, and the group refuses
+//! writes.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::peers::messages::DigestAt;
 
-/// Entries between two comparisons: rare enough to cost nothing, often enough that a difference is found within a
-/// second of full load.
+/// Entries between two comparisons. The cost is negligible, and under full load a difference is
+/// found within a second.
 const COMPARE_EVERY: u64 = 1_000;
 
-/// Digests that are kept: a follower that lags by as many comparisons is compared when it has caught up.
+/// The number of digests kept. A follower that lags by up to this many comparisons is still checked
+/// when it catches up.
 const KEPT_MAX: usize = 64;
 
-/// Digests in one beat: the beats between two comparisons under full load, twice.
+/// Digests per heartbeat: twice the number of heartbeats between two comparisons under full load.
 const TOLD_MAX: usize = 8;
 
-/// Whether an entry is one at which digests are compared.
 pub(crate) fn is_compared(index: u64) -> bool {
     index.is_multiple_of(COMPARE_EVERY)
 }
 
-/// What a replica makes of the digests it knows.
+/// The result of comparing the known digests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// Nobody differs from a majority, as far as is known.
+    /// No known digest puts this replica in a minority.
     Agreed,
-    /// This replica does, after this entry.
+    /// This replica differs from a majority after this entry.
     Alone { index: u64 },
-    /// All voters have spoken about this entry, and no majority agrees.
+    /// All voters have reported on this entry, and no majority agrees.
     NoMajority { index: u64 },
 }
 
-/// The digests of one shard.
+/// The recent digests of one group's replicas.
 #[derive(Debug, Default)]
 pub(crate) struct Digests {
     own: VecDeque<DigestAt>,
-    /// By index and node. Only indexes that are kept here, or may come.
+    /// Other nodes' digests, by index and node. Only the newest indexes are kept.
     theirs: BTreeMap<u64, BTreeMap<u64, u128>>,
 }
 
 impl Digests {
-    /// Notes this replica's digest.
     pub(crate) fn note_own(&mut self, at: DigestAt) {
         if self.own.len() >= KEPT_MAX {
             self.own.pop_front();
@@ -51,7 +51,6 @@ impl Digests {
         self.own.push_back(at);
     }
 
-    /// Notes another node's digests.
     pub(crate) fn note(&mut self, node: u64, digests: &[DigestAt]) {
         for at in digests {
             self.theirs.entry(at.index).or_default().insert(node, at.digest);
@@ -61,17 +60,16 @@ impl Digests {
         }
     }
 
-    /// The newest, to be told to others.
+    /// The newest digests, to send to peers.
     pub(crate) fn newest(&self) -> Vec<DigestAt> {
         self.own.iter().rev().take(TOLD_MAX).copied().collect()
     }
 
-    /// This replica's newest digest.
     pub(crate) fn last(&self) -> Option<DigestAt> {
         self.own.back().copied()
     }
 
-    /// Compares, for every entry that this replica and others have spoken about.
+    /// Compares the digests of every entry on which both this replica and a peer have reported.
     pub(crate) fn verdict(&self, node: u64, voters: &BTreeSet<u64>) -> Verdict {
         let majority = (voters.len() / 2).saturating_add(1);
         for own in &self.own {
@@ -112,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn who_differs_from_a_majority_is_alone() {
+    fn a_replica_that_differs_from_a_majority_is_detected() {
         let three = &[1, 2, 3];
         assert_eq!(check(7, &[], three), Verdict::Agreed);
         assert_eq!(
@@ -124,7 +122,7 @@ mod tests {
         assert_eq!(check(7, &[(2, 8), (3, 8)], three), Verdict::Alone { index: 2_000 });
         assert_eq!(check(7, &[(2, 8), (3, 9)], three), Verdict::NoMajority { index: 2_000 });
         assert_eq!(check(7, &[(2, 8), (3, 8), (4, 9)], &[1, 2, 3, 4, 5]), Verdict::Agreed);
-        assert_eq!(check(7, &[(4, 8), (5, 8)], three), Verdict::Agreed, "learners have no voice");
+        assert_eq!(check(7, &[(4, 8), (5, 8)], three), Verdict::Agreed, "learners do not count");
         assert_eq!(
             check(7, &[(2, 8), (3, 8)], &[2, 3]),
             Verdict::Alone { index: 2_000 },

@@ -1,4 +1,5 @@
-//! Decides when a group's checkpoint is due, and purges the log behind it. The groups of a node take turns.
+//! Decides when a group's checkpoint is due, and purges the log that it covers. The groups of a
+//! node take turns.
 
 use std::io;
 use std::sync::Arc;
@@ -15,27 +16,29 @@ use crate::runtime;
 use crate::shard::{Shard, image};
 use crate::space::Room;
 
-/// Every so many looks it is said again that a checkpoint lacks room: once a minute.
+/// The warning that a checkpoint lacks disk space is repeated after this many checks: once a
+/// minute.
 const SAY_AGAIN_AFTER: u32 = 240;
 
-/// A checkpoint comes early if each byte that it writes lets go of so many bytes of log. One of 64 equally busy groups never gets there.
+/// A checkpoint is taken early if each byte that it writes frees this many bytes of log. With 64
+/// equally busy groups, none reaches that.
 const LOG_FREED_PER_BYTE: u64 = 128;
 
-/// Times the checkpoints of one group.
+/// Schedules the checkpoints of one group.
 pub(crate) struct Keeper {
     pub(crate) state: Arc<GroupState>,
     pub(crate) raft: Raft,
     pub(crate) log: LogStore,
     pub(crate) options: CheckpointOptions,
-    /// One permit a node: its groups take turns.
+    /// One permit per node, so that its groups take turns.
     pub(crate) turns: Arc<Semaphore>,
     pub(crate) room: Room,
-    /// Who looks for volumes to merge is told of each checkpoint, and when no more will come.
+    /// Wakes the volume merger after each checkpoint, and when the keeper stops.
     pub(crate) merges: Notify,
 }
 
 impl Keeper {
-    /// Looks every now and then whether a checkpoint is due, until the node stops.
+    /// Checks periodically whether a checkpoint is due, until the node stops.
     pub(crate) async fn run(self: Arc<Self>, stop: watch::Receiver<bool>) {
         self.look(stop).await;
         self.merges.notify_one();
@@ -72,7 +75,7 @@ impl Keeper {
         by_image.min(most).max(self.options.log_bytes_min)
     }
 
-    /// Whether so much has gathered since the last image that nothing more must be taken.
+    /// Whether so much was logged since the last image that proposals must be refused.
     pub(crate) fn is_behind(&self) -> bool {
         let state = &self.state;
         let gathered = state.bytes_since_image();
@@ -86,9 +89,10 @@ impl Keeper {
         }
         let mark = state.mark();
         let enough = self.enough();
-        // The first comes early, on each replica by another part, so that they do not all write at once.
+        // The first checkpoint comes early, at a different point on each replica, so that they do
+        // not all write at once.
         let enough = if mark.is_some() { enough } else { self.part_of(enough) };
-        // An idle group still holds the segments that others have filled since.
+        // An idle group still pins the segments that other groups have filled since.
         let cost = image::disk_bytes(self.image_bytes(), state.bytes_since_image());
         let worth = cost.saturating_mul(LOG_FREED_PER_BYTE).max(self.options.log_bytes_min);
         let holds_too_much = self.log.bytes_held() >= worth.min(self.options.log_held_bytes_max);
@@ -97,7 +101,8 @@ impl Keeper {
         state.bytes_since_image() >= enough || (holds_too_much && could_let_go)
     }
 
-    /// A part of so many bytes: the first of three replicas' a third, the last one's all of it.
+    /// This replica's fraction of `bytes`: a third for the first of three voters, and all of it for
+    /// the last.
     fn part_of(&self, bytes: u64) -> u64 {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -110,12 +115,13 @@ impl Keeper {
             .saturating_mul(before.saturating_add(1).min(parts))
     }
 
-    /// What the next checkpoint takes on the disk, about. The older ones go only when it is there.
+    /// The estimated disk space for the next checkpoint. Older ones are removed only after it is
+    /// written.
     pub(crate) fn bytes_needed(&self) -> u64 {
         self.state.shards.iter().map(Shard::checkpoint_bytes).fold(0, u64::saturating_add)
     }
 
-    /// What it will take when it falls due, about.
+    /// The estimated size of the next checkpoint when it becomes due.
     pub(crate) fn bytes_when_due(&self) -> u64 {
         image::disk_bytes(self.image_bytes(), self.enough())
     }
@@ -124,15 +130,16 @@ impl Keeper {
         self.state.shards.iter().map(|shard| shard.state.image_bytes()).fold(0, u64::saturating_add)
     }
 
-    /// Makes a checkpoint now, and returns the log index that it covers.
+    /// Takes a checkpoint now, and returns the log index that it covers.
     ///
     /// # Errors
-    /// `StorageFull` when the disk has no room for it: then none is begun. Others when the shard stops.
+    /// `StorageFull`, before anything is written, if the disk has no room for it. Other errors if
+    /// the group is sealed or stops.
     pub(crate) async fn checkpoint(&self) -> io::Result<u64> {
         let turn = self.turns.acquire().await.map_err(io::Error::other)?;
         let bytes = self.bytes_needed();
         if !self.room.fits(bytes).await {
-            let why = format!("the disk has no room for the {bytes} bytes that it takes, about");
+            let why = format!("the disk has no room for a checkpoint of about {bytes} bytes");
             return Err(io::Error::new(io::ErrorKind::StorageFull, why));
         }
         if self.state.is_sealed() {
@@ -148,7 +155,7 @@ impl Keeper {
             tokio::select! {
                 biased;
                 _ = written.changed() => break,
-                // What else the group does is of no interest, but it must not end meanwhile.
+                // The metrics are watched only to notice that the group has stopped.
                 changed = running.changed() => changed.map_err(io::Error::other)?,
             }
         }

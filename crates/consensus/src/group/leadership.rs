@@ -1,7 +1,8 @@
-//! Who leads a group, as its own node sees it.
+//! A group's leadership, as this node sees it.
 //!
-//! A new leader *leads*, in the sense that its shard may stamp and propose, only once it has applied the first entry of
-//! its own term: before that its ledger may lack entries that an earlier leader committed, and its log time with them.
+//! A new leader may timestamp and propose only after it has applied the first entry of its own
+//! term. Before that, its ledgers and their log time may lack entries that an earlier leader
+//! committed.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -14,25 +15,26 @@ use crate::failpoint::Operation;
 use crate::group::Group;
 use crate::stop::StopReason;
 
-/// Who leads a group.
+/// The leadership of a group in one term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Leadership {
-    /// The term this is about.
     pub term: u64,
     /// The leader, if this node knows one.
     pub leader: Option<u64>,
-    /// This node leads, and has applied its own term's first entry. A sealed group is never led in this sense.
+    /// This node is the leader, and has applied the first entry of its term. Always false in a
+    /// sealed group.
     pub leads: bool,
 }
 
 impl Leadership {
     fn of(term: u64, leader: Option<u64>, is_leader: bool, applied_term: u64) -> Self {
-        // Terms only grow along a log: who has applied an entry of the current one has applied all before it.
+        // Terms never decrease along a log, so applying an entry of the current term implies that
+        // all earlier ones are applied.
         Self { term, leader, leads: is_leader && applied_term == term }
     }
 }
 
-/// Keeps `shown` up to date until the group ends. Unless the node is going down, its end stops the node.
+/// Keeps `shown` up to date until the group ends. An unexpected end of the group stops the node.
 pub(crate) async fn follow(
     host: Arc<Group>,
     shown: watch::Sender<Leadership>,

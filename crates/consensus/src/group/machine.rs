@@ -1,4 +1,5 @@
-//! openraft's state machine: it tells memberships, seals and batches apart, and takes checkpoints between entries.
+//! The state machine for openraft. It applies membership changes, seals and batches, and takes
+//! checkpoints between entries.
 
 use std::fmt::Debug;
 use std::io;
@@ -30,14 +31,14 @@ pub(crate) struct Machine {
     roster: Arc<Roster>,
     applied: Option<LogId>,
     membership: StoredMembership,
-    /// Who is in the group, for failpoints.
+    /// The membership, for failpoints.
     crew: Crew,
     /// Whether a checkpoint was begun since the group was opened.
     has_frozen: bool,
 }
 
 impl Machine {
-    /// A machine whose shards stand where a checkpoint left them, or at nothing.
+    /// A state machine that starts at the shards' checkpoint, or empty.
     pub(crate) fn new(state: Arc<GroupState>, roster: Arc<Roster>, memory: GroupMemory) -> Self {
         let at = state.mark().map(|mark| mark.meta).unwrap_or_default();
         let applier = Applier::new(Arc::clone(&state), memory);
@@ -48,7 +49,8 @@ impl Machine {
         machine
     }
 
-    /// Frees the history that a volume has, when no step comes to do it in passing.
+    /// Frees history that is already in a volume. Steps normally do this, but an idle shard takes
+    /// none.
     pub(crate) fn evict(&self) {
         if !self.state.is_sealed() {
             self.state.shards.iter().for_each(|shard| shard.state.evict());

@@ -1,17 +1,20 @@
 //! Keeps a group's recent history within its share of the node's memory.
 //!
-//! Groups get shares by their number of shards, so none ever waits for another, and workers share no counter. Within a group the shard
-//! with the most history is spilled first. That staggers the shards by itself: history leaves a little at a time.
+//! Each group's share is proportional to its number of shards, so groups never wait for each other
+//! and workers share no counter. Within a group, the shard with the most history is spilled first.
+//! That staggers the spills, so history is written a little at a time.
 //!
-//! Spills begin at half of the share. The other half takes what arrives while they, or a checkpoint, are written. When that is full
-//! too, apply waits, the leader's queue fills, and new requests get `OVERLOADED`.
+//! Spills begin at half of the share. The other half holds what arrives while a spill or a
+//! checkpoint is written. When that is full too, apply waits, the leader's queue fills, and new
+//! requests get `OVERLOADED`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::shard::spill::Spiller;
 
-/// Memory is measured once for this part of the share in applied bytes. History is less than ten times as large as its requests.
+/// Memory is measured each time this fraction of the share has been applied. History is less than
+/// ten times as large as its requests.
 const CHECKS_PER_SHARE: u64 = 1_024;
 
 /// Every queue has room for a full frame of transfers.

@@ -1,12 +1,12 @@
-//! Merges a shard's volumes beside its checkpoints: of all that a node does it is what can wait longest.
+//! Merges a shard's volumes in the background, at the lowest priority of all the node's work.
 //!
-//! A merge may rewrite gigabytes. Done at once, by all replicas at the same time, it takes all that their disks can do for a minute, and
-//! the log waits behind it; a low priority for the processor does not change that. So one shard of a node merges at a time, and rests after
-//! each small step, the longer the longer the step took. Until it is done there are more volumes for a look-up to ask. The more they are,
-//! the less it rests: a machine that never rests must not collect them for ever.
+//! A merge may rewrite gigabytes. If all replicas did that at full speed, it would saturate their
+//! disks for a minute and delay the log, whatever its CPU priority. So a node merges one shard at a
+//! time, and pauses after each small step in proportion to the step's duration. Unmerged volumes
+//! slow down lookups, so the pauses shrink as the backlog grows.
 //!
-//! A merge also takes only the processor time that payments leave. If that is too little, and the backlog reaches its bound, it begins
-//! again at their priority.
+//! A merge also uses only idle CPU time. If the backlog reaches its bound, the merge restarts at
+//! normal priority.
 
 use std::io;
 use std::sync::Arc;
@@ -19,13 +19,14 @@ use crate::cores;
 use crate::group::keeper::Keeper;
 use crate::shard::Shard;
 
-/// With so many volumes waiting a merge neither rests nor gives way. With the eight of which a run begins it works an eighth of the time.
+/// With this many volumes waiting, a merge runs without pauses and at normal priority. With the
+/// eight that start a merge, it runs an eighth of the time.
 const BACKLOG_MAX: u32 = 64;
 
-/// The longest rest: whoever ends the shard waits for it.
+/// The longest pause. Closing the shard may have to wait this long.
 const REST_MAX: Duration = Duration::from_millis(250);
 
-/// How long a merge rests after a step, so that its share of the time is the backlog's of [`BACKLOG_MAX`].
+/// The pause after a step, such that the merge runs for `backlog` / [`BACKLOG_MAX`] of the time.
 fn rest_after(step: Duration, backlog: usize) -> Duration {
     let backlog = u32::try_from(backlog).unwrap_or(u32::MAX);
     let rest = step.saturating_mul(BACKLOG_MAX.saturating_sub(backlog)).checked_div(backlog);
@@ -36,22 +37,23 @@ fn is_urgent(backlog: usize) -> bool {
     backlog >= BACKLOG_MAX as usize
 }
 
-/// The time so far that the calling thread has not waited for a core. Waiting spares the disk as a rest does.
+/// The elapsed time minus the time that this thread waited for a core. That waiting relieves the
+/// disk just as a pause does.
 fn time_at_work(since: Instant) -> Duration {
     since.elapsed().saturating_sub(cores::times().unwrap_or_default().waited)
 }
 
 /// Merges the volumes of one group's shards.
 pub(crate) struct Merger {
-    /// Who makes the shard's checkpoints, and tells of each.
+    /// Signals each finished checkpoint.
     pub(crate) keeper: Arc<Keeper>,
-    /// One permit a node: its shards take turns.
+    /// One permit per node, so that its shards take turns.
     pub(crate) turns: Arc<Semaphore>,
     pub(crate) ends: watch::Receiver<bool>,
 }
 
 impl Merger {
-    /// Merges whatever is due after each checkpoint, until the shard ends here.
+    /// Runs the merges that are due after each checkpoint, until the group stops on this node.
     pub(crate) async fn run(self) {
         loop {
             for shard in &self.keeper.state.shards {
@@ -59,7 +61,7 @@ impl Merger {
                     tracing::warn!(shard = shard.number, %error, "volumes are not merged");
                 }
             }
-            // The last word may have come while it waited for its turn: there is no other.
+            // The keeper's final notification may have been consumed while waiting for the permit.
             if self.is_over() {
                 return;
             }
@@ -86,7 +88,8 @@ impl Merger {
                 () = self.keeper.merges.notified() => continue,
                 turn = self.turns.acquire() => turn.map_err(io::Error::other)?,
             };
-            // What is merged away goes only with the checkpoint after the next one: that one must have room beside it.
+            // The merged volumes are deleted only two checkpoints later, so there must also be room
+            // for a checkpoint.
             if !room.fits_beside(bytes.saturating_add(self.keeper.bytes_when_due())).await {
                 break;
             }

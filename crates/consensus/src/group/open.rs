@@ -1,7 +1,8 @@
 //! Loads a group's shards from the newest checkpoint that all of them have.
 //!
-//! Only the log was ever promised to anybody. So a group whose checkpoints are bad, belong to other groups, or end before its log
-//! begins has lost nothing that its peers lack. It is opened empty, and its log or a peer's checkpoint fills it.
+//! Durability rests on the log alone. So a group whose checkpoints are damaged, belong to other
+//! groups, or end before its log begins has lost nothing that its peers lack. It is opened empty,
+//! and refilled from its log or from a peer's checkpoint.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -55,7 +56,7 @@ impl Folders {
             }
         }
         if purged.is_some() || labels.iter().flatten().any(|meta| meta.group == group) {
-            // The folder that is furthest behind is the one to look at.
+            // Report the folder that is furthest behind.
             let newest = labels.iter().map(|labels| labels.last().map(Meta::index));
             if let Some((checkpoint, shard)) = newest.zip(group.shards()).min() {
                 let dir = self.dir(shard).display().to_string();
@@ -88,7 +89,7 @@ impl Folders {
         named.iter().map(label).collect()
     }
 
-    /// Loads a shard at one checkpoint, and forgets a newer one. `None` if it is damaged.
+    /// Loads a shard at one checkpoint, and discards a newer one. `None` if it is damaged.
     fn load(&self, shard: u16, meta: &Meta) -> Result<Option<Shard>, OpenError> {
         let (dir, failed) = (self.dir(shard), |error| OpenError::Store { shard, error });
         let is_wanted = |label: &Meta| label == meta || Plant::MixCheckpoints.is_on();
@@ -110,7 +111,7 @@ impl Folders {
             .then(|| self.shard(ledger, checkpoints)))
     }
 
-    /// Checkpoints that are of no use stay until the next one replaces them.
+    /// Unusable checkpoints stay on disk until the next one replaces them.
     fn open_empty(&self, shard: u16, is_new: bool) -> Result<Checkpoints, StoreError> {
         let (dir, parts) = (self.dir(shard), self.parts.clone());
         if !is_new {

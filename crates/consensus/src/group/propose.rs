@@ -1,4 +1,8 @@
-//! Puts a batch into a group's log.
+//! Proposes a batch to a group's Raft log, and waits for the result of applying it.
+//!
+//! A batch becomes one log entry. [`Group::propose`] checks that the group can accept it, hands it
+//! to openraft, and returns when this replica has [applied](super::apply) it. A [`ProposeError`]
+//! distinguishes a batch that was certainly not applied from one whose outcome is unknown.
 
 use std::fmt::Debug;
 use std::time::Instant;
@@ -13,36 +17,35 @@ use crate::group::Group;
 use crate::group::apply::{Output, ShardEffects};
 use crate::raft::{BatchBytes, leader_of};
 
-/// The longest batch that is proposed: 2,048 of the longest requests, twice over.
+/// The maximum size of a batch: twice the size of 2,048 requests of maximum length.
 pub const BATCH_BYTES_MAX: usize = 16 << 20;
 
 /// A batch that was committed and applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Applied {
-    /// Where it stands in the log.
     pub index: u64,
-    /// In which term.
     pub term: u64,
-    /// The answers and shares in the order of its requests, and the outcomes that became final on any of the shards.
+    /// The answers and shares in request order, and the outcomes that became final on any of the
+    /// group's shards.
     pub decided: Decided,
-    /// What else the leader must do. A shard may occur several times.
+    /// Follow-up work for the leader. A shard may occur several times.
     pub effects: Vec<ShardEffects>,
-    /// How it went, by this node's clock.
+    /// Timings for latency metrics.
     pub stages: Stages,
 }
 
-/// When a batch passed the stages of its way here, by the leader's monotonic clock.
+/// When a batch reached each stage, on the leader's monotonic clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stages {
-    /// Raft had taken it: the log's writer and the followers have it next.
+    /// The batch was handed to Raft, for writing and replication.
     pub proposed: Instant,
-    /// A quorum had it on disk, and its turn to be applied had come.
+    /// A quorum had synced the batch, and apply began.
     pub committed: Instant,
-    /// The ledger had decided.
+    /// Apply finished.
     pub applied: Instant,
 }
 
-/// Why a proposal brought no answers.
+/// Why a proposal failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// The batch was not applied, and never will be. Proposing it again, here or elsewhere, is safe.
@@ -50,10 +53,9 @@ pub enum ProposeError {
     NotProposed {
         /// The leader, if this node knows one.
         leader: Option<u64>,
-        /// Why not.
         why: Refused,
     },
-    /// A log may hold the batch: it may have been applied, or may still be.
+    /// The batch may be in a log. It may have been applied, or may be applied later.
     #[error("the outcome is not known")]
     Unknown,
 }
@@ -61,19 +63,21 @@ pub enum ProposeError {
 /// Why a batch was not proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    /// Propose it to the leader.
+    /// Retry on the leader.
     #[error("not the leader of this shard")]
     NotLeader,
-    /// Propose it again soon: the leader has lost touch with the majority or hands over, or the group is sealed.
+    /// Retry soon. The leader has lost its majority or is transferring leadership, or the group is
+    /// sealed.
     #[error("the leader is changing")]
     LeaderChanging,
-    /// Make room on the disk, or move the leader.
+    /// Free disk space, or move the leader.
     #[error("the disk is nearly full (DISK_FULL)")]
     DiskFull,
-    /// Propose it again later: more log has gathered than checkpoints let go.
+    /// Retry later. The log has grown too much since the last checkpoint.
     #[error("checkpoints are too far behind (OVERLOADED)")]
     Behind,
-    /// Find out which replica is right; nothing is written before that.
+    /// The replicas' digests differ. Writes are refused until an operator determines which replica
+    /// is correct.
     #[error("no majority of replicas agrees on the ledger (DIVERGED)")]
     Diverged,
     /// Split the batch.
@@ -82,13 +86,15 @@ pub enum Refused {
 }
 
 impl Group {
-    /// Puts a batch into the log, and waits until it is committed and applied here.
+    /// Appends a batch to the log, and waits until it is committed and applied on this node.
     ///
-    /// Batches enter the log in the order in which these calls are first polled; several may be under way. There is no
-    /// deadline here: a caller with one drops the call, and then does not know the outcome.
+    /// Several proposals may be in flight. They enter the log in the order in which their futures
+    /// are first polled. There is no timeout: a caller with a deadline drops the future, and the
+    /// outcome is then unknown.
     ///
     /// # Errors
-    /// [`ProposeError`] keeps apart what certainly did not happen and what may have.
+    /// [`ProposeError::NotProposed`] if the batch will never be applied, and
+    /// [`ProposeError::Unknown`] if it may be.
     pub async fn propose(&self, batch: Bytes) -> Result<Applied, ProposeError> {
         let leader = self.leadership.borrow().leader;
         if let Some(why) = self.refusal(&batch) {
@@ -97,15 +103,16 @@ impl Group {
         self.write(batch).await
     }
 
-    /// As [`Self::propose`], however full the disk is.
+    /// Like [`Self::propose`], but without the checks of size, disk space, checkpoint lag and
+    /// divergence.
     pub(crate) async fn write(&self, batch: Bytes) -> Result<Applied, ProposeError> {
         let traffic = Traffic::of_batch(&batch);
         let (responder, answer) = OneshotResponder::new_pair();
-        // Unconstrained: a task that polls many proposals at once would otherwise be made to pause between two of them,
-        // and their order would be lost.
+        // Without `unconstrained`, tokio's cooperative budget could suspend a task between two of
+        // its proposals, and reorder them.
         let sending = self.raft.client_write_ff(BatchBytes(batch), Some(responder));
         let sent = tokio::task::unconstrained(sending).await;
-        // A channel to a group that is gone swallows the batch: whether it was read before, nobody can tell.
+        // Raft has stopped, and may or may not have read the batch from its channel.
         sent.map_err(|_fatal| ProposeError::Unknown)?;
         let proposed = Instant::now();
         traffic.reaches(Moment::Proposed);
@@ -121,9 +128,9 @@ impl Group {
                 let leader = leader_of(&self.raft, forward.leader_id);
                 return Err(ProposeError::NotProposed { leader, why });
             }
-            // It was in this log once. Other replicas may have it still.
+            // The entry was truncated from this log, but other replicas may still commit it.
             Ok(Err(ClientWriteError::LogEntryDiscarded(_))) => return Err(ProposeError::Unknown),
-            // Neither concerns a plain batch; what cannot happen is not known.
+            // Neither can occur for a plain batch. `Unknown` is the safe answer if one does.
             Ok(Err(
                 ClientWriteError::ChangeMembershipError(_)
                 | ClientWriteError::PreconditionFailed(_),

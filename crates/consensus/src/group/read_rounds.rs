@@ -1,25 +1,27 @@
-//! Proof that a leader still led after a read began.
+//! Proves that a node was still the leader after a read began.
 //!
-//! openraft's own confirmation is not enough. In 0.10.0-alpha.37 it matches a pipelined acknowledgement to its request by
-//! log id, so a late acknowledgement also counts for a later request that ends at the same entry, although that request
-//! may never have arrived. A deposed leader then confirms a stale read.
+//! openraft's own confirmation is not enough. In 0.10.0-alpha.37 it matches a pipelined
+//! acknowledgement to its request by log id. So a late acknowledgement also counts for a later
+//! request that ends at the same entry, although that request may never have arrived. A deposed
+//! leader then confirms a stale read.
 //!
-//! The transport knows exactly which request an answer belongs to. It stamps each request with the current round, and
-//! reports the stamp when a follower accepts the leader's term. This costs no extra message.
+//! The transport knows exactly which request a reply belongs to. It stamps each request with the
+//! current round, and reports the stamp when a follower accepts the leader's term. This costs no
+//! extra message.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::watch;
 
-/// When a request was sent: in which leader term, and after how many rounds of reads had begun.
+/// The leader term and the read round in which a request was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Sent {
     pub(crate) term: u64,
     pub(crate) round: u64,
 }
 
-/// The rounds of reads of one group.
+/// The read rounds of one group.
 #[derive(Debug, Default)]
 pub(crate) struct ReadRounds {
     round: AtomicU64,

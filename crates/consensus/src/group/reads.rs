@@ -1,7 +1,8 @@
-//! Linearizable reads: many of them share one round of heartbeats.
+//! Linearizable reads. Concurrent reads share one round of heartbeats.
 //!
-//! A round confirms that nobody else has become leader, and waits until the ledger shows what was committed when the
-//! round began. Reads that arrive during a round wait for the next one, which begins after all of them.
+//! A round confirms that this node is still the leader, and waits until the ledgers have applied
+//! everything that was committed when the round began. Reads that arrive during a round wait for
+//! the next one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,44 +18,44 @@ use crate::raft::codec;
 use crate::raft::{Raft, leader_of};
 use crate::runtime;
 
-/// Reads that may wait for the next round.
+/// The maximum number of reads that wait for the next round.
 const WAITING_MAX: usize = 65_536;
 
 /// Why a read cannot be answered here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// Ask the leader.
+    /// Retry on the leader.
     #[error("not the leader of this shard")]
     NotLeader {
         /// The leader, if this node knows one.
         leader: Option<u64>,
     },
-    /// Ask again: a majority did not confirm in time that this node still leads.
+    /// Retry. A majority did not confirm in time that this node is still the leader.
     #[error("no majority confirmed the leader")]
     NoQuorum,
-    /// Ask again later: too many reads wait.
-    #[error("too many reads wait")]
+    /// Retry later.
+    #[error("too many reads are waiting")]
     Overloaded,
-    /// The node stops.
+    /// The node is stopping.
     #[error("the shard is stopping")]
     Stopped,
 }
 
 type Told = oneshot::Sender<Result<(), ReadError>>;
 
-/// Where reads of one group wait.
+/// One group's queue of waiting reads.
 #[derive(Clone, Debug)]
 pub(crate) struct Reads(mpsc::Sender<Told>);
 
 impl Reads {
-    /// Begins to serve reads; ends when the last clone is dropped.
+    /// Spawns the task that serves reads. It ends when the last clone is dropped.
     pub(crate) fn new(raft: Raft, rounds: Arc<ReadRounds>) -> Self {
         let (sender, waiting) = mpsc::channel(WAITING_MAX);
         runtime::spawn(serve(raft, rounds, waiting));
         Self(sender)
     }
 
-    /// Returns when the ledger shows everything that was acknowledged before this call.
+    /// Waits until the ledgers reflect everything that was acknowledged before this call.
     pub(crate) async fn confirm(&self) -> Result<(), ReadError> {
         let (told, confirmed) = oneshot::channel();
         self.0.try_send(told).map_err(|error| match error {
@@ -76,7 +77,7 @@ async fn serve(raft: Raft, rounds: Arc<ReadRounds>, mut waiting: mpsc::Receiver<
     }
 }
 
-/// What a leader says that asks nobody.
+/// A planted bug: trusts the local leader state without a quorum check.
 fn believes(raft: &Raft) -> Result<(), ReadError> {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();

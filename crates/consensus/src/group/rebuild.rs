@@ -1,13 +1,13 @@
-//! A replica that has its log and its vote, and has lost its state.
+//! Rebuilds a replica that still has its log and its vote, but has lost its state.
 //!
-//! Its log begins behind the entry up to which it was purged, and no checkpoint of its own reaches there any more. What it
-//! promised is all in the log, so it stays who it is; what it lacks is what its peers have too, for a checkpoint holds
-//! nothing but the effect of committed entries. So it asks one of them for its newest checkpoint, which comes the way of
-//! any snapshot, and only then does its group run.
+//! The replica has no usable checkpoint that reaches the log's purge point. Its Raft promises are
+//! all in the log, so it keeps its identity. A checkpoint contains only the effect of committed
+//! entries, so a peer's checkpoint can replace its own. The replica requests one, receives it like
+//! any snapshot, and only then starts its group.
 //!
-//! - **Invariant:** a group that is being rebuilt gives no vote and takes no entries.
-//! - **Invariant:** the log is not touched before the state is there. Where the received state contradicts entries of the
-//!   log, those were never committed, and go.
+//! - **Invariant:** a group that is being rebuilt grants no vote and accepts no entries.
+//! - **Invariant:** the log is not changed until the state is installed. Entries that contradict
+//!   the received state were never committed, and are removed.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -26,7 +26,7 @@ use crate::raft::codec;
 use crate::raft::log_store::LogStore;
 use crate::transport::{Kind, Refusal};
 
-/// The rebuilds that are under way, by group.
+/// The rebuilds in progress, by group.
 #[derive(Debug, Default)]
 pub(crate) struct Rebuilds(RwLock<BTreeMap<GroupId, Arc<Rebuild>>>);
 
@@ -35,7 +35,8 @@ impl Rebuilds {
         self.0.read().unwrap_or_else(PoisonError::into_inner).get(&group).cloned()
     }
 
-    /// One of them, and whether nobody has what it wants; such a one before others.
+    /// The first shard of one rebuilding group, and whether its state is lost on all replicas.
+    /// Groups that are lost everywhere come first.
     pub(crate) fn first(&self) -> Option<(u16, bool)> {
         let all = self.0.read().unwrap_or_else(PoisonError::into_inner);
         let all = all.iter().map(|(group, rebuild)| (group.first(), rebuild.is_lost_everywhere()));
@@ -56,26 +57,25 @@ impl Rebuilds {
     }
 }
 
-/// How far a rebuild has come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Progress {
-    /// Messages that have come.
+    /// The number of messages received.
     pub(crate) messages: u64,
-    /// All is here, and is being checked.
+    /// The whole checkpoint has arrived, and is being verified.
     pub(crate) installs: bool,
-    /// The state is there.
+    /// The state is installed.
     pub(crate) is_done: bool,
 }
 
-/// One replica's way back.
+/// The rebuild of one replica.
 pub(crate) struct Rebuild {
     pub(crate) state: Arc<GroupState>,
     pub(crate) log: LogStore,
-    /// The entry to which the state must reach at the least: the log goes on behind it.
+    /// The log's purge point. The received state must reach at least this entry.
     pub(crate) from: u64,
     receiver: tokio::sync::Mutex<Receiver>,
     pub(crate) progress: watch::Sender<Progress>,
-    /// Every other replica has said that its state is lost too.
+    /// Every other replica has reported that its state is lost too.
     is_lost_everywhere: AtomicBool,
 }
 
@@ -90,7 +90,7 @@ impl std::fmt::Debug for Rebuild {
 }
 
 impl Rebuild {
-    /// A rebuild of a replica whose state ends before its log begins; nothing, when it does not.
+    /// Returns a rebuild if the replica's state ends before its log begins.
     pub(crate) fn of(log: &LogStore, state: &Arc<GroupState>) -> std::io::Result<Option<Self>> {
         let Some(purged) = log.purge_point()? else { return Ok(None) };
         if state.mark().is_some_and(|mark| mark.index >= purged.index) {
@@ -110,12 +110,12 @@ impl Rebuild {
         self.is_lost_everywhere.load(Ordering::Relaxed)
     }
 
-    /// Notes what a round of asking has come to.
+    /// Records the result of querying all peers.
     pub(crate) fn set_lost_everywhere(&self, is_lost: bool) {
         self.is_lost_everywhere.store(is_lost, Ordering::Relaxed);
     }
 
-    /// Takes a part of a node's checkpoint, or all of it.
+    /// Handles one message of a peer's checkpoint transfer.
     pub(crate) async fn answer(
         &self,
         from: u64,
@@ -164,8 +164,8 @@ impl Rebuild {
         Ok(codec::encode(&vote))
     }
 
-    /// Drops the entries that the received state contradicts. They were acknowledged to a leader that never committed
-    /// them, so nobody misses them; what follows the state comes again from whoever leads.
+    /// Truncates the entries that contradict the received state. They were never committed, so
+    /// nothing is lost. The current leader resends the entries that follow the state.
     pub(crate) async fn reconcile(&self) -> std::io::Result<()> {
         let mark = self.state.mark();
         let Some(last) = mark.and_then(|mark| mark.meta.last_log_id) else { return Ok(()) };
@@ -174,7 +174,7 @@ impl Rebuild {
         if own == last {
             return Ok(());
         }
-        tracing::warn!(shard = self.state.id.first(), %own, %last, "drops entries that were never committed");
+        tracing::warn!(shard = self.state.id.first(), %own, %last, "dropping entries that were never committed");
         let before =
             last.index.checked_sub(1).map(|index| crate::raft::log_id(codec::term(own), index));
         log.truncate_after(before).await

@@ -1,8 +1,10 @@
-//! The entry that ends a group, and the rules that decide when a leader logs one.
+//! The seal, which is the entry that ends a group, and the rules for when a leader logs one.
 //!
-//! A seal is final: entries behind it change nothing. A *split* is one seal, which names the successors. In a *merge*, every group but
-//! the first *yields*, and the first one's seal then names them as its *donors*. A yield names no successor, so exactly one log decides
-//! where a shard goes, and nothing ever has to be undone: a donor belongs to whichever live group lies directly below it.
+//! A seal is final: later entries have no effect. A *split* is one seal, which names the
+//! successors. In a *merge*, every group but the first *yields*, and the first group's seal then
+//! names them as its *donors*. A yield names no successor, so exactly one log decides where a shard
+//! goes, and nothing ever has to be undone. A donor belongs to the live group whose shards directly
+//! precede its own.
 
 use std::fmt::Debug;
 
@@ -16,16 +18,17 @@ use crate::raft::{Membership, codec};
 /// The first byte of a seal. A batch begins with its format's version, which is far lower.
 const TAG: u8 = 254;
 
-/// A successor's log begins so far behind its predecessors' seals. The directory orders placements by log index, and a leader may
-/// log a few more entries before it has applied the seal.
+/// A successor's log begins this many indexes after its predecessors' seals. The directory orders
+/// placements by log index, and a leader may log a few more entries before it has applied the seal.
 const INDEX_GAP: u64 = 1_000;
 
 /// Stored in logs: variants are only added at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Seal {
-    /// The group's shards wait for the group below. `towards` is the merge that the operator asked for.
+    /// The shards wait to be absorbed by the preceding group. `towards` is the merge that the
+    /// operator requested.
     Yield { towards: GroupId },
-    /// The shards of this group and of its donors go on in other groups.
+    /// Other groups take over the shards of this group and of its donors.
     Replace(Succession),
 }
 
@@ -53,12 +56,14 @@ impl Seal {
         [&[TAG], &codec::encode(self)[..]].concat().into()
     }
 
-    /// `None` if the payload is no seal. A damaged one is no batch either, and stops the node as such.
+    /// `None` if the payload is not a seal. A damaged seal then fails to decode as a batch, which
+    /// stops the node.
     pub(crate) fn decode(payload: &[u8]) -> Option<Self> {
         codec::decode(payload.strip_prefix(&[TAG])?).ok()
     }
 
-    /// Splits a group in front of each of these shards. `None` unless they rise and lie behind its first shard.
+    /// Splits a group before each of these shards. `None` unless they are ascending and follow the
+    /// group's first shard.
     pub(crate) fn split(group: GroupId, boundary: u16, before: &[u16]) -> Option<Self> {
         let epoch = group.epoch().checked_add(1).filter(|_| !before.is_empty())?;
         let firsts = std::iter::once(group.first()).chain(before.iter().copied());
@@ -90,7 +95,8 @@ impl Succession {
     }
 }
 
-/// A group that has yielded, as a replica of it shows. That replica may not know that the group was absorbed long ago.
+/// A group that has yielded, as one replica reports it. That replica may not know that the group
+/// was absorbed long ago.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Donor {
     pub(crate) id: GroupId,
@@ -99,7 +105,8 @@ pub(crate) struct Donor {
     pub(crate) boundary: u16,
 }
 
-/// The seal that a live group owes to these donors, if any. With `is_overdue` it does not wait for the rest of a merge.
+/// The seal with which a live group must absorb these donors, if any. With `is_overdue` it does not
+/// wait for the rest of a merge.
 pub(crate) fn answer_donors(
     group: GroupId,
     boundary: u16,

@@ -1,9 +1,12 @@
-//! A checkpoint on its way to a replica that has fallen behind the log.
+//! Transfers a checkpoint to a replica that has fallen behind the log.
 //!
-//! The sender offers; the receiver answers each message with what it wants next, and in the end installs. So a transfer
-//! goes on where it stopped, volumes that the receiver has are never sent, and what is damaged on its way is asked for
-//! again. The shards are sent one after the other, and nothing of the receiver's changes before all are there. The state machine then
-//! installs them in turn. A crash in between leaves no checkpoint that all shards have, and the replica is [rebuilt](super::rebuild).
+//! The sender starts with an *offer*, which describes the checkpoint's files. The receiver replies
+//! to each message with the range that it needs next. So an interrupted transfer resumes, volumes
+//! that the receiver already has are skipped, and damaged pieces are requested again.
+//!
+//! The shards are sent one after the other, and the receiver's state does not change until all have
+//! arrived. The state machine then installs them in turn. A crash in between leaves no checkpoint
+//! that all shards have, and the replica is [rebuilt](super::rebuild).
 
 use std::fmt::Debug;
 use std::io;
@@ -31,8 +34,8 @@ use crate::transport::{CallError, Kind, Lane, Link, Message};
 /// How long one piece may take: the receiver writes at most a megabyte, and syncs at the end of a file.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long the answer to the last message is waited for before it is asked for again. An answer that is lost must not hold
-/// up the replica as long as a whole installation may take.
+/// The install request is resent after this long, so that a lost reply does not cost the whole
+/// install timeout.
 const INSTALL_ASK: Duration = Duration::from_secs(5);
 
 /// Where the state machine finds a snapshot.
@@ -44,7 +47,7 @@ pub(crate) enum Source {
     Received(Offers),
 }
 
-/// What the receiver wants next; nothing, when all is there.
+/// The file, offset and length that the receiver needs next. `None` when it has everything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Next(Option<(FileId, u64, u64)>);
 
@@ -52,11 +55,11 @@ pub(crate) struct Next(Option<(FileId, u64, u64)>);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct FileId {
     number: u16,
-    /// The shard's place in the group.
+    /// The shard's position in the group.
     place: u16,
 }
 
-/// What is offered of each shard of a group: checkpoints of one entry.
+/// The offers of all shards of a group, for checkpoints at the same entry.
 #[derive(Clone, Debug)]
 pub(crate) struct Offers {
     meta: Meta,
@@ -73,7 +76,7 @@ impl Offers {
         Ok(Self { meta: meta.ok_or(NO_CHECKPOINT)?, shards })
     }
 
-    /// Each offer but the last has its length in front.
+    /// Each offer but the last is prefixed with its length.
     fn encode(&self) -> Bytes {
         let mut bytes = Vec::new();
         for (offer, shard) in self.shards.iter().map(Offer::encode).zip(self.meta.group.shards()) {
@@ -100,11 +103,11 @@ impl Offers {
     }
 }
 
-/// The sender tries again: a checkpoint is being written.
+/// A checkpoint is being written, so the sender should retry.
 const NO_CHECKPOINT: StoreError =
     StoreError::Refused { what: "the shards have no whole checkpoint of the group" };
 
-/// What every later message of a transfer names its offer by: a digest of the offer's bytes.
+/// The digest of an offer's bytes. Later messages of the transfer refer to the offer by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct OfferId(u128);
 
@@ -114,7 +117,7 @@ impl OfferId {
     }
 }
 
-/// What goes before the bytes of a piece.
+/// The header of a piece.
 #[derive(Debug, Serialize, Deserialize)]
 struct PieceHead {
     offer: OfferId,
@@ -138,7 +141,7 @@ struct Outgoing {
 
 impl Outgoing {
     fn open(state: &GroupState) -> Result<Self, StoreError> {
-        // Opening reads every image, so look first.
+        // Opening reads every image, so check first that the checkpoints match.
         let newest = state.shards.iter().filter_map(|shard| shard.checkpoints.newest());
         Offers::new(state.id, newest.map(|checkpoint| Offer { checkpoint }).collect())?;
         let shards =
@@ -204,12 +207,12 @@ pub(crate) struct Transfer<'a> {
     pub(crate) link: &'a Link,
     pub(crate) group: GroupId,
     pub(crate) offload: Offload,
-    /// How long the receiver may take to check and install what it has.
+    /// How long the receiver may take to verify and install the snapshot.
     pub(crate) install_timeout: Duration,
 }
 
 impl Transfer<'_> {
-    /// Sends a snapshot, until the receiver has installed it. The vote it then has.
+    /// Sends a snapshot, and waits until it is installed. Returns the receiver's vote.
     pub(crate) async fn send(
         self,
         vote: Vote,
@@ -236,8 +239,8 @@ impl Transfer<'_> {
         self.install(InstallRequest { vote, offer }).await
     }
 
-    /// Has the receiver install what it has, and asks again until it has said so: question and answer may both be lost, and
-    /// a receiver that has installed it already says the same again.
+    /// Requests the installation, and retries on timeouts, since the request or the reply may be
+    /// lost. The request is idempotent.
     pub(crate) async fn install(
         &self,
         request: InstallRequest,
@@ -299,26 +302,25 @@ fn streaming_error<E: std::error::Error + 'static>(error: &E) -> StreamingError<
     StreamingError::Network(NetworkError::new(error))
 }
 
-/// The receiving end of a transfer, one at a time for a group.
+/// The receiving end of a transfer. A group receives one at a time.
 ///
-/// Invariant: what belongs to one transfer never counts for another. Two leaders may send at the same time, of which one
-/// does not know yet that it is none any more. And one node may send two checkpoints at the same time: one because it
-/// leads, one because a replica without a state has asked. The last offer is listened to.
+/// Invariant: pieces of different transfers are never mixed. A deposed leader may send at the same
+/// time as the new one. One node may also send two checkpoints at once: one as the leader, and one
+/// for a rebuild. The latest offer wins.
 #[derive(Debug, Default)]
 pub(crate) struct Receiver {
     coming: Option<Coming>,
-    /// The last installation, and the vote that it was answered with; until the next offer.
+    /// The last install request and its reply, kept until the next offer.
     answered: Option<(InstallRequest, Vote)>,
 }
 
-/// What is on its way.
+/// The transfer in progress.
 #[derive(Debug)]
 struct Coming {
-    /// The node that offered it.
     from: u64,
     id: OfferId,
     offers: Offers,
-    /// How many of the shards are here in full.
+    /// The number of shards received in full.
     received: u16,
 }
 
@@ -327,7 +329,7 @@ impl Coming {
         (self.from, self.id) == (from, offer)
     }
 
-    /// Keeps a piece of the current shard, if there is one, and finds what is missing next.
+    /// Stores `chunk` for the current shard, if given, and returns the next missing range.
     async fn advance(
         &mut self,
         state: &GroupState,
@@ -350,7 +352,7 @@ impl Coming {
 }
 
 impl Receiver {
-    /// Takes a node's offer, and says what is wanted of it first.
+    /// Accepts a node's offer, and returns the first range needed.
     pub(crate) async fn offered(
         &mut self,
         state: &GroupState,
@@ -361,7 +363,7 @@ impl Receiver {
         self.coming.insert(Coming { from, id, offers, received: 0 }).advance(state, None).await
     }
 
-    /// Takes a piece from a node, and says what is wanted next.
+    /// Stores a piece, and returns the next range needed.
     pub(crate) async fn piece(
         &mut self,
         state: &GroupState,
@@ -377,7 +379,7 @@ impl Receiver {
         coming.advance(state, (file.place == coming.received).then_some(chunk)).await
     }
 
-    /// The snapshot that a node has sent, all of it received.
+    /// Takes the snapshot from this node and offer, if it is complete.
     pub(crate) fn finish(&mut self, from: u64, offer: OfferId) -> Option<(Meta, Source)> {
         let is_complete =
             |coming: &Coming| usize::from(coming.received) == coming.offers.shards.len();
@@ -386,18 +388,18 @@ impl Receiver {
         Some((offers.meta.clone(), Source::Received(offers)))
     }
 
-    /// Notes what a sender was answered when all was installed.
+    /// Remembers the reply to a completed install request.
     pub(crate) fn set_answered(&mut self, asked: InstallRequest, answer: Vote) {
         self.answered = Some((asked, answer));
     }
 
-    /// What the same request was answered, and its sender has perhaps not heard.
+    /// The earlier reply to the same request, which the sender may not have received.
     pub(crate) fn answered(&self, asked: InstallRequest) -> Option<Vote> {
         self.answered.filter(|(last, _)| *last == asked).map(|(_, answer)| answer)
     }
 }
 
-/// Keeps a piece, if there is one, and asks what is missing.
+/// Stores `chunk`, if given, and returns the next missing range.
 async fn take(
     shard: &Shard,
     offer: Offer,
@@ -408,7 +410,7 @@ async fn take(
         let mut install = checkpoints.install(offer)?;
         if let Some(chunk) = chunk {
             match install.write(&chunk) {
-                // Damaged on its way: it is still wanted.
+                // A piece that was damaged in transit is requested again.
                 Ok(()) | Err(StoreError::Corrupt { .. }) => {}
                 Err(error) => return Err(error),
             }

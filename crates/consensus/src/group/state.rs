@@ -1,4 +1,5 @@
-//! What a replica of a group has applied. The state machine writes it, and the rest of the node reads it.
+//! The applied state of a group's replica. The state machine writes it, and the rest of the node
+//! reads it.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -16,35 +17,37 @@ use crate::meter::Meter;
 use crate::peers::messages::DigestAt;
 use crate::shard::Shard;
 
-/// A group's shards, and where they stand in its log.
+/// A group's shards, and their position in its log.
 #[derive(Debug)]
 pub(crate) struct GroupState {
     pub(crate) id: GroupId,
-    /// In the order of their numbers; at least one.
+    /// Ordered by shard number, and never empty.
     pub(crate) shards: Vec<Shard>,
     pub(crate) meter: Meter,
     /// The newest checkpoint.
     mark: Mutex<Option<Mark>>,
     /// The term of the last entry applied.
     pub(crate) applied_term: watch::Sender<u64>,
-    /// The last term whose lead this node gave up because it was [unfit](crate::peers::fitness).
+    /// The last term in which this node gave up leadership because it was
+    /// [unfit](crate::peers::fitness).
     pub(crate) given_up_term: watch::Sender<u64>,
     applied_index: AtomicU64,
-    /// Held while an entry is applied: its steps may wait, and the ledgers are then ahead of the applied index.
+    /// Held while an entry is applied. Its steps may await, and the ledgers are then ahead of the
+    /// applied index.
     pub(crate) applying: tokio::sync::Mutex<()>,
     /// Changes when a checkpoint was written or declined.
     pub(crate) checkpoint_ended: watch::Sender<()>,
     /// Bytes of batches applied since the last checkpoint began.
     pub(crate) bytes_since_image: AtomicU64,
-    /// Set once, by the group's last effective entry.
+    /// Set once, when the group's seal is applied.
     pub(crate) sealed: watch::Sender<Option<Sealed>>,
     /// The group's predecessors are not retired yet on this node. A restart would replay them.
     pub(crate) is_settling: AtomicBool,
-    /// The last entry ran out of rounds.
+    /// The last entry left messages undelivered after its final round.
     pub(crate) has_backlog: AtomicBool,
     digests: Mutex<Digests>,
     voters: Mutex<BTreeSet<u64>>,
-    /// No majority agrees on the ledgers: nothing more is proposed.
+    /// No majority agrees on the digests, so proposals are refused.
     is_disputed: AtomicBool,
     /// A checkpoint is due, and the disk has no room for it.
     lacks_room: AtomicBool,
@@ -78,7 +81,7 @@ impl GroupState {
         })
     }
 
-    /// The first shard, which stands for the group in errors and metrics.
+    /// The first shard, which identifies the group in errors and metrics.
     pub(crate) fn first(&self) -> &Shard {
         self.shards.first().expect("a group has a shard")
     }
@@ -91,7 +94,7 @@ impl GroupState {
         self.is_settling.load(Ordering::Acquire)
     }
 
-    /// Whether the group still answers for its shards.
+    /// Whether the group still owns its shards.
     pub(crate) fn is_serving(&self) -> bool {
         !self.is_sealed() || Plant::ServeSealed.is_on()
     }
@@ -106,7 +109,7 @@ impl GroupState {
         self.shards.iter().filter_map(|shard| shard.state.log_time()).max()
     }
 
-    /// Waits until no checkpoint of its shards is being written or installed, and keeps others out.
+    /// Locks the shards' folders, waiting for any checkpoint that is being written or installed.
     pub(crate) async fn lock_folders(&self) -> Vec<OwnedMutexGuard<()>> {
         let mut locks = Vec::with_capacity(self.shards.len());
         for shard in &self.shards {
@@ -126,7 +129,8 @@ impl GroupState {
         self.mark.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Notes a checkpoint, unless a later one is known: a snapshot may overtake one that was named and still tidies up.
+    /// Records a checkpoint, unless a newer one is known. A snapshot may overtake a checkpoint that
+    /// is published but still cleaning up.
     pub(crate) fn set_mark(&self, mark: Mark) {
         let mut newest = self.mark.lock().unwrap_or_else(PoisonError::into_inner);
         if newest.as_ref().is_none_or(|newest| newest.index <= mark.index) {
@@ -135,11 +139,11 @@ impl GroupState {
     }
 
     pub(crate) fn digests(&self) -> MutexGuard<'_, Digests> {
-        // Digests are only noted and compared: a panic between two notes leaves nothing half done.
+        // Each update is self-contained, so a poisoned lock still guards a valid state.
         self.digests.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes in another node's digests, and compares.
+    /// Records another node's digests, and compares them with this replica's.
     pub(crate) fn compare(&self, own: u64, node: u64, theirs: &[DigestAt]) -> Verdict {
         let voters = self.voters.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let mut digests = self.digests();
@@ -159,7 +163,6 @@ impl GroupState {
         self.is_disputed.load(Ordering::Acquire)
     }
 
-    /// Whether a checkpoint is due that the disk has no room for.
     pub(crate) fn lacks_room(&self) -> bool {
         self.lacks_room.load(Ordering::Relaxed)
     }
@@ -168,10 +171,9 @@ impl GroupState {
         self.lacks_room.store(lacks_room, Ordering::Relaxed);
     }
 
-    /// Notes that an entry was applied.
     pub(crate) fn applied(&self, term: u64, index: u64) {
         self.stands_at(term, index);
-        // A sealed group's shards go on in its successors.
+        // After the seal, the successors may be changing the shards.
         if super::digest::is_compared(index) && !self.is_sealed() {
             let digest =
                 self.shards.iter().map(|shard| self.digest_of(shard)).fold(0, u128::wrapping_add);
@@ -179,7 +181,7 @@ impl GroupState {
         }
     }
 
-    /// Where steps are not log indexes, replicas must agree on them too.
+    /// Above epoch 0 the step number is not the log index, so the digest includes it.
     fn digest_of(&self, shard: &Shard) -> u128 {
         let ledger = shard.state.ledger();
         let step = if self.id.epoch() == 0 { 0 } else { ledger.index() };

@@ -1,4 +1,4 @@
-//! How a replica of a group stands.
+//! The status of a group's replica.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -11,38 +11,33 @@ use openraft::async_runtime::WatchReceiver;
 
 use crate::group::Group;
 
-/// How a replica stands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReplicaStatus {
-    /// The group.
     pub group: GroupId,
     /// The group has ended, and its successor does not run here yet.
     pub is_sealed: bool,
     /// The group comes from a split or a merge, and has not retired its predecessors here yet.
     pub is_settling: bool,
-    /// The current term.
     pub term: u64,
     /// The leader, if this node knows one.
     pub leader: Option<u64>,
-    /// This node is the leader.
     pub is_leader: bool,
-    /// This node leads because an operator chose it.
+    /// This node is the leader because an operator chose it.
     pub is_pinned: bool,
-    /// The voters; of both sets, while they change.
+    /// The voters. During joint consensus, those of both configurations.
     pub voters: Vec<u64>,
-    /// The voters are changing, and the change is not complete.
+    /// The group is in joint consensus.
     pub is_changing: bool,
-    /// The entry in which this membership stands.
+    /// The log index of this membership.
     pub membership: Option<u64>,
-    /// Everybody in the group, voter or not, and where each listens.
+    /// The addresses of all voters and learners.
     pub members: BTreeMap<u64, String>,
     /// The last entry in this log.
     pub last_log: Option<u64>,
-    /// The last entry that this node knows committed.
+    /// The last entry that this node knows to be committed.
     pub committed: Option<u64>,
-    /// The last entry that a quorum has, as the leader says; this node may not have it yet.
+    /// The leader's commit index. This node may not have that entry yet.
     pub cluster_committed: Option<u64>,
-    /// The last entry applied.
     pub applied: u64,
     /// The last entry that its newest checkpoint covers.
     pub checkpoint: Option<u64>,
@@ -50,29 +45,30 @@ pub struct ReplicaStatus {
     pub purged: Option<u64>,
     /// The newest digest that replicas compare, and the entry after which it was taken.
     pub digest: Option<(u64, u128)>,
-    /// Bytes of the node's log that the shard's oldest entry keeps from being removed.
+    /// Bytes of the node's log that the group's oldest entry keeps from being removed.
     pub log_bytes: u64,
     /// On the leader: the last entry that each replica is known to have.
     pub matched: Vec<(u64, Option<u64>)>,
 }
 
 impl Group {
-    /// Whether this node, `own`, has lately heard the group's leader, and a majority of its voters. Raft alone remembers
-    /// a leader for as long as there is no other, dead or not.
+    /// Whether this node, `own`, has recent heartbeats from the group's leader and from a majority
+    /// of its voters. Raft itself remembers a dead leader until another is elected.
     #[must_use]
     pub fn is_in_touch(&self, own: u64, status: &ReplicaStatus) -> bool {
         let hears = |node: &u64| *node == own || self.clock.has_heard(*node);
         status.leader.as_ref().is_some_and(hears) && self.hears_majority(status)
     }
 
-    /// Whether this node has lately heard a majority of the voters, itself included.
+    /// Whether this node has recent heartbeats from a majority of the voters, counting itself.
     #[must_use]
     pub fn hears_majority(&self, status: &ReplicaStatus) -> bool {
         let hears = |node: &&u64| **node == self.node() || self.clock.has_heard(**node);
         status.voters.iter().filter(hears).count() > status.voters.len() / 2
     }
 
-    /// Whether the group's replicas are known to differ, so that nothing is proposed.
+    /// Whether the group's replicas have diverged without a majority, so that proposals are
+    /// refused.
     #[must_use]
     pub fn is_disputed(&self) -> bool {
         self.state.is_disputed()
@@ -85,7 +81,6 @@ impl Group {
         read()
     }
 
-    /// How the replica stands.
     #[must_use]
     pub fn status(&self) -> ReplicaStatus {
         let metrics = self.raft.metrics();

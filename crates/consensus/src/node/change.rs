@@ -1,13 +1,14 @@
-//! Who keeps a shard: learners, voters, leaders.
+//! Changes a group's learners, voters and leader.
 //!
-//! Every change is asked of the shard's leader, is bounded in time, and may be asked again: what is so already is done
-//! already. One change of a group is under way at a time; a change of voters goes through Raft's joint consensus. If a
-//! leader dies between the two halves of one, the next change asked of the next leader completes it first, so asking for
-//! the same thing finishes it, and asking for the opposite undoes it.
+//! Every change goes to the group's leader, has a timeout, and is idempotent. A group runs one
+//! change at a time. A change of voters uses Raft's joint consensus. If the leader dies in the
+//! joint configuration, the next change completes it first. So repeating the request finishes the
+//! change, and requesting the opposite undoes it.
 //!
-//! - **Invariant:** no change is begun after which fewer than a majority of the voters would be alive.
-//! - **Invariant:** no learner votes before it has applied all but the last entries.
-//! - **Invariant:** a node id is never taken with another data directory than the one it was known by.
+//! - **Invariant:** no change starts that would leave fewer than a majority of the voters alive.
+//! - **Invariant:** a learner becomes a voter only when it has applied all but the last entries.
+//! - **Invariant:** a node id is never accepted with a different data directory than the recorded
+//!   one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -27,74 +28,64 @@ use crate::raft::{DiskId, Member};
 use crate::runtime;
 use crate::transport::{CallError, Kind, Lane, Message, Refusal};
 
-/// How long a change may take before its asker is told that nobody knows yet. Two commits, each a round trip and a sync.
+/// After this long, a change is reported as unknown. It needs two commits, each a round trip and a
+/// sync.
 pub(super) const CHANGE_MAX: Duration = Duration::from_secs(10);
 
-/// How long a voter that is asked to lead may take: an election, and an entry of its own.
+/// The timeout of a leadership transfer: an election, and the new leader's first entry.
 const LEAD_MAX: Duration = Duration::from_secs(5);
 
-/// How long a node that is to join may take to be reached.
+/// The timeout for connecting to a new learner.
 const REACH_MAX: Duration = Duration::from_secs(5);
 const REACH_LOOK: Duration = Duration::from_millis(25);
 
-/// Entries that a learner may lack when it becomes a voter, and a follower when it is asked to lead: what a loaded leader
-/// sends within a second or two.
+/// The most entries that a learner may lack when it is promoted, or a follower when it is made
+/// leader. A busy leader sends this many in a second or two.
 const LAG_MAX: u64 = 1_000;
 
-/// What is to change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// A node gets a replica that does not vote yet.
+    /// Adds a non-voting replica on a node.
     AddLearner {
-        /// The node.
         node: u64,
-        /// Where it listens for its peers.
+        /// The node's peer address.
         address: String,
     },
     /// One learner becomes a voter, one voter becomes a learner, or both in one step.
     Voters {
-        /// Who is to vote.
+        /// The learner to promote.
         add: Option<u64>,
-        /// Who is not to vote any more.
+        /// The voter to demote.
         remove: Option<u64>,
     },
-    /// A learner is let go.
-    Remove {
-        /// The node.
-        node: u64,
-    },
-    /// A voter is to lead, and the cluster may move the lead again by itself.
-    LeadUnpinned {
-        /// The node.
-        node: u64,
-    },
-    /// A voter is to lead. The lead is pinned to it until the next election.
-    Lead {
-        /// The node.
-        node: u64,
-    },
+    /// Removes a learner.
+    Remove { node: u64 },
+    /// Transfers leadership to a voter. Leader balancing may move it again.
+    LeadUnpinned { node: u64 },
+    /// Transfers leadership to a voter, and pins it there until the next election.
+    Lead { node: u64 },
 }
 
-/// What a change came to.
+/// The result of a successful change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Changed {
-    /// Whether anything was different before.
+    /// False if the requested state already held.
     pub is_new: bool,
 }
 
 const DONE: Changed = Changed { is_new: true };
 const WAS_SO: Changed = Changed { is_new: false };
 
-/// Why a change was not made. All but [`ChangeError::Unknown`] have changed nothing.
+/// Why a change failed. Every variant but [`ChangeError::Unknown`] means that nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
-    /// Ask the leader.
+    /// Retry on the leader.
     #[error("this node does not lead the shard")]
     NotLeader {
         /// The leader, if this node knows one.
         leader: Option<u64>,
     },
-    /// Ask again when the other change is done.
+    /// Retry when the other change has finished.
     #[error("another change of the shard's replicas is under way")]
     UnderWay,
     /// Start the node, or correct its address.
@@ -103,44 +94,31 @@ pub enum ChangeError {
     /// Give the data directory another node id.
     #[error("node {0} is known with another data directory")]
     OtherDisk(u64),
-    /// Compare the topologies and releases of the two.
+    /// Compare the two nodes' topologies and releases.
     #[error("node {0} is another node, of another cluster, or of another release")]
     Stranger(u64),
-    /// Ask again when the replica has caught up.
+    /// Retry when the replica has caught up.
     #[error("node {node} lacks {lag} entries")]
-    Behind {
-        /// The node.
-        node: u64,
-        /// Entries that it lacks.
-        lag: u64,
-    },
+    Behind { node: u64, lag: u64 },
     /// Start nodes that are down, or add others first.
     #[error("only {alive} of {voters} voters would be alive")]
-    AtRisk {
-        /// Voters that are reached.
-        alive: usize,
-        /// Voters there would be.
-        voters: usize,
-    },
-    /// Let another node lead first.
+    AtRisk { alive: usize, voters: usize },
+    /// Move leadership to another node first.
     #[error("node {0} leads the shard")]
     Leads(u64),
     /// Make it a learner or a voter first, as the change needs.
-    #[error("node {0} has no such part in the shard")]
+    #[error("node {0} does not have the required role in the shard")]
     WrongRole(u64),
     /// Undrain the node, or repair its clock.
     #[error("node {0} must not lead")]
     MustNotLead(u64),
-    /// Ask again: it may have been done, or may still be.
+    /// Retry. The change may have been made, or may still be made.
     #[error("it is not known yet whether the change was made")]
     Unknown,
 }
 
 impl Node {
-    /// Changes who keeps, or leads, a shard's group, which this node must lead.
-    ///
-    /// # Errors
-    /// When nothing was changed; or, [`ChangeError::Unknown`], when that is not known.
+    /// Changes the members or the leader of a shard's group. This node must be its leader.
     pub fn change(
         &self,
         shard: u16,
@@ -151,15 +129,18 @@ impl Node {
             let replica = self.replica(shard).ok_or(ChangeError::NotLeader { leader: None })?;
             let host = Arc::clone(replica.group());
             site.pause_spreading();
-            // Take the turn here and not in the task: tasks start in any order, so a later call could overtake this one.
+            // Take the lock here and not in the task: tasks start in any order, so a later call
+            // could overtake this one.
             let turn =
                 Arc::clone(&host.change).try_lock_owned().map_err(|_| ChangeError::UnderWay)?;
-            // The change runs in its own task, because the caller may go away between its two halves.
+            // The change runs in its own task, so that a cancelled caller does not leave the group
+            // in joint consensus.
             let changing = async move {
                 let _turn = turn;
                 site.change(&host, shard, change).await
             };
-            // Another thread could get Raft's answer before its metrics show the change.
+            // Spawn on the group's worker. Another thread could get Raft's reply before its metrics
+            // show the change.
             let changing = replica.group().worker.enter(|| runtime::spawn(changing));
             match runtime::timeout(CHANGE_MAX, changing).await {
                 Ok(Ok(changed)) => changed,
@@ -169,7 +150,7 @@ impl Node {
     }
 }
 
-/// A group's membership, as its leader has it.
+/// A group's current membership, as its leader sees it.
 struct Now {
     targets: BTreeSet<u64>,
     is_joint: bool,
@@ -253,7 +234,8 @@ impl Site {
         Ok(added)
     }
 
-    /// Whether a member that can be reached is who it was.
+    /// Fails if the member's last handshake was refused, for example for a different data
+    /// directory.
     fn is_same(&self, node: u64) -> Result<(), ChangeError> {
         match self.peers.link(node).found() {
             Some(Err(away)) => Err(refused(node, away)),
@@ -261,10 +243,11 @@ impl Site {
         }
     }
 
-    /// Waits until a node has said who it is, and gives its data directory.
+    /// Waits for a handshake with a node, and returns its disk id.
     ///
-    /// What was found last may be of another time: of an address that has been corrected since, or of a node that had not
-    /// heard of this one yet. So all but another data directory is believed only when it stays so.
+    /// The last handshake result may be stale: the address may have been corrected since, or the
+    /// node may not have known this one yet. So a wrong disk id fails at once, but other refusals
+    /// fail only if they last until the timeout.
     async fn reach(&self, node: u64) -> Result<DiskId, ChangeError> {
         let link = self.peers.link(node);
         let found = async {
@@ -334,7 +317,7 @@ impl Site {
         node == self.config.node_id || self.peers.link(node).is_up(Lane::Control)
     }
 
-    /// Hands the lead to a voter, and waits until it has it.
+    /// Transfers leadership to a voter, and waits until it leads.
     async fn lead(
         &self,
         host: &Group,
@@ -359,7 +342,7 @@ impl Site {
         Operation::LeadAsked.reached();
         let stopped = |_| ChangeError::Unknown;
         host.raft.trigger().transfer_leader(node).await.map_err(stopped)?;
-        // Should it not take over, an election will find somebody; then this may be asked for again.
+        // If the target does not take over, a normal election follows, and the caller can retry.
         let led = runtime::timeout(LEAD_MAX, led_by(host, node)).await;
         let led = led.unwrap_or(Err(ChangeError::Unknown))?;
         Operation::LeadSeen.reached();
@@ -372,7 +355,7 @@ impl Site {
     async fn pin(&self, host: &Group, leader: u64) -> Result<(), ChangeError> {
         let question = Message::question(host.id(), Kind::PinLead, bytes::Bytes::new());
         match self.peers.link(leader).call(Lane::Control, question, LEAD_MAX).await {
-            // An older release does not know the question, and never gives a lead away.
+            // An older release does not support pinning, and never balances leaders.
             Ok(_) | Err(CallError::Refused(Refusal::Unreadable)) => Ok(()),
             Err(_) => Err(ChangeError::Unknown),
         }
@@ -410,7 +393,8 @@ async fn remove(host: &Group, now: &Now, node: u64) -> Result<Changed, ChangeErr
     Ok(removed)
 }
 
-/// Commits a change, both halves of it. Who stops voting stays a learner, so that it hears of it.
+/// Commits a change, including both stages of joint consensus. A demoted voter stays a learner, so
+/// that it receives the change.
 async fn commit(host: &Group, change: ChangeMembers<u64, Member>) -> Result<Changed, ChangeError> {
     let shard = host.id().first();
     match host.raft.change_membership(change, true).await {
@@ -425,7 +409,7 @@ async fn commit(host: &Group, change: ChangeMembers<u64, Member>) -> Result<Chan
             ChangeMembershipError::InProgress(_),
         ))) => Err(ChangeError::UnderWay),
         Err(error) => {
-            tracing::warn!(shard, %error, "a change of membership");
+            tracing::warn!(shard, %error, "a membership change failed");
             Err(ChangeError::Unknown)
         }
     }

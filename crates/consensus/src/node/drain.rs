@@ -1,9 +1,9 @@
-//! A node that is drained leads nothing: it hands over what it leads, takes no lead, and stands for election only as a
+//! Draining: a drained node transfers its leaderships, accepts no new ones, and campaigns only as a
 //! [last resort](crate::peers::fitness).
 //!
-//! It goes on voting and keeping its replicas. That it is drained stands in a file of its data directory, so that a
-//! restart changes nothing about it. There are two reasons, each with a file of its own: an operator's wish, and a restart
-//! that is under way. Who restarts nodes ends only what it began, and finds what it has not ended.
+//! It keeps voting and replicating. A marker file in the data directory preserves the drain across
+//! restarts. An operator's drain and a drain for a restart have separate files. So a rolling
+//! restart ends only its own drains, and can find those that it left behind.
 
 use std::fmt::Debug;
 use std::path::Path;
@@ -19,22 +19,22 @@ use crate::failpoint::Operation;
 use crate::stop::StopReason;
 use crate::transport::Lane;
 
-/// The marks of the two reasons.
+/// The marker files for an operator's drain and for a restart.
 const BY_WISH: &str = "DRAINED";
 const FOR_RESTART: &str = "RESTARTING";
 
-/// Why a node is not drained.
+/// Why a drain failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DrainError {
     /// Give the shard another replica, or start or undrain the others first.
-    #[error("nobody else may lead shard {0}")]
+    #[error("no other node may lead shard {0}")]
     NoHeir(u16),
-    /// The disk did not take it. Look at the node's output.
-    #[error("it could not be written down")]
+    /// The marker file could not be written. See the node's log.
+    #[error("the drain marker could not be written")]
     NotKept,
 }
 
-/// Why a node is drained, if it is.
+/// Which marker files exist.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Marks {
     by_wish: bool,
@@ -42,7 +42,7 @@ struct Marks {
 }
 
 impl Node {
-    /// Whether nothing may be led from here, for whatever reason.
+    /// Whether the node is drained, for either reason.
     #[must_use]
     pub fn is_drained(&self) -> bool {
         *self.0.responder.is_drained.borrow()
@@ -54,11 +54,10 @@ impl Node {
         *self.0.responder.is_restarting.borrow()
     }
 
-    /// Drains the node by an operator's wish; or ends that, and whatever else it is drained for. Says whether anything was
-    /// different before.
+    /// Sets an operator's drain, or clears both kinds of drain. Returns whether anything changed.
     ///
     /// # Errors
-    /// When somebody would lose its only possible leader, or the disk fails.
+    /// If a group would lose its only possible leader, or the disk fails.
     pub fn set_drained(&self, is_drained: bool) -> BoxFuture<'_, Result<bool, DrainError>> {
         Box::pin(async move {
             let change = move |marks: Marks| Marks {
@@ -69,7 +68,7 @@ impl Node {
         })
     }
 
-    /// Drains the node for a restart, or ends that alone. Says whether anything was different before.
+    /// Sets or clears only the drain for a restart. Returns whether anything changed.
     ///
     /// # Errors
     /// As [`Node::set_drained`].
@@ -82,7 +81,7 @@ impl Node {
 }
 
 impl Site {
-    /// Finds out whether the node was drained when it last ran.
+    /// Restores the drain state from the marker files.
     pub(super) async fn recall_drain(&self) -> Result<(), StopReason> {
         let (files, dir) = (Arc::clone(&self.parts.files), self.config.data_dir.clone());
         let marks = self.offload.run(move || Marks::read(&*files, &dir)).await;
@@ -97,7 +96,7 @@ impl Site {
         drains: bool,
         change: impl FnOnce(Marks) -> Marks + Send + 'static,
     ) -> Result<bool, DrainError> {
-        // Who is drained already, and asks again because no answer came, takes nobody's leader away.
+        // Skip the check if the node is already drained, so that a retry succeeds.
         if drains
             && !*self.responder.is_drained.borrow()
             && let Some(shard) = self.without_heir()
@@ -118,7 +117,7 @@ impl Site {
             Ok((before, after))
         });
         let (before, after) = written.await.map_err(|error: StoreError| {
-            tracing::error!(%error, "the mark of a drained node");
+            tracing::error!(%error, "cannot write the drain marker");
             DrainError::NotKept
         })?;
         kept.reached();
@@ -131,7 +130,7 @@ impl Site {
         self.responder.is_drained.send_replace(marks.by_wish || marks.for_restart);
     }
 
-    /// A shard that this node leads and that nobody else may lead.
+    /// A shard that this node leads and that no other node may lead.
     fn without_heir(&self) -> Option<u16> {
         let hosts = self.responder.hosts();
         let alone = hosts.iter().find(|host| {

@@ -1,15 +1,22 @@
-//! Every replica's part of a split or a merge: it hands the shards of sealed groups to their successors.
+//! Every replica's part of a split or a merge: it hands the shards of sealed groups to their
+//! successors.
 //!
-//! 1. **Start.** Once all predecessors are sealed here, the successors take over the same ledgers in memory, and elect leaders. Nothing
-//!    is copied, so the pause does not depend on the size of the shards. The sealed groups keep replicating, for replicas that lag.
-//! 2. **Settle.** Once a successor has had a leader, each writes a checkpoint in the background. A restart before that replays the
-//!    predecessors up to their seals, and starts the successors again.
-//! 3. **Retire.** The roster records the new epoch, and the predecessors and their logs go.
+//! 1. **Start.** Once all predecessors are sealed here, the successors take over the same ledgers
+//!    in memory, and elect leaders. Nothing is copied, so the pause does not depend on the size of
+//!    the shards. The sealed groups keep replicating, for replicas that lag.
+//! 2. **Settle.** Once a successor has had a leader, each successor writes a checkpoint in the
+//!    background. A restart before that replays the predecessors up to their seals, and starts the
+//!    successors again.
+//! 3. **Retire.** The roster records the new epoch, and the predecessors and their logs are
+//!    removed.
 //!
-//! A replica that has missed a seal hears of the successor in its peers' heartbeats. It retires its old groups, and gets a snapshot.
+//! A replica that missed a seal learns of the successor from its peers' heartbeats. It retires its
+//! old groups, and gets a snapshot.
 //!
-//! - **Invariant:** a node has a shard open once. A group starts only by hand-over, or when no overlapping group runs.
-//! - **Invariant:** a group is retired only after a successor has had a leader, whose voters had applied the seals.
+//! - **Invariant:** a node opens each shard at most once. A group starts only by hand-over, or when
+//!   no overlapping group runs.
+//! - **Invariant:** a group is retired only after a successor has had a leader, whose voters had
+//!   applied the seals.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -30,25 +37,28 @@ use crate::peers::failover;
 use crate::runtime;
 use crate::stop::StopReason;
 
-/// Seals and elections wake the task at once; this is for the time-outs below.
+/// The polling interval for the timeouts below. Seals and elections wake the task at once.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// How long a merge waits for all of its groups to yield. After that it takes those that have.
 const DONORS_WAIT: Duration = Duration::from_secs(1);
 
-/// How often a follower claims the lead for a merge that waits: long enough for an election and a seal.
+/// How often a follower claims leadership for a blocked merge: long enough for an election and a
+/// seal.
 const CLAIM_EVERY: Duration = Duration::from_secs(3);
 
-/// How long sealed groups run on at least, so that a slow replica still gets the seals and needs no snapshot.
+/// The minimum time that sealed groups keep running, so that a slow replica still gets the seals
+/// and needs no snapshot.
 const RETIRE_AFTER: Duration = Duration::from_secs(1);
 
-/// A superseded group that applies nothing for so long will not reach its seal.
+/// A superseded group that applies nothing for this long will not reach its seal.
 const STALLED_AFTER: Duration = Duration::from_secs(2);
 
-/// For each successor that was heard of: how far its predecessors have come here, and when they count as stalled.
+/// For each successor reported by peers: its predecessors' progress on this node, and the time at
+/// which they count as stalled.
 type Lagging = BTreeMap<GroupId, (u64, runtime::Instant)>;
 
-/// Runs until the node goes down. An error has stopped the node.
+/// Runs until shutdown. An error means that the node has been stopped.
 pub(super) async fn run(site: Arc<Site>) -> Result<(), StopReason> {
     let mut going_down = site.going_down.subscribe();
     let (mut donors_until, mut claim_at, mut lagging) = (None, None, Lagging::new());
@@ -96,7 +106,8 @@ impl Site {
         sources.iter().for_each(|source| source.is_ending.store(true, Ordering::Release));
 
         let origins = succession.origins(&sealed);
-        // Before a successor has a log, the roster must know whom to ask if its state is lost.
+        // Record the members before a successor has a log, so that a rebuild knows which peers to
+        // ask.
         origins
             .iter()
             .for_each(|origin| self.peers.roster.record(origin.group, &origin.last_membership));
@@ -108,7 +119,7 @@ impl Site {
         for (rank, successor) in (usize::from(group.id().first())..).zip(&successors) {
             let (responder, host) = (Arc::clone(&self.responder), Arc::clone(successor));
             let electing = async move { failover::elect_first(&responder, &host, rank).await };
-            // There it runs after Raft's first turn, which makes the voters known.
+            // On the worker it runs after Raft's first poll, which publishes the voters.
             successor.worker.enter(|| drop(runtime::spawn(electing)));
         }
         let (site, mut going_down) = (Arc::clone(self), self.going_down.subscribe());
@@ -133,11 +144,12 @@ impl Site {
         let mark = Mark { is_written: false, ..Mark::new(origin, None) };
         let state = GroupState::new(id, shards, Some(mark), self.config.meter.clone());
         state.is_settling.store(true, Ordering::Release);
-        // Raft purges the new log up to its origin. That sync also makes it durable that the seals are committed.
+        // Raft purges the new log up to its origin. That sync also persists the commit of the
+        // seals.
         let log = self.log_of(id);
         let raft = Box::pin(self.build_group(log.clone(), Arc::clone(&state))).await?;
         Operation::RegroupBuilt.reached();
-        tracing::info!(group = %id, epoch = id.epoch(), "takes over its shards");
+        tracing::info!(group = %id, epoch = id.epoch(), "the group takes over its shards");
         Ok(self.run_group(raft, log, state))
     }
 

@@ -1,7 +1,8 @@
-//! Links follow the roster: whoever becomes a member is dialled, whoever no longer is one is let go.
+//! Keeps the peer links in line with the roster: connects to new members, and disconnects from
+//! former ones.
 //!
-//! The same task writes the roster down when it has changed, tells the clock how many nodes there are, and stops the node
-//! when a peer knows it with another data directory.
+//! The same task persists roster changes, updates the clock's node count, and stops the node if a
+//! peer knows it with another data directory.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use crate::runtime;
 use crate::stop::StopReason;
 use crate::transport::Lane;
 
-/// Keeps links and register up to date until the node goes down.
+/// Keeps the links and the roster file up to date until shutdown.
 pub(super) async fn follow(site: Arc<Site>, mut going_down: watch::Receiver<bool>) {
     let mut changes = site.peers.roster.watch();
     let mut running: BTreeMap<u64, watch::Sender<bool>> = BTreeMap::new();
@@ -72,7 +73,7 @@ fn begin(site: &Site, peer: u64) -> watch::Sender<bool> {
 }
 
 impl Site {
-    /// Writes the roster down. A disk that does not take it stops the node.
+    /// Persists the roster. A write error stops the node.
     pub(super) async fn keep_roster(&self) -> Result<(), StopReason> {
         let (register, roster) = (Arc::clone(&self.register), Arc::clone(&self.peers.roster));
         let kept = self.offload.run(move || register.keep(&roster)).await;

@@ -1,4 +1,4 @@
-//! Reading what is on the disk: log, checkpoints, identity.
+//! Opens a node's data directory: its log, checkpoints and identity.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -27,28 +27,27 @@ use crate::stop::{StopReason, StopSwitch};
 use crate::transport::{Peers, Roads, WorkerLanes};
 use crate::workers::Assignments;
 
-/// What a node stands on. Simulations bring their own.
+/// A node's disk, clocks and network. The simulator supplies its own.
 pub struct Ground {
-    /// The log, opened.
     pub log: Log,
-    /// Its directory was born just now.
+    /// The log was created by this start.
     pub is_new_log: bool,
-    /// What its directory was born with.
+    /// The id that the data directory was given at creation.
     pub disk_id: DiskId,
-    /// Where checkpoints lie.
+    /// The file system and store for checkpoints.
     pub parts: Parts,
-    /// This machine's clocks.
     pub clocks: Arc<dyn TimeSource>,
-    /// The ways to the peers.
+    /// The network to the peers.
     pub roads: Roads,
-    /// Where blocking work goes.
+    /// How blocking work is run.
     pub offload: Offload,
-    /// Whether the disk has room for more. On a real disk the node finds out; a simulation says.
+    /// Whether the disk has free space. The node measures a real disk, and the simulator sets this
+    /// directly.
     pub has_room: watch::Sender<bool>,
 }
 
 impl Ground {
-    /// What checkpoints are built on: these files and this store.
+    /// Builds the checkpoint dependencies from a file system and a store.
     #[must_use]
     pub fn parts(files: Arc<dyn Files>, store: Arc<dyn StateStore>) -> Parts {
         Parts { files, store, filter_of: cold::filter_of, runs: cold::RUNS }
@@ -56,10 +55,8 @@ impl Ground {
 }
 
 impl Node {
-    /// Opens a data directory, or makes one, and reads what is in it. Nothing is promised to anybody yet.
-    ///
-    /// # Errors
-    /// When what is on the disk cannot be trusted, or cannot be read.
+    /// Opens or creates a data directory, and reads it. The node does not vote or accept entries
+    /// yet.
     pub async fn open(config: NodeConfig) -> Result<Self, OpenError> {
         let offload = Offload::Threads;
         let its = config.clone();
@@ -67,10 +64,7 @@ impl Node {
         Self::open_on(config, ground).await
     }
 
-    /// The same on given ground.
-    ///
-    /// # Errors
-    /// As [`Node::open`].
+    /// Like [`Node::open`], on the given disk, clocks and network.
     pub fn open_on(
         config: NodeConfig,
         ground: Ground,
@@ -156,7 +150,7 @@ fn roster(config: &NodeConfig, disk: DiskId, known: Known) -> Arc<Roster> {
     Arc::new(roster)
 }
 
-/// Records the members of the groups on the disk, and of which groups the node has a trace.
+/// Records the members of the groups found on disk, and which groups this node has any data of.
 fn note_found(found: &Found, responder: &Responder) {
     for (group, (log, state)) in found {
         if let Some(mark) = state.mark() {
@@ -185,7 +179,7 @@ fn check_identity(
     }
 }
 
-/// The real disk of a real machine.
+/// Opens the real disk, clocks and network.
 pub(super) fn ground(config: &NodeConfig, offload: Offload) -> Result<Ground, OpenError> {
     super::data_dir::check(config)?;
     let disk = RealDisk::new(config.data_dir.join("log"))?;
@@ -214,7 +208,8 @@ pub(super) fn ground(config: &NodeConfig, offload: Offload) -> Result<Ground, Op
     })
 }
 
-/// Opens the groups that this node has a log of and has not left, and those that it votes in when the cluster is made.
+/// Opens the groups that have a log here and that this node has not left, and those in which it is
+/// an initial voter.
 fn find(
     config: &NodeConfig,
     log: &Log,

@@ -1,4 +1,4 @@
-//! Why a node cannot be opened, and what the operator does about it.
+//! Why a node cannot be opened, with advice for the operator.
 
 use std::io;
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ pub enum OpenError {
     /// The configuration does not name this node among the peers. Compare it with the topology.
     #[error("node {0} is not among its peers")]
     NotAPeer(u64),
-    /// The data directory was to be made from a backup, and that was never finished. Empty it, and restore it again.
+    /// A restore into the data directory did not finish. Empty it, and restore it again.
     #[error("the restoration of the data directory was not finished")]
     HalfRestored,
     /// The configuration asks for a test clock, but the data directory was created without one.
@@ -25,16 +25,10 @@ pub enum OpenError {
     CreatedWithTestClock,
     /// The topology has another shard count than the data.
     #[error("`shards` is {configured} in the topology, but the data was created with {stored}")]
-    ShardCount {
-        /// The data's count.
-        stored: u16,
-        /// The topology's count.
-        configured: u16,
-    },
+    ShardCount { stored: u16, configured: u16 },
     /// A new data directory would lie inside an existing one, or directly above it.
     #[error("--data {} holds no node's data, but {} does", given.display(), existing.display())]
     Nested {
-        /// The directory that was given.
         given: PathBuf,
         /// The data directory above or below it.
         existing: PathBuf,
@@ -44,22 +38,17 @@ pub enum OpenError {
     IsBackup(PathBuf),
     /// The directory is another node's.
     #[error("--id is {given}, but the data directory belongs to node {owner}")]
-    OtherNode {
-        /// The id that was given.
-        given: u64,
-        /// The node that the directory belongs to.
-        owner: u64,
-    },
+    OtherNode { given: u64, owner: u64 },
     /// The in-memory store would discard the checkpoints on the disk.
     #[error("`store.kind` is \"memory\", but the data directory has checkpoints on disk")]
     CheckpointsOnDisk,
-    /// The data directory cannot be used: another process has it, or the system refuses. Look at the message.
+    /// The data directory is locked by another process, or the operating system refuses access.
     #[error("the data directory: {0}")]
     Disk(#[from] io::Error),
-    /// The log cannot be opened; see there.
     #[error("the log: {0}")]
     Log(#[from] LogError),
-    /// There are checkpoints, but the log is gone. Bring it back; or let the node come back empty, under a new node id.
+    /// There are checkpoints, but no log. Put the log back, or rejoin with an empty directory under
+    /// a new node id.
     #[error("shard {shard} has a checkpoint, but there is no log")]
     LogMissing {
         /// The first shard that has one.
@@ -68,21 +57,12 @@ pub enum OpenError {
     /// The directory has been part of a cluster, and its log is gone. As [`OpenError::LogMissing`].
     #[error("the data directory has been part of a cluster, but there is no log")]
     LogGone,
-    /// A shard's checkpoints cannot be opened; see there.
     #[error("shard {shard}: {error}")]
-    Store {
-        /// The shard.
-        shard: u16,
-        /// What the store says.
-        error: StoreError,
-    },
-    /// The file that says which nodes there were cannot be read. Bring it back; or let the node come back empty, under a
-    /// new node id.
+    Store { shard: u16, error: StoreError },
+    /// The roster file cannot be read. Put it back, or rejoin with an empty directory under a new
+    /// node id.
     #[error("the roster: {error}")]
-    Roster {
-        /// What the store says.
-        error: StoreError,
-    },
+    Roster { error: StoreError },
 }
 
 impl OpenError {
@@ -101,7 +81,7 @@ impl OpenError {
         )
     }
 
-    /// What an operator does about it.
+    /// What the operator should do.
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match self {
@@ -122,7 +102,7 @@ impl OpenError {
             Self::IsBackup(_) => "make a data directory from it with `paycore cluster restore`",
             Self::OtherNode { .. } => "correct --id or --data; nothing is lost",
             Self::CheckpointsOnDisk => "set `store.kind` to \"sled\" or \"redb\"",
-            Self::Disk(_) => "is another process using it, and may this one?",
+            Self::Disk(_) => "check its permissions, and that no other process is using it",
             Self::Log(error) => error.advice(),
             Self::LogMissing { .. } | Self::LogGone => log::ADVICE_NEW_ID,
             Self::Store { error, .. } => error.advice(),

@@ -1,4 +1,4 @@
-//! How a node does, for those who operate it.
+//! A node's status, for operators.
 
 use futures::future::BoxFuture;
 
@@ -8,50 +8,46 @@ use crate::raft::DiskId;
 use crate::space;
 use crate::transport::Lane;
 
-/// How a node does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Overview {
-    /// The node.
     pub node: u64,
-    /// Where it listens, as it was told.
+    /// Its configured peer address.
     pub address: Option<String>,
     /// Its zone, if it has one.
     pub zone: Option<String>,
-    /// What its data directory was born with.
+    /// The id of its data directory.
     pub disk: DiskId,
-    /// Nothing is led from here, by an operator's wish or for a restart.
+    /// The node is drained, by an operator or for a restart.
     pub is_drained: bool,
-    /// It is for a restart.
+    /// The node is drained for a restart.
     pub is_restarting: bool,
     /// The cluster's clock, in milliseconds since 1970.
     pub clock_ms: u64,
     /// What is wrong with the clocks, if anything.
     pub clock_alarm: Option<ClockAlarm>,
-    /// The jump of the clocks that waits for an operator, if there is one.
+    /// The clock jump that awaits an operator's acceptance, if any.
     pub clock_jump: Option<Jump>,
-    /// Bytes free on its disk; nothing when the disk does not say.
+    /// Free disk space. `None` if it cannot be determined.
     pub free_bytes: Option<u64>,
-    /// Bytes of its disk.
+    /// The disk's size.
     pub total_bytes: Option<u64>,
-    /// The other nodes that it speaks with.
+    /// The nodes that it has links to.
     pub peers: Vec<PeerOverview>,
 }
 
-/// How another node looks from here.
+/// Another node, as this one sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerOverview {
-    /// The node.
     pub node: u64,
-    /// Where it listens.
+    /// Its peer address.
     pub address: Option<String>,
-    /// Whether it can be asked.
+    /// Whether the control connection to it is up.
     pub is_up: bool,
     /// Its zone, if that is known.
     pub zone: Option<String>,
 }
 
 impl Node {
-    /// How the node does.
     pub fn overview(&self) -> BoxFuture<'_, Overview> {
         Box::pin(async move {
             let site = &self.0;

@@ -1,4 +1,4 @@
-//! Having a replica's state from a peer, and then running its group.
+//! Fetches a replica's lost state from a peer, and then starts its group.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -16,39 +16,39 @@ use crate::runtime;
 use crate::stop::StopReason;
 use crate::transport::{Kind, Lane, Message};
 
-/// Between two rounds of asking the peers.
+/// The pause between two rounds of asking the peers.
 const ASK_EVERY: Duration = Duration::from_millis(500);
 
-/// Rounds after which it is said again what is waited for.
+/// The warning is repeated after this many rounds.
 const SAID_EVERY: u64 = 20;
 
 /// How long one peer may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long nothing may come from a peer that has said that something would: it opens its checkpoint first, reading all
-/// of it.
+/// How long a peer that promised a checkpoint may stay silent. It reads the whole checkpoint before
+/// sending any of it.
 const QUIET_MAX: Duration = Duration::from_secs(30);
 
-/// What a peer has of what is wanted.
+/// The result of asking one peer for its checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Has {
-    /// It has sent it.
+    /// The checkpoint is installed.
     All,
-    /// It has none, and asks for it itself.
+    /// The peer has lost its state too.
     Lost,
-    /// It does not answer, or has none yet.
+    /// The peer does not answer, or has no suitable checkpoint yet.
     NotYet,
 }
 
 impl Site {
-    /// Has the state of a replica from a peer, in a task of its own; its group runs when it is there.
+    /// Spawns a task that fetches the replica's state from a peer and then starts its group.
     pub(super) fn begin_rebuild(self: &Arc<Self>, rebuild: Rebuild) {
         let (site, rebuild) = (Arc::clone(self), Arc::new(rebuild));
         let (shard, from) = (rebuild.state.id.first(), rebuild.from);
-        tracing::error!(shard, from, "the state is lost: a peer is asked for it");
+        tracing::error!(shard, from, "the state is lost: requesting it from a peer");
         self.responder.rebuilds.begin(Arc::clone(&rebuild));
         runtime::spawn(async move {
-            // When it fails the node stops, and has said why.
+            // An error has already stopped the node.
             let _stopped = site.rebuild(&rebuild).await;
         });
     }
@@ -82,7 +82,7 @@ impl Site {
         Ok(())
     }
 
-    /// Asks one peer after the other, until one has sent what is wanted.
+    /// Asks the peers in turn until one has sent its checkpoint.
     async fn fetch(&self, rebuild: &Rebuild) -> Result<(), StopReason> {
         let group = rebuild.state.id;
         let mut rounds = 0_u64;
@@ -125,7 +125,7 @@ impl Site {
         }
     }
 
-    /// Asks a peer, and waits as long as something comes from it.
+    /// Asks a peer, and waits as long as the transfer makes progress.
     async fn has_from(&self, peer: u64, rebuild: &Rebuild) -> Has {
         let head = codec::encode(&rebuild.from);
         let question = Message::question(rebuild.state.id, Kind::Want, head);
@@ -133,7 +133,7 @@ impl Site {
         let wanting = answer.ok().and_then(|answer| codec::decode::<Wanting>(&answer).ok());
         match wanting {
             Some(Wanting::Coming) => {}
-            // What another one sent may have come meanwhile.
+            // Another peer's checkpoint may have arrived meanwhile.
             Some(Wanting::Later | Wanting::Lost) | None if rebuild.progress.borrow().is_done => {
                 return Has::All;
             }
@@ -152,14 +152,14 @@ impl Site {
                 tracing::warn!(
                     peer,
                     shard = rebuild.state.id.first(),
-                    "a peer sends its checkpoint no more"
+                    "a peer stopped sending its checkpoint"
                 );
                 return Has::NotYet;
             }
         }
     }
 
-    /// Sends a peer that has lost its state the newest checkpoint of a group.
+    /// Sends a group's newest checkpoint to a peer that has lost its state.
     pub(super) async fn send_state(&self, group: GroupId, to: u64) {
         let Some(host) = self.responder.host(group) else { return };
         let Some(mark) = host.state.mark() else { return };
@@ -175,7 +175,7 @@ impl Site {
             shard = group.first(),
             to,
             index = mark.index,
-            "sends its checkpoint to a peer without one"
+            "sending a checkpoint to a peer that lost its state"
         );
         if let Err(error) = transfer.send(vote, mark.into_snapshot(&host.state)).await {
             tracing::warn!(shard = group.first(), to, %error, "the checkpoint did not arrive");

@@ -1,7 +1,8 @@
 //! The leaders' part of a split or a merge: they log the [seals](crate::group::seal).
 //!
-//! An operator's request logs one seal. The other groups of a merge have the same replicas, so their leaders see that seal on their own
-//! nodes and answer it. From the first seal on, the cluster therefore finishes by itself, under any leader.
+//! An operator's request logs one seal. The other groups of a merge have the same replicas, so
+//! their leaders see that seal on their own nodes and log theirs. After the first seal, the cluster
+//! therefore completes the operation by itself, under any leader.
 
 use std::fmt::Debug;
 use std::ops::RangeInclusive;
@@ -22,60 +23,54 @@ use crate::group::seal::{self, Donor, Seal, Sealed};
 use crate::peers::failover;
 use crate::runtime;
 
-/// What is to become of a group.
+/// A split or a merge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Regroup {
     /// A new group begins at each of these shards.
     Split(Vec<u16>),
-    /// The groups of these shards become one. Ask any of them but the first.
+    /// The groups of these shards become one. Send the request to any of them but the first.
     Merge(RangeInclusive<u16>),
 }
 
-/// Why a split or a merge was not begun. All but [`RegroupError::Unknown`] have changed nothing.
+/// Why a split or a merge did not start. Every variant but [`RegroupError::Unknown`] means that
+/// nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegroupError {
-    /// Ask the leader. The group may also have ended.
+    /// Retry on the leader. The group may also have ended.
     #[error("this node does not lead the group")]
     NotLeader {
         /// The leader, if this node knows one.
         leader: Option<u64>,
     },
-    /// Look at the groups again.
+    /// List the groups again.
     #[error("the shards do not fit the present groups")]
     WrongShards,
-    /// Raise the level.
+    /// Raise the feature level.
     #[error("groups need feature level 3, and the cluster is at level {0}")]
     LevelTooLow(u32),
     /// Start the node, or replace it.
     #[error("node {0} has a replica and cannot be reached")]
     ReplicaDown(u64),
-    /// Ask again when the replica has caught up.
+    /// Retry when the replica has caught up.
     #[error("node {node} has yet to apply {lag} entries")]
-    Behind {
-        /// The node.
-        node: u64,
-        /// The entries.
-        lag: u64,
-    },
+    Behind { node: u64, lag: u64 },
     /// Move the replicas first.
     #[error("the groups of a merge must have the same voters")]
     OtherReplicas,
-    /// Make room.
+    /// Free disk space.
     #[error("the disk has no room for the new groups' checkpoints")]
     DiskFull,
-    /// Ask again when it is done.
+    /// Retry when the other change has finished.
     #[error("another change of the group is under way")]
     UnderWay,
-    /// Look at the groups again: it may have begun, or may still.
+    /// List the groups again. The operation may have started, or may still start.
     #[error("it is not known yet whether the change has begun")]
     Unknown,
 }
 
 impl Node {
-    /// Begins a split or a merge of a group that this node leads. On success the group is sealed, and the rest follows by itself.
-    ///
-    /// # Errors
-    /// When nothing was changed; or, [`RegroupError::Unknown`], when that is not known.
+    /// Starts a split or a merge of a group that this node leads. On success the group is sealed,
+    /// and the rest is automatic.
     pub fn regroup(
         &self,
         group: GroupId,
@@ -159,7 +154,7 @@ impl Site {
         if is_busy { Err(RegroupError::UnderWay) } else { Ok(()) }
     }
 
-    /// The group that a merge is to give.
+    /// Validates a merge, and returns the id of the resulting group.
     fn check_merge(
         &self,
         asked: &Group,
@@ -189,10 +184,11 @@ impl Site {
         Ok(merged)
     }
 
-    /// The seal that a group owes to the donors on this node.
+    /// The seal with which a group must absorb the donors on this node, if any.
     pub(super) fn owed_seal(&self, group: &Group, is_overdue: bool) -> Option<Seal> {
         let voters = group.status().voters;
-        // The voters that have every donor above this group so far. A donor that would leave too few waits for the next merge.
+        // The voters that have every donor accepted so far. A donor that would leave too few waits
+        // for the next merge.
         let mut complete = voters.clone();
         let donor = |other: &Arc<Group>| {
             let sealed = other.state.sealed.borrow();
@@ -219,7 +215,8 @@ impl Site {
         seal::answer_donors(group.id(), group.state.boundary(), &donors, is_overdue)
     }
 
-    /// Replaces a leader that owes a seal and cannot know it: its replica moved to a node without the donor while the yield was in flight.
+    /// Replaces a leader that must absorb a donor but cannot see it: its replica moved to a node
+    /// without the donor while the yield was in flight.
     pub(super) async fn claim_for_donors(&self) {
         let groups = self.groups();
         for group in &groups {
@@ -240,7 +237,7 @@ impl Site {
         }
     }
 
-    /// Logs the seals that the groups led from here owe.
+    /// Logs the seals that absorb donors, for the groups that this node leads.
     pub(super) fn answer_donors(&self, is_overdue: bool) {
         for group in self.groups() {
             let leads = group.leadership.borrow().leads;
@@ -257,7 +254,7 @@ impl Site {
     }
 }
 
-/// No change of membership begins until the seal is applied or lost.
+/// Logs a seal. No membership change starts until it is applied or lost.
 async fn log_seal(
     group: Arc<Group>,
     seal: Seal,

@@ -1,9 +1,10 @@
-//! The scrubber: everything on the disk is read again and again, slowly, so that what has rotted is found while the other
-//! nodes still have it.
+//! The scrubber slowly and repeatedly rereads everything on disk, to find bit rot while other nodes
+//! still have good copies.
 //!
-//! A pass reads the checkpoints and volumes of every shard and then the log up to its last synced frame. What is bad stops
-//! the node, with file and offset: a bad file of a shard is set aside first, and the next start has its content from the
-//! log or from a peer; a bad log is for an operator.
+//! A pass reads every shard's checkpoints and volumes, and then the log up to its last synced
+//! frame. Damage stops the node, with the file and offset. A shard's damaged file is set aside
+//! first, so that the next start recovers its content from the log or a peer. A damaged log needs
+//! an operator.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,10 +15,10 @@ use crate::meter::Meter;
 use crate::offload::Offload;
 use crate::runtime;
 
-/// The longest sleep of a pass: a node that goes down waits for it.
+/// The longest sleep within a pass. A shutdown may have to wait this long.
 const NAP_MAX: Duration = Duration::from_millis(200);
 
-/// Sleeps as long as a rate wants.
+/// Limits the read rate by sleeping.
 struct Throttle {
     bytes_per_second: u64,
     begun: Instant,
@@ -27,7 +28,7 @@ struct Throttle {
 }
 
 impl Throttle {
-    /// Some bytes were read. Sleeps until as many may have been; `false` when the node goes down.
+    /// Counts `bytes` as read, and sleeps to keep the rate. Returns `false` at shutdown.
     fn pace(&mut self, bytes: u64) -> bool {
         self.meter.scrubbed(bytes);
         self.bytes = self.bytes.saturating_add(bytes);
@@ -48,7 +49,7 @@ impl Throttle {
 }
 
 impl Site {
-    /// Scrubs until the node goes down.
+    /// Starts the scrub task, which runs until shutdown.
     pub(super) fn begin_scrub(self: &Arc<Self>) {
         let ScrubOptions { every, bytes_per_second } = self.config.scrub;
         if self.offload == Offload::Inline || bytes_per_second == 0 {
@@ -62,7 +63,7 @@ impl Site {
                 let begun = Instant::now();
                 if site.scrub(bytes_per_second).await {
                     site.config.meter.scrub_passed();
-                    tracing::debug!(took = ?begun.elapsed(), "everything on the disk is as it was written");
+                    tracing::debug!(took = ?begun.elapsed(), "the scrub found no damage");
                 }
                 let rest = every.saturating_sub(begun.elapsed()).max(NAP_MAX);
                 tokio::select! {
@@ -74,7 +75,7 @@ impl Site {
         });
     }
 
-    /// One pass. Whether it read everything, and nothing was bad.
+    /// Runs one pass. Returns whether it read everything and found no damage.
     async fn scrub(&self, bytes_per_second: u64) -> bool {
         let throttle = || Throttle {
             bytes_per_second,
@@ -96,7 +97,7 @@ impl Site {
         }
         let (log, mut throttle) = (self.log.clone(), throttle());
         let scrubbing = move || log.scrub(&mut |bytes| throttle.pace(bytes));
-        // A bad log has stopped itself, and the node with it.
+        // A damaged log has already stopped the node.
         let is_sound = self.offload.run(scrubbing).await.is_ok();
         if !is_sound {
             self.config.meter.scrub_found();

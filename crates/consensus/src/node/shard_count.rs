@@ -1,10 +1,11 @@
 //! The shard count that a data directory was created with.
 //!
-//! An account's shard follows from its id and the count, so a log replayed under another count gives other results. The
-//! count is therefore checked before any group is opened.
+//! An account's shard follows from its id and the count, so a log replayed under another count
+//! gives other results. The count is therefore checked before any group is opened.
 //!
-//! An empty file, `SHARDS-4`, records it: a name is created atomically and has no content to damage. The first release
-//! wrote no such file. There the count is read once from a checkpoint or from the log.
+//! An empty file such as `SHARDS-4` records it: a name is created atomically and has no content to
+//! damage. In an older directory without that file, the count is read once from a checkpoint or
+//! from the log.
 
 use std::io;
 use std::path::Path;
@@ -68,7 +69,8 @@ fn from_checkpoints(data_dir: &Path, parts: &Parts) -> Option<u16> {
     })
 }
 
-/// The meta group's number equals the count. It shows in each group's first entries, and every ten minutes after that.
+/// The meta group's number equals the count. It appears in each group's first entries, and every
+/// ten minutes after that.
 fn from_log(log: &Log) -> io::Result<Option<u16>> {
     for group in log.groups() {
         let entries = log.group(group);

@@ -1,14 +1,15 @@
-//! Spreads the leaders again after a failure, without a coordinator.
+//! Rebalances leaders after a failure, without a coordinator.
 //!
-//! A node offers the groups that it leads to their other voters. A voter [accepts](crate::peers::lead_offer) one if it then leads no
-//! more groups than the sender. Each move makes the cluster strictly more even, so the moves come to an end.
+//! A node offers the groups that it leads to their other voters. A voter
+//! [accepts](crate::peers::lead_offer) one if it would then lead no more groups than the sender.
+//! Each move makes the cluster strictly more even, so the process terminates.
 //!
-//! A move pauses the group for an election, so it waits until things have been calm for the configured delay:
+//! A move pauses the group for an election, so it requires that for the configured delay:
 //!
 //! - The group has had the same term, members and healthy voters.
-//! - Neither node has started, been drained, or been asked for a change by an operator.
+//! - Neither node has started, been drained, or received a change from an operator.
 //!
-//! A group stays where it is while it is pinned, sealed or settling, or has a learner.
+//! A group is not moved while it is pinned, sealed or settling, or has a learner.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +25,7 @@ use crate::raft::codec;
 use crate::runtime;
 use crate::transport::{Kind, Lane, Message};
 
-/// A node gives away at most one lead in this time.
+/// A node transfers at most one leadership in this time.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// A peer that answers later is too busy for more work.
@@ -65,7 +66,7 @@ pub(super) async fn run(site: Arc<Site>, delay: Duration) {
         }
         for (node, offers) in offers {
             if let Some(group) = site.offer(node, offers).await {
-                // Also a move that fails is not tried again at once.
+                // Reset the delay even if the move fails.
                 calm_at.remove(&group);
                 site.give_lead(group, node).await;
                 break;
@@ -80,7 +81,7 @@ pub(super) async fn run(site: Arc<Site>, delay: Duration) {
 }
 
 impl Site {
-    /// Keeps leads from moving to or from this node by themselves, for the configured delay.
+    /// Suspends automatic leader moves to and from this node, for the configured delay.
     pub(super) fn pause_spreading(&self) {
         if let Some(delay) = self.config.spread_leaders_after {
             self.responder.spread_pause.extend(delay);
@@ -119,7 +120,7 @@ impl Site {
     async fn give_lead(&self, group: GroupId, node: u64) {
         let Some(host) = self.responder.host(group) else { return };
         let Ok(_turn) = Arc::clone(&host.change).try_lock_owned() else { return };
-        // An operator may have stepped in while the offer was under way.
+        // An operator may have intervened while the offer was in flight.
         if self.responder.spread_pause.is_over() {
             let result = self.change(&host, group.first(), Change::LeadUnpinned { node }).await;
             tracing::info!(%group, to = node, ?result, "moving a leader to a less busy node");

@@ -1,4 +1,5 @@
-//! Taking part: recollect what was promised, start the groups, make a new cluster.
+//! Starts a node: checks its disk against its peers' record of its votes and entries, starts the
+//! groups, and creates a new cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -41,29 +42,33 @@ use crate::stop::StopReason;
 use crate::transport::{GroupPeers, Kind, Lane, Message};
 use crate::workers::Worker;
 
-/// Between two rounds of asking the peers.
+/// The pause between two rounds of asking the peers.
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
-/// How long those who have not answered yet are waited for, when a majority has: any of them may be the one who remembers.
-/// Everybody who is there is dialled, and answers, within this; who is away must not hold up a start for long.
+/// How long to wait for the remaining peers once a majority has answered, since any of them may
+/// hold the decisive record. A live peer answers within this time, and a dead one must not delay
+/// the start for long.
 const OTHERS_MAX: Duration = Duration::from_secs(1);
 
 /// How long one peer may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Entries in one message at the most; its bytes are bounded before that.
+/// The maximum number of entries in one message. Its size in bytes is limited separately.
 const MESSAGE_ENTRIES_MAX: u64 = 1_024;
 
-/// Entries in one request to the log at the most: several messages of a busy follower.
+/// The maximum number of entries in one append to the log: several messages on a busy follower.
 const APPEND_ENTRIES_MAX: u64 = 1_024;
 
 impl Node {
-    /// Asks the peers what this node promised them, and starts its groups when its disk has kept it all. Waits until a
-    /// majority of the cluster, this node included, has answered. Of a node that joins and has nothing perhaps nobody has
-    /// heard yet: it goes on a second later, unless somebody knows what it promised before its disk was set back.
+    /// Asks the peers which votes and entries this node has acknowledged, and starts its groups if
+    /// its disk still has them all.
+    ///
+    /// Waits until a majority, including this node, has answered. An empty joining node may be
+    /// unknown to all peers, so it waits for only a second. It is still refused if a peer remembers
+    /// acknowledgements from before a disk rollback.
     ///
     /// # Errors
-    /// When the node must not take part. [`Node::stopped`] says the same.
+    /// If the node must not take part. [`Node::stopped`] reports the same reason.
     pub fn start(&self) -> BoxFuture<'_, Result<(), StopReason>> {
         Box::pin(async move {
             let site = &self.0;
@@ -77,7 +82,8 @@ impl Node {
             let mut groups = Vec::new();
             let mut is_restored = true;
             let found = site.take_found();
-            // The first group to be replayed must not take the memory of all.
+            // Assign all groups first, so that the first one to replay does not take the whole
+            // memory budget.
             for group in found.keys() {
                 site.reassign(|assignments| assignments.assign(*group));
             }
@@ -121,16 +127,17 @@ impl Node {
         })
     }
 
-    /// Makes a new cluster: for each group whose first voter this node is, once all nodes of the configuration have
-    /// answered that they have nothing of it. Returns when there is nothing left to make, at once in a cluster that exists.
+    /// Creates a new cluster. This node creates each group whose first voter it is, once all
+    /// configured nodes have reported that they have no data of that group. Returns when no group
+    /// is left to create, which is at once in an existing cluster.
     ///
-    /// All nodes must answer, not just a majority: the voters' data directories become part of the group, and a majority
-    /// of empty ones beside a full one is no new cluster but a lost one.
+    /// All nodes must answer, not just a majority. The voters' disk ids become part of the group,
+    /// and an empty majority beside a node with data means lost disks, not a new cluster.
     ///
-    /// A new group starts at the newest feature level that all these nodes know.
+    /// A new group starts at the newest feature level that all these nodes support.
     ///
     /// # Errors
-    /// When the node stops meanwhile.
+    /// If the node stops meanwhile.
     pub fn initialize(&self) -> BoxFuture<'_, Result<(), StopReason>> {
         Box::pin(async move { self.0.initialize().await })
     }
@@ -150,7 +157,7 @@ impl Site {
 
     fn watch_space(&self) {
         if self.offload == Offload::Inline {
-            // Whoever simulates the disk says when it is full.
+            // The simulator sets `has_room` itself.
             return;
         }
         let dir = self.config.data_dir.clone();
@@ -170,7 +177,7 @@ impl Site {
                 self.peers.link(peer).call(Lane::Control, question, ANSWER_TIMEOUT).await.ok()?;
             let recalled = codec::decode::<Recalled>(&answer);
             recalled
-                .inspect_err(|error| tracing::error!(peer, %error, "an answer that cannot be read"))
+                .inspect_err(|error| tracing::error!(peer, %error, "cannot decode a peer's reply"))
                 .ok()
                 .map(|recalled| (peer, recalled))
         };
@@ -181,7 +188,8 @@ impl Site {
             .collect()
     }
 
-    /// Waits for a majority's memory, or whose it can have when nobody may know this node yet, and compares it with the disk.
+    /// Collects this node's promises from a majority of its peers, and compares them with the disk.
+    /// A new node uses whichever peers answer.
     async fn recollect(&self, is_new: bool) -> Result<(), StopReason> {
         let others = self.peers.roster.peers();
         let mut answers: BTreeMap<u64, Recalled> = BTreeMap::new();
@@ -212,13 +220,13 @@ impl Site {
             tracing::debug!(
                 node = self.config.node_id,
                 answered = answers.len(),
-                "waiting for a majority's memory"
+                "waiting for a majority of peers to answer"
             );
             runtime::sleep(ASK_EVERY).await;
         }
         for recalled in answers.values() {
             for (group, promise) in &recalled.promises {
-                // A group that this node has left counts too: it may come back.
+                // Groups that this node has left are checked too, because it may rejoin them.
                 let log = self.log_of(*group);
                 let kept =
                     self.kept(&log).await.map_err(|error| self.raft_failed(*group, &error))?;
@@ -240,12 +248,13 @@ impl Site {
         Ok(Kept { vote_term, last_log: log.last_log_id().await? })
     }
 
-    /// Stops the node. Gives why: that is another reason, when this one only followed from it.
+    /// Stops the node. Returns the recorded reason, which is an earlier one if the node was already
+    /// stopping.
     pub(super) fn refuse(&self, reason: StopReason) -> StopReason {
         self.stop.stop(reason)
     }
 
-    /// Brings a group to where its disk says it was: what was committed is applied again.
+    /// Builds a group's Raft instance from the disk, and replays its committed entries.
     pub(super) async fn build_group(
         &self,
         log: LogStore,
@@ -283,7 +292,7 @@ impl Site {
         }
     }
 
-    /// Lets a group take part, on its worker. The caller then publishes it.
+    /// Starts a group on its worker. The caller then publishes it.
     pub(super) fn run_group(
         &self,
         raft: Raft,
@@ -417,7 +426,7 @@ impl Site {
 
     async fn make(&self, group: GroupId, members: BTreeMap<u64, Member>) -> Result<(), StopReason> {
         let Some(host) = self.responder.host(group) else { return Ok(()) };
-        tracing::info!(%group, nodes = ?members.keys().collect::<Vec<_>>(), "making a new group");
+        tracing::info!(%group, nodes = ?members.keys().collect::<Vec<_>>(), "creating a new group");
         match host.raft.initialize(members).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
             Err(error) => Err(self.raft_failed(group, &error)),
@@ -425,39 +434,40 @@ impl Site {
     }
 }
 
-/// Whether a group can be made.
+/// Whether a group can be created.
 pub(super) enum Readiness {
     /// Not all nodes have answered.
     Waiting,
-    /// One of them has something of it.
+    /// A node already has data of the group.
     Exists,
-    /// None has: these are its voters.
+    /// No node has data of the group. These are its voters.
     Ready(BTreeMap<u64, Member>),
 }
 
 fn raft_config(group: GroupId, config: &NodeConfig) -> Result<Config, openraft::ConfigError> {
     let timing = config.timing;
-    // Its lease is as long as its longest time-out, and only when the lease is over does a time-out begin.
+    // openraft's lease equals its maximum election timeout, and the timeout starts only after the
+    // lease has expired.
     let lease_ms = timing.election_max_ms / 2;
     let config = Config {
         cluster_name: format!("shard-{group}"),
         heartbeat_interval: timing.heartbeat_ms,
-        // Entries that a follower acknowledged tell it as much as a heartbeat would.
+        // Acknowledged entries count as a heartbeat.
         heartbeat_min_interval: Some(timing.heartbeat_ms),
         election_timeout_min: timing.election_min_ms.saturating_sub(lease_ms),
         election_timeout_max: lease_ms,
         install_snapshot_timeout: timing.install_snapshot_ms,
         max_payload_entries: MESSAGE_ENTRIES_MAX,
         max_append_entries: Some(APPEND_ENTRIES_MAX),
-        // A follower gets a snapshot when the log no longer reaches back to it, and not before.
+        // A follower gets a snapshot only if the entries that it needs are purged.
         replication_lag_threshold: u64::MAX,
-        // Checkpoints and purges are ours to time.
+        // The keeper schedules checkpoints and purges.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         enable_pre_vote: Some(true),
         // A leader without a majority pauses its heartbeats. They would keep the followers that it still reaches from voting.
         quorum_loss_probe_interval: Some(lease_ms.saturating_mul(4)),
-        // A leader that was away asks for votes again: its ledger may lag what it committed.
+        // A restarted leader must be elected again, because its ledger may lag what it committed.
         enable_leader_restore: Some(false),
         ..Config::default()
     };

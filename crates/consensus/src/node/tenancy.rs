@@ -1,14 +1,17 @@
-//! Groups that come and go while the node runs.
+//! Joins and leaves groups while the node runs.
 //!
-//! A node runs a group when a leader sends it something of it, and ends it when the group's leader says that the node is
-//! no member. Both are a leader's word, said again until it has an effect, and both are done here, one after the other.
+//! A node starts a group when a leader sends it a message of that group. It stops the group when
+//! the leader reports that the node is not a member. Leaders repeat both until they take effect,
+//! and one task handles them in order.
 //!
-//! - **Invariant:** who has left a group gives no vote in it, not even after a restart: the register says that it has left
-//!   before the group ends. Only a leader that sends entries has it back. Its log and vote stay, so whatever it promised
-//!   is still promised then.
-//! - A node that was away when it was removed, and comes back, stands for election in vain (its pre-votes are refused by
-//!   everybody who hears a leader), and hears in the leader's first beat that it may go, or in the leader's answer to its
-//!   own: a leader that shares no other group with it does not call it any more, but it goes on calling those that it knew.
+//! **Invariant:** a node that has left a group does not vote in it, even after a restart, because
+//! the roster file records the departure before the group stops. Only entries from a leader make it
+//! rejoin. Its log and vote are kept, so its earlier promises still hold then.
+//!
+//! A node that was down when it was removed campaigns without effect, because nodes with a live
+//! leader refuse its pre-votes. It learns of its removal from the leader's next heartbeat. If the
+//! two share no other group, the leader no longer sends any, and the node learns of it from the
+//! reply to its own heartbeat.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
@@ -30,10 +33,11 @@ use crate::raft::log_store::LogStore;
 use crate::runtime;
 use crate::stop::StopReason;
 
-/// How long a last checkpoint may take. Without it the node's log keeps what the group had.
+/// The timeout for the final checkpoint. Without that checkpoint, the group's entries stay in the
+/// node's log.
 const CHECKPOINT_MAX: Duration = Duration::from_secs(30);
 
-/// Does what leaders want until the node goes down.
+/// Handles the peers' requests until shutdown.
 pub(super) async fn run(site: Arc<Site>, mut calls: mpsc::Receiver<Call>) {
     let mut going_down = site.going_down.subscribe();
     loop {
@@ -56,14 +60,14 @@ pub(super) async fn run(site: Arc<Site>, mut calls: mpsc::Receiver<Call>) {
             }
         };
         if done.is_err() {
-            // The node stops, and has said why.
+            // The error has already stopped the node.
             return;
         }
     }
 }
 
 impl Site {
-    /// Runs a group that a leader has sent something of.
+    /// Starts a group for which a leader has sent a message.
     async fn join(self: &Arc<Self>, group: GroupId) -> Result<(), StopReason> {
         if !self.make_way_for(group).await {
             return Ok(());
@@ -96,14 +100,14 @@ impl Site {
         if is_taken || !self.peers.roster.has_group(group) {
             return false;
         }
-        // They were opened for a new cluster, and the cluster turns out to have other groups.
+        // These were opened for a new cluster, but the existing cluster has other groups.
         for unused in others {
             self.close_group(&unused).await;
         }
         true
     }
 
-    /// Runs a group that is opened.
+    /// Starts a group whose files are open.
     pub(super) async fn enter(
         &self,
         log: LogStore,
@@ -123,7 +127,7 @@ impl Site {
         Ok(())
     }
 
-    /// Sends a peer a checkpoint, unless one is on its way to it already.
+    /// Sends a peer a checkpoint, unless one is already being sent to it.
     fn send_once(self: &Arc<Self>, group: GroupId, to: u64) {
         if !self.sending.lock().unwrap_or_else(PoisonError::into_inner).insert((group, to)) {
             return;
@@ -145,18 +149,19 @@ impl Site {
         });
     }
 
-    /// Ends a group of which this node is no member any more, and lets its memory go.
+    /// Stops a group of which this node is no longer a member, and frees its memory.
     async fn leave(&self, said: &Foreign) -> Result<(), StopReason> {
         let group = said.group;
         let Some(replica) = self.responder.host(group) else { return Ok(()) };
         if !replica.is_foreign(self.config.node_id, said) || replica.state.is_settling() {
-            // It is a member again, or the leader will repeat itself.
+            // The node is a member again, or the leader will repeat the notice.
             return Ok(());
         }
         tracing::info!(node = self.config.node_id, %group, "leaves a group");
         Operation::LeaveTold.reached();
         if !cover(&replica).await {
-            // Without a last checkpoint its log would stay for ever. The leader says again that this node is no member.
+            // Without a final checkpoint the log could never be purged. The leader will repeat the
+            // notice.
             return Ok(());
         }
         if replica.is_ending.swap(true, Ordering::AcqRel) {
@@ -180,7 +185,8 @@ impl Site {
     }
 }
 
-/// Makes a last checkpoint, unless the newest one covers everything; `false` when the disk has no room for it.
+/// Takes a final checkpoint, unless the newest one covers everything. Returns `false` if the disk
+/// has no room for it.
 async fn cover(replica: &Group) -> bool {
     let state = &replica.state;
     let covered = state.mark().map_or(0, |mark| mark.index);
@@ -189,12 +195,13 @@ async fn cover(replica: &Group) -> bool {
     }
     let made = runtime::timeout(CHECKPOINT_MAX, replica.checkpoint()).await;
     if !matches!(made, Ok(Ok(_))) {
-        tracing::warn!(group = %replica.id(), ?made, "no last checkpoint");
+        tracing::warn!(group = %replica.id(), ?made, "the final checkpoint failed");
     }
     !matches!(made, Ok(Err(error)) if error.kind() == std::io::ErrorKind::StorageFull)
 }
 
-/// Why a node stops that cannot open a group: what its disk said keeps its name, so that the operator hears of the file.
+/// Converts a failure to open a group. Disk errors keep their kind, so that the operator sees which
+/// file failed.
 fn opened_badly(shard: u16, error: OpenError) -> StopReason {
     match error {
         OpenError::Store { shard, error } => StopReason::Store { shard, error: Arc::new(error) },

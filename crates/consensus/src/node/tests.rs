@@ -1,4 +1,4 @@
-//! Nodes on loopback, looked at from within: what only a fault that is put in by hand can show.
+//! White-box tests of nodes on loopback, with faults injected into their internals.
 
 #![allow(
     clippy::arithmetic_side_effects,
@@ -29,7 +29,7 @@ mod support;
 
 use support::{Cluster, NOON, batch, key, open, soon, transfer, until};
 
-/// As many entries as it takes to reach a comparison of digests.
+/// Proposes enough entries to reach a digest comparison.
 async fn reach_a_comparison(cluster: &Cluster) -> u64 {
     let leader = cluster.leader(0).await;
     let replica = cluster.replica(leader, 0);
@@ -45,7 +45,7 @@ fn accounts() -> ledger::Batch {
     batch(NOON, vec![open(key(1, NOON), 1, 1_000_000), open(key(2, NOON), 2, 1)])
 }
 
-/// A ledger that has opened an account with another amount than everybody else's.
+/// A ledger in which one account's opening balance differs from the other replicas'.
 fn other_ledger(books: Books) -> Ledger {
     let mut ledger = Ledger::new(books);
     let accounts = vec![open(key(1, NOON), 1, 1_000_001), open(key(2, NOON), 2, 1)];
@@ -55,7 +55,7 @@ fn other_ledger(books: Books) -> Ledger {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_differs_from_a_majority_stops() {
+async fn a_replica_that_differs_from_a_majority_stops() {
     let cluster = Cluster::new(3, 1).await;
     let opened = cluster.propose(0, &accounts()).await;
     cluster.applied_everywhere(0, opened.index).await;
@@ -69,7 +69,7 @@ async fn who_differs_from_a_majority_stops() {
     let reason = soon("it stops", stopped.wait_for(Option::is_some)).await.unwrap().clone();
     assert!(matches!(reason, Some(StopReason::Diverged { shard: 0, index: 1_000 })), "{reason:?}");
     for id in (1..=3).filter(|id| *id != odd) {
-        soon("the others go on", cluster.replica(id, 0).group().applied(last)).await.unwrap();
+        soon("the others continue", cluster.replica(id, 0).group().applied(last)).await.unwrap();
         assert!(cluster.nodes[&id].node.stopped().borrow().is_none());
     }
 }
@@ -80,7 +80,7 @@ async fn without_a_majority_nothing_more_is_written() {
     let opened = cluster.propose(0, &accounts()).await;
     cluster.applied_everywhere(0, opened.index).await;
     let leader = cluster.leader(0).await;
-    // The one goes wrong in one way, the other in another.
+    // The two followers diverge in different ways.
     for (id, is_empty) in (1..=3).filter(|id| *id != leader).zip([false, true]) {
         let shard = cluster.replica(id, 0).shard.clone();
         let ledger = if is_empty { Ledger::new(shard.books) } else { other_ledger(shard.books) };
@@ -147,7 +147,7 @@ async fn a_leader_whose_checkpoints_are_behind_takes_no_more() {
     let checkpoint = CheckpointOptions {
         log_bytes_min: 1,
         gathered_bytes_max: 1,
-        // It never looks by itself.
+        // Disables automatic checkpoints.
         look_every: Duration::from_secs(3_600),
         ..CheckpointOptions::default()
     };
@@ -162,7 +162,7 @@ async fn a_leader_whose_checkpoints_are_behind_takes_no_more() {
     assert!(matches!(refused, ProposeError::NotProposed { why: Refused::Behind, .. }), "{refused}");
     replica.group().read_index().await.unwrap();
 
-    // It will not catch up by waiting: others may have the room that it lacks.
+    // Without disk space the node cannot catch up, so another node should lead.
     let (responder, state) = (&cluster.nodes[&1].node.0.responder, &replica.group().state);
     assert!(responder.has_room());
     state.set_lacks_room(true);
@@ -182,12 +182,12 @@ async fn the_ledger_waits_for_a_spill_that_is_late() {
     let cluster = cluster.started().await;
     let (replica, node) = (cluster.replica(1, 0), &cluster.nodes[&1].node.0);
     let others_turn = node.turns.spill.acquire().await.unwrap();
-    // Before anybody leads, a proposal would be refused, and not wait.
+    // Without a leader, a proposal would be refused instead of waiting.
     cluster.leader(0).await;
     let accounts = accounts();
     let mut opening = std::pin::pin!(cluster.propose(0, &accounts));
     let early = tokio::time::timeout(Duration::from_millis(300), &mut opening).await;
-    assert!(early.is_err(), "it goes on although nothing leaves memory");
+    assert!(early.is_err(), "apply continued although no history left memory");
     drop(others_turn);
     let opened = opening.await;
 
@@ -229,7 +229,7 @@ async fn replicas_that_have_the_log_but_have_not_applied_it_hold_up_a_split_and_
 async fn a_checkpoint_is_not_begun_on_a_disk_that_has_no_room_for_it() {
     let mut cluster = Cluster::planned(1, 1).await;
     let config = cluster.config(1);
-    // Its disk is real, and says what it is told to.
+    // The disk is real, but with `Offload::Inline` the test controls `has_room`.
     let ground = ground(&config, Offload::Inline).unwrap();
     let running = cluster.serve(1, Node::open_on(config, ground).await.unwrap()).await;
     running.node.start().await.unwrap();
@@ -241,7 +241,7 @@ async fn a_checkpoint_is_not_begun_on_a_disk_that_has_no_room_for_it() {
     let refused = replica.group().checkpoint().await.unwrap_err();
     assert_eq!(refused.kind(), std::io::ErrorKind::StorageFull, "{refused}");
     assert!(replica.group().state.mark().is_none());
-    assert!(node.stopped().borrow().is_none(), "it goes on");
+    assert!(node.stopped().borrow().is_none(), "the node keeps running");
     let empty = 1 << 20;
     assert!(replica.group().keeper.bytes_needed() > empty, "two accounts take something");
     node.0.has_room.send_replace(true);
@@ -249,7 +249,7 @@ async fn a_checkpoint_is_not_begun_on_a_disk_that_has_no_room_for_it() {
 }
 
 #[tokio::test]
-async fn whoever_waits_to_merge_goes_with_his_shard() {
+async fn a_waiting_merger_stops_with_its_group() {
     let cluster = Cluster::new(1, 1).await;
     cluster.propose(0, &accounts()).await;
     let (replica, node) = (cluster.replica(1, 0), &cluster.nodes[&1].node.0);
@@ -259,8 +259,8 @@ async fn whoever_waits_to_merge_goes_with_his_shard() {
         cluster.propose(0, &paid).await;
         replica.group().checkpoint().await.unwrap();
     }
-    assert!(!replica.shard.checkpoints.merge_due().is_empty(), "there is something to wait for");
-    // Meanwhile it has begun to wait.
+    assert!(!replica.shard.checkpoints.merge_due().is_empty(), "a merge is due");
+    // By the end of this proposal, the merger is waiting for its permit.
     cluster.propose(0, &accounts()).await;
     let tasks = || Arc::strong_count(&replica.group().keeper) - 1;
     assert_eq!(tasks(), 2, "one makes checkpoints, one merges");
@@ -308,7 +308,7 @@ impl TimeSource for Fast {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_a_wrong_clock_hands_over_what_it_leads() {
     let mut cluster = Cluster::planned(3, 1).await;
-    // The first voter makes the group, and leads it at first.
+    // The first voter creates the group, and is its first leader.
     let config = cluster.config(1);
     let found = ground(&config, Offload::Threads).unwrap();
     let ground = Ground { clocks: Arc::new(Fast(SystemClocks::default())), ..found };
@@ -326,7 +326,7 @@ async fn a_node_with_a_wrong_clock_hands_over_what_it_leads() {
     let right = cluster.replica(2, 0);
     until(&right, |now| matches!(now.leader, Some(2 | 3))).await;
     assert!(cluster.nodes[&1].node.clock().alarm().is_some());
-    // Its stamps, had it any to give, would be the cluster's and not its own.
+    // The node's cluster clock follows the median, not its own wall clock.
     let (ours, theirs) = (cluster.nodes[&1].node.clock().now(), right.clock().now());
     assert!(ours.0.abs_diff(theirs.0) < 1_000, "{ours:?} {theirs:?}");
     cluster.propose(0, &accounts()).await;

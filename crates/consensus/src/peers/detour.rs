@@ -1,7 +1,8 @@
-//! Carries a cross-shard batch around a cut link, through other nodes.
+//! Routes a cross-shard batch around a cut link, through other nodes.
 //!
-//! Two leaders may each have their majority and still not reach each other. If both majorities touch a healthy one, there is a path over
-//! at most two other nodes. Nobody keeps a map: a sender tries its neighbours in turn, and stays with the one that works.
+//! Two leaders may each reach their majority and still not reach each other. If both majorities
+//! overlap a healthy one, there is a path over at most two other nodes. There is no routing table:
+//! a sender tries its neighbours in turn, and stays with the one that works.
 
 use std::time::Duration;
 
@@ -12,10 +13,10 @@ use serde::{Deserialize, Serialize};
 use crate::raft::codec;
 use crate::transport::{CallError, Kind, Lane, Message, Peers};
 
-/// Nodes that a batch may pass on its way.
+/// The maximum number of intermediate nodes.
 const STOPS_MAX: u8 = 2;
 
-/// Where a batch is to go.
+/// A batch's destination, with its remaining hops and its timeout.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Route {
     to: u64,
@@ -29,7 +30,7 @@ impl Route {
     }
 }
 
-/// The question that brings a batch to a shard of the node that is asked.
+/// The request that delivers a batch to a shard on the receiving node.
 pub(crate) fn delivery(shard: GroupId, batch: Bytes) -> Message {
     Message { bodies: vec![batch], ..Message::question(shard, Kind::CrossShard, Bytes::new()) }
 }
@@ -42,7 +43,7 @@ pub(crate) async fn send(
     shard: GroupId,
     batch: Bytes,
 ) -> Result<Bytes, CallError> {
-    // It may share no group with this node, which has had nothing to say to it so far.
+    // The target may share no group with this node, so there may be no link to it yet.
     peers.roster.want(route.to);
     let link = peers.link(route.to);
     if link.is_up(Lane::CrossShard) {

@@ -1,11 +1,12 @@
 //! Elects a new leader as soon as the old one's process is known to be gone.
 //!
-//! Silence proves nothing, so a silent leader keeps its whole election time-out. A *refused* connection is different: the
-//! machine is there, and says that nothing listens. Each follower that sees this drops the leader's lease, and the followers
-//! take turns at starting a pre-vote.
+//! Silence proves nothing, so a silent leader keeps its whole election timeout. A *refused*
+//! connection is different: the machine is up, and nothing listens on the port. Each follower that
+//! sees this drops the leader's lease, and the followers take turns at starting a pre-vote.
 //!
-//! The signal can be wrong, as behind a firewall that rejects. That costs at most an election: a pre-vote succeeds only if a
-//! majority has dropped the lease, and neither writes nor reads rely on leases.
+//! The signal can be wrong, for example behind a firewall that rejects connections. That costs at
+//! most an election: a pre-vote succeeds only if a majority has dropped the lease, and neither
+//! writes nor reads rely on leases.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +27,7 @@ const TURN: Duration = Duration::from_millis(40);
 /// About a second of turns. After that, the ordinary time-outs take over.
 const TURNS_MAX: usize = 25;
 
-/// An election that has no winner after this many turns is taken for a split vote.
+/// An election without a winner after this many turns is treated as a split vote.
 const SPLIT_VOTE_TURNS: usize = 4;
 
 /// Replaces a peer as the leader of its groups whenever it begins to refuse connections.
@@ -72,13 +73,13 @@ pub(crate) async fn elect_first(responder: &Responder, host: &Group, rank: usize
     }
 }
 
-/// Stands for election although the group has a leader. If this node loses, the voters elect anew.
+/// Starts an election although the group has a leader. If this node loses, the voters hold another.
 pub(crate) async fn claim_lead(host: &Group) {
     let request = TransferRequest::new(vote(host), host.node(), None);
     let _stopped = host.raft.handle_transfer_leader(request).await;
 }
 
-/// Takes turns with the other voters until the vote `old` has given way to a leader.
+/// Campaigns in turns with the other voters, until a new leader has replaced the vote `old`.
 async fn campaign(responder: &Responder, host: &Group, old: Vote, gone: Option<u64>, rank: usize) {
     let mut voters: Vec<u64> =
         host.raft.server_metrics().borrow_watched().membership_config.voter_ids().collect();

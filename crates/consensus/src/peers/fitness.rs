@@ -1,16 +1,18 @@
-//! Keeps each group led by a node through which payments can flow.
+//! Keeps each group's leadership on a node that can serve payments.
 //!
-//! Raft only asks that a leader reaches a majority. That is not enough, so a leader hands over in these cases too:
+//! Raft requires only that a leader reaches a majority. That is not enough, so a leader also steps
+//! aside in these cases:
 //!
 //! | The leader | Sign |
 //! | --- | --- |
 //! | Should not lead | It is drained, its clock is wrong, or its disk is nearly full |
 //! | Is cut off | It has not exchanged heartbeats in both directions with a majority |
-//! | Has a stalled disk | Writes wait, and no sync ends |
-//! | Is out of a gateway's reach | A follower that the gateway does reach asks for the lead |
+//! | Has a stalled disk | Writes are queued, and no sync completes |
+//! | Is unreachable for a gateway | A follower that the gateway does reach requests leadership |
 //!
-//! A drained or cut-off node does not stand for election, except as a last resort: it may have the longest log, and then nobody else can
-//! win. It hands over again as soon as it leads, which brings the other's log up to date first.
+//! A drained or cut-off node campaigns only as a last resort: it may have the longest log, and then
+//! no other node can win. As soon as it leads, it brings another node's log up to date and
+//! transfers leadership to it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -28,16 +30,18 @@ use crate::peers::responder::Responder;
 use crate::runtime;
 use crate::transport::{Kind, Lane, Message};
 
-/// A silence means nothing before this, however short the election time-out is.
+/// The minimum silence that counts as a failure, however short the election timeout is.
 const SILENCE_MIN: Duration = Duration::from_millis(1_600);
 
-/// A node that lost a lead because a gateway could not reach it is given none for so long.
+/// A node that lost a leadership because a gateway could not reach it is given none for this long.
 const SHUNNED_FOR: Duration = Duration::from_secs(600);
 
-/// Entries that a follower may lack when it is given the lead. Payments wait until it has them.
+/// The most entries that a follower may lack when it is made leader. Payments wait until it has
+/// them.
 const LAG_MAX: u64 = 64;
 
-/// How long nothing has been heard, counted in this node's own heartbeats, so that a pause of its own does not count.
+/// The time since the last message. It is counted in this node's own heartbeats, so that a local
+/// pause is not included.
 #[derive(Debug, Default)]
 pub(crate) struct Silence(AtomicU32);
 
@@ -55,7 +59,7 @@ impl Silence {
     }
 }
 
-/// Judges this node's fitness, once for each heartbeat.
+/// Evaluates this node's fitness to lead, once per heartbeat.
 pub(crate) struct Fitness {
     responder: Arc<Responder>,
     log: Log,
@@ -70,7 +74,8 @@ impl Fitness {
         Self { responder, log, synced_frames: 0, unsynced: Silence::default(), patience }
     }
 
-    /// Lets each group campaign or not, and hands over the leads that this node should not have.
+    /// Enables or disables elections in each group, and transfers the leaderships that this node
+    /// should not have.
     pub(crate) async fn tick(&mut self) {
         let peers = &self.responder.peers;
         for link in peers.roster.peers().into_iter().map(|peer| peers.link(peer)) {
@@ -112,11 +117,13 @@ impl Fitness {
         } else {
             group.leaderless.tick();
         }
-        // The others have had their time-out, and half of another.
+        // The other voters have had one and a half election timeouts.
         let is_last_resort = group.leaderless.exceeds(patience.mul_f32(1.5));
-        // Only a clock that is known to be wrong is a reason to give up a lead. One that has heard no other merely does not stand.
+        // Only a clock that is known to be wrong ends a leadership. A node without clock samples
+        // from peers merely does not campaign.
         let is_off = matches!(responder.clock.alarm(), Some(ClockAlarm::Off { .. }));
-        // A group in which nothing was ever committed is known only to the node that makes it, so nobody else could stand.
+        // A group that has never committed anything is known only to its creator, so no other node
+        // could campaign.
         let must_stand =
             if is_off { is_unmade } else { is_last_resort && responder.clock.may_lead() };
         group.raft.runtime_config().elect(must_stand || (responder.may_campaign() && !is_cut_off));
@@ -126,7 +133,7 @@ impl Fitness {
             return self.ask_for_lead(group, unreachable);
         }
         let is_unfit = is_cut_off || responder.is_stalled.load(Ordering::Relaxed);
-        // Where nobody has room the leader stays, and refuses writes: then there are reads at least.
+        // If no node has disk space, the leader stays. It refuses writes, but still serves reads.
         if (is_unfit || is_off || *responder.is_drained.borrow() || !responder.has_room())
             && let Some(to) = self.best_follower(group, &voters)
         {
@@ -137,7 +144,7 @@ impl Fitness {
                 "this node should not lead: handing over"
             );
             if is_unfit {
-                // It may never hear of its successor, or be unable to write down its vote.
+                // This node may never learn of the next leader, or be unable to persist its vote.
                 group.state.given_up_term.send_replace(term);
             }
             group.transfer_leadership(to).await;
@@ -164,7 +171,7 @@ impl Fitness {
         {
             let (link, within) = (self.responder.peers.link(unreachable), self.patience);
             let question = Message::question(group.id(), Kind::AskForLead, Bytes::new());
-            // The gateway complains again if nothing comes of it.
+            // The gateway reports again if this has no effect.
             runtime::spawn(async move { drop(link.call(Lane::Control, question, within).await) });
         }
     }
@@ -176,7 +183,8 @@ impl Responder {
         self.may_campaign() && self.has_room() && !group.is_cut_off()
     }
 
-    /// Gives the lead to a follower that has asked for it, if that is a voter with nearly the whole log.
+    /// Transfers leadership to a follower that requested it, if that is a voter with nearly the
+    /// whole log.
     pub(crate) async fn grant_lead(&self, group: &Group, to: u64) {
         let status = group.status();
         let matched = status.matched.iter().find(|(node, _)| *node == to).and_then(|(_, at)| *at);
@@ -195,12 +203,13 @@ impl Responder {
 }
 
 impl Group {
-    /// Whether this node is out of touch with a majority of the voters.
+    /// Whether this node cannot reach a majority of the voters.
     pub fn is_cut_off(&self) -> bool {
         self.is_cut_off.load(Ordering::Relaxed)
     }
 
-    /// Notes that a gateway reaches a majority of the voters, but not `leader`. This node then asks it for the lead.
+    /// Records that a gateway reaches a majority of the voters, but not `leader`. This node then
+    /// requests leadership from it.
     pub fn report_unreachable(&self, leader: u64) {
         self.unreachable_leader.fetch_max(leader, Ordering::Relaxed);
     }

@@ -1,7 +1,9 @@
-//! Beats: what every node tells every other one: several times a second, or less often if that is [far](super::proximity).
+//! Node heartbeats. Every node sends them to every other: several times a second, or less often to
+//! a [far](super::proximity) peer.
 //!
-//! A heartbeat carries what this node has seen others promise, its newest digests, and which nodes there are. Its answer carries a wall
-//! clock. In the same rhythm the node judges its [fitness](super::fitness) to lead.
+//! A heartbeat carries the promises that this node has witnessed, its newest digests, and the known
+//! nodes. The reply carries a wall clock. At the same interval the node evaluates its
+//! [fitness](super::fitness) to lead.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,25 +24,26 @@ use crate::raft::codec;
 use crate::runtime;
 use crate::transport::{Kind, Lane, Link, Message};
 
-/// Between two beats to the same peer.
+/// The interval between heartbeats to one peer.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_millis(200);
 
-/// The same for a far peer. Even the slowest answer then comes within the three seconds for which a clock counts.
+/// The interval for a far peer. Even the slowest reply then arrives before the previous clock
+/// sample expires, after three seconds.
 const FAR_HEARTBEAT_EVERY: Duration = Duration::from_millis(1_800);
 
-/// An answer that comes later than this says nothing about a clock.
+/// A later reply is useless as a clock sample.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The group number under which nodes speak for themselves. No shard has it.
+/// The group id of node-level messages. No shard has this number.
 pub(crate) const NO_GROUP: GroupId = GroupId::from_bits(0xffff);
 
-/// Beats to one peer until the node stops.
+/// Sends heartbeats to one peer until the node stops.
 pub(crate) async fn send(
     responder: Arc<Responder>,
     link: Arc<Link>,
     mut stop: watch::Receiver<bool>,
 ) {
-    // How many nodes the peer has been told of since it last failed to answer.
+    // The number of nodes sent to the peer since it last failed to answer.
     let mut nodes_told = 0;
     while !*stop.borrow() {
         let (sent, nodes_known) = (responder.clock.reading(), responder.roster.node_count());
@@ -62,9 +65,9 @@ pub(crate) async fn send(
                 responder.heed(&answer.foreign);
             }
             Ok(Err(error)) => {
-                tracing::error!(peer = link.peer, %error, "an answer that cannot be read");
+                tracing::error!(peer = link.peer, %error, "cannot decode a peer's reply");
             }
-            Err(error) => tracing::trace!(peer = link.peer, %error, "no answer to a beat"),
+            Err(error) => tracing::trace!(peer = link.peer, %error, "no reply to a heartbeat"),
         }
         pause(&mut stop, if is_slow { FAR_HEARTBEAT_EVERY } else { HEARTBEAT_EVERY }).await;
     }
@@ -84,7 +87,8 @@ fn compose(responder: &Responder, link: &Link, wall_ms: u64, has_new_nodes: bool
     }
 }
 
-/// Looks after this node's own groups in the same rhythm, until the node stops.
+/// Checks the clock and the fitness of this node's groups at the heartbeat interval, until the node
+/// stops.
 pub(crate) async fn tend(
     responder: Arc<Responder>,
     mut fitness: Fitness,
@@ -97,14 +101,14 @@ pub(crate) async fn tend(
         {
             responder.clock.observe(newest);
         }
-        // Reading the clock is what settles it.
+        // Reading the clock settles it.
         let _now = responder.clock.now();
         let alarm = responder.clock.alarm();
         let kind = alarm.as_ref().map(std::mem::discriminant);
         if std::mem::replace(&mut alarm_before, kind) != kind {
             match alarm {
                 Some(alarm) => tracing::error!(%alarm, "clock alarm"),
-                None => tracing::info!("the clock alarm is over"),
+                None => tracing::info!("the clock alarm has cleared"),
             }
         }
         responder.hosts().iter().for_each(|host| note_acknowledgements(&responder, host));
@@ -122,10 +126,10 @@ async fn pause(stop: &mut watch::Receiver<bool>, time: Duration) {
     }
 }
 
-/// A leader notes what its followers, and it itself, have acknowledged.
+/// On a leader, records what it and its followers have acknowledged.
 fn note_acknowledgements(responder: &Responder, host: &Group) {
     let metrics = host.raft.metrics();
-    // One value, so that the term is the one in which they acknowledged.
+    // Read the metrics once, so that the term matches the acknowledgements.
     let metrics = metrics.borrow_watched();
     let Some(replication) =
         metrics.replication.as_ref().filter(|_| metrics.state == ServerState::Leader)

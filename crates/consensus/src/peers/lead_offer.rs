@@ -1,6 +1,6 @@
-//! The receiver's part of spreading leaders: it decides whether to take a lead that is offered.
+//! The receiver's part of leader balancing: it decides whether to accept an offered leadership.
 //!
-//! Releases before 0.3.0 refuse the question, so they are never given a lead in this way.
+//! Releases before 0.3.0 refuse the request, so balancing never moves a leader to them.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -12,13 +12,14 @@ use crate::group::Group;
 use crate::peers::responder::Responder;
 use crate::runtime;
 
-/// After accepting an offer, a node accepts no other until that lead shows in its count.
+/// After accepting an offer, a node accepts no other for this long, so that the new leadership
+/// shows in its load.
 const ARRIVAL: Duration = Duration::from_millis(900);
 
 /// Committed entries that a new leader may still have to apply. Payments wait for them.
 const UNAPPLIED_MAX: u64 = 64;
 
-/// A group whose lead the sender would give away.
+/// A group whose leadership the sender offers.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct LeadOffer {
     pub(crate) group: GroupId,
@@ -26,18 +27,18 @@ pub(crate) struct LeadOffer {
     pub(crate) load_left: usize,
 }
 
-/// The time until which this node neither offers nor accepts a lead.
+/// The time until which this node neither offers nor accepts a leadership.
 #[derive(Debug, Default)]
 pub(crate) struct SpreadPause(Mutex<Option<runtime::Instant>>);
 
 impl SpreadPause {
-    /// Lets the pause last at least so long from now.
+    /// Extends the pause to at least `by` from now.
     pub(crate) fn extend(&self, by: Duration) {
         let mut until = self.lock();
         *until = (*until).max(Some(runtime::instant_in(by)));
     }
 
-    /// The same, unless the node does not spread leaders at all.
+    /// Like [`Self::extend`], but does nothing if balancing is disabled.
     pub(crate) fn prolong(&self, by: Duration) {
         let spreads = self.lock().is_some();
         if spreads {
@@ -45,7 +46,7 @@ impl SpreadPause {
         }
     }
 
-    /// False for ever on a node that does not spread leaders.
+    /// Always false if balancing is disabled.
     pub(crate) fn is_over(&self) -> bool {
         self.lock().is_some_and(runtime::is_past)
     }

@@ -1,4 +1,4 @@
-//! What nodes say to each other, as values.
+//! The messages that nodes exchange.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -14,7 +14,7 @@ use crate::raft::{
     AppendEntriesRequest, DiskId, Entry, LogId, Member, StreamAppendResult, Vote, log_id,
 };
 
-/// Entries for a follower. Their payloads travel beside the head, as they are stored.
+/// Entries for a follower. Their payloads are sent after the header, in their stored form.
 pub(crate) struct AppendRequest {
     pub(crate) session: u64,
     pub(crate) request: AppendEntriesRequest,
@@ -31,7 +31,7 @@ struct AppendHead {
 }
 
 impl AppendRequest {
-    /// A request's head and bodies.
+    /// Encodes a request as a header and one body per entry.
     pub(crate) fn encode(request: &AppendEntriesRequest, session: u64) -> (Bytes, Vec<Bytes>) {
         let terms = request.entries.iter().map(|entry| codec::term(entry.log_id)).collect();
         let head = AppendHead {
@@ -49,7 +49,7 @@ impl AppendRequest {
         let head: AppendHead = codec::decode(head)?;
         let first = head.prev.map_or(0, |prev| prev.index.saturating_add(1));
         let count = u64::try_from(bodies.len()).map_err(|_| CodecError::Length)?;
-        // No log has so many entries that their numbers would not fit.
+        // Also reject indexes that would overflow.
         if head.terms.len() != bodies.len() || first.checked_add(count).is_none() {
             return Err(CodecError::Length);
         }
@@ -67,24 +67,24 @@ impl AppendRequest {
     }
 }
 
-/// What a leader says beside its entries and heartbeats: how far the nodes of the group have the log on their disks, as far
-/// as it knows. The receiver remembers it for them ([`crate::peers::witness`]).
+/// Sent by a leader with its entries and heartbeats: how much of the log each node has synced. The
+/// receiver remembers this as a [witness](crate::peers::witness).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Acked {
     /// The leader's term.
     pub(crate) term: u64,
-    /// By node, the leader among them: its last entry that is durable.
+    /// The last durable entry of each node, including the leader.
     pub(crate) by: Vec<(u64, LogId)>,
 }
 
-/// What a follower says to entries.
+/// A follower's reply to an append.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum AppendAnswer {
-    /// Its log agrees up to here, durably.
+    /// Its log matches up to this entry, and is synced.
     Matched(Option<LogId>),
     /// It has no such entry.
     Conflict(LogId),
-    /// It has promised itself to a later term.
+    /// It has seen a later term.
     HigherVote(Vote),
 }
 
@@ -115,58 +115,59 @@ pub(crate) struct DigestAt {
     pub(crate) digest: u128,
 }
 
-/// What a node tells each other node several times a second.
+/// The heartbeat that a node sends to each peer.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct NodeHeartbeat {
-    /// Its wall clock.
     pub(crate) wall_ms: u64,
-    /// What it has seen other nodes promise, by group and node.
+    /// The promises that the sender has witnessed, by group and node.
     pub(crate) promises: Vec<(GroupId, u64, Promise)>,
     /// Its newest digests, by group. Only groups that have had a leader are listed: the receiver retires their predecessors.
     pub(crate) digests: BTreeMap<GroupId, Vec<DigestAt>>,
-    /// The groups that the sender leads and of which the receiver is no member.
+    /// The groups that the sender leads and of which the receiver is not a member.
     pub(crate) foreign: Vec<Foreign>,
-    /// Every node that a membership has ever named, as far as the sender knows: the receiver need not share a group with
-    /// one to be written to by it.
+    /// Every node that the sender has seen in a membership. The receiver may get cross-shard
+    /// batches from nodes with which it shares no group.
     pub(crate) nodes: BTreeMap<u64, Member>,
 }
 
-/// A leader's word that a node is no member of its group.
+/// A leader's notice that a node is not a member of its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Foreign {
     pub(crate) group: GroupId,
-    /// The entry of the membership that says so. It is committed.
+    /// The log index of the committed membership that excludes the node.
     pub(crate) index: u64,
 }
 
-/// The answer to a beat.
+/// The reply to a heartbeat.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct HeartbeatAnswer {
     pub(crate) wall_ms: u64,
-    /// Whether the answerer may lead: its clock is right, and nobody drains it.
+    /// Whether the replying node may lead: its clock is right, and it is not drained.
     pub(crate) may_lead: bool,
-    /// As in a beat: who was removed may be the only one of the two that knows the other.
+    /// As in [`NodeHeartbeat`]. The leader may no longer send heartbeats to a removed node.
     pub(crate) foreign: Vec<Foreign>,
 }
 
-/// What a node says to one that wants a checkpoint of its.
+/// The reply to a request for a checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Wanting {
-    /// It is on its way.
+    /// The checkpoint will be sent.
     Coming,
-    /// There is none yet that reaches so far. Ask again.
+    /// No checkpoint is recent enough yet. Retry.
     Later,
-    /// The answerer has lost its state too.
+    /// The replying node has lost its state too.
     Lost,
 }
 
-/// What a node remembers of the asker's promises, and what it has itself.
+/// The reply to a starting node: its promises as this node witnessed them, and this node's own
+/// state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Recalled {
-    /// What the asker promised from the data directory it asks with, by group.
+    /// The promises that the starting node made with its current disk id, by group.
     pub(crate) promises: BTreeMap<GroupId, Promise>,
-    /// The answerer's own data directory.
+    /// The replying node's disk id.
     pub(crate) disk: DiskId,
-    /// The groups of which it has anything at all: a vote, an entry, a checkpoint, or the memory of having left.
+    /// The groups of which the replying node has a vote, an entry, a checkpoint, or a record of
+    /// having left.
     pub(crate) traces: BTreeSet<GroupId>,
 }

@@ -1,4 +1,5 @@
-//! Which peers are *near*, so that a node's idle traffic depends on its groups and hardly on the size of the cluster.
+//! Divides peers into *near* and *far*, so that a node's idle traffic depends on its groups and
+//! hardly on the size of the cluster.
 //!
 //! | | Near | Far |
 //! | --- | --- | --- |
@@ -7,8 +8,9 @@
 //! | Heartbeats | Five a second | Just often enough for the peer's clock to count |
 //! | Promises in a heartbeat | All that the sender knows | Those of the sender's own groups |
 //!
-//! Peers that share a group are near. So are a few others, which remember a group's promises if all its nodes restart at once.
-//! Every node still hears every clock, and learns of every split and merge.
+//! Peers that share a group are near. So are a few others, which remember a group's promises if all
+//! its nodes restart at once. Every node still samples every clock, and learns of every split and
+//! merge.
 
 use std::collections::BTreeSet;
 
@@ -17,10 +19,10 @@ use openraft::async_runtime::WatchReceiver;
 use crate::peers::responder::Responder;
 use crate::transport::Peers;
 
-/// With so few peers there is little to save, and all are near.
+/// With at most this many peers there is little to save, and all are near.
 const ALL_NEAR_MAX: usize = 8;
 
-/// Near peers that share no group. One of them may be down.
+/// The number of near peers that share no group with this node. One of them may be down.
 const OUTSIDE_WITNESSES: usize = 2;
 
 /// Marks each link as near or far.
@@ -38,7 +40,7 @@ pub(crate) fn update(responder: &Responder, peers: &Peers) {
     }
 }
 
-/// The witnesses are the next nodes by id, so that no node serves for all.
+/// The witnesses are the next nodes by id, which spreads the role evenly.
 fn near(own: u64, peers: &[u64], partners: &BTreeSet<u64>) -> BTreeSet<u64> {
     if peers.len() <= ALL_NEAR_MAX {
         return peers.iter().copied().collect();

@@ -1,13 +1,13 @@
-//! The roster's file: what memberships have said about nodes and their data directories, beside the log.
+//! The roster file, which persists the nodes and disk ids that memberships have listed.
 //!
-//! A checkpoint knows the newest membership of its own group and nothing of those before. Which data directory a node had
-//! that has left, and which groups this node itself has left, stands here. The file is replaced whole: written beside
-//! itself, synced, renamed, the directory synced. A crash leaves the old one or the new one; what the new one knew beyond
-//! the old is applied again from the log, or asked for again.
+//! A checkpoint has only its own group's newest membership. This file adds the disk ids of nodes
+//! that have left, and the groups that this node has left. It is replaced atomically: write a new
+//! file, sync, rename, and sync the directory. If a crash leaves the old file, the missing updates
+//! are replayed from the log or requested again.
 //!
-//! - **Invariant:** the file is there before the log holds anything. So a log that holds something and has no such file
-//!   beside it has lost it, and with it the memory of which groups this node has left: it is refused.
-//! - Every byte of it is under a checksum: a flipped bit must not become another node's directory.
+//! - **Invariant:** the file exists before anything is logged. A non-empty log without it is
+//!   refused, because the node would have forgotten which groups it left.
+//! - A checksum covers every byte, so that a flipped bit cannot yield a wrong disk id.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,23 +21,24 @@ pub(crate) const NAME: &str = "ROSTER";
 const NAME_NEW: &str = "ROSTER.new";
 const MAGIC: [u8; 7] = *b"PAYROST";
 
-/// The form of feature level 3, which adds the shards' epochs. It is used once there are any.
+/// The format of feature level 3, which adds the shards' epochs. It is used once there are any.
 const MAGIC_WITH_EPOCHS: [u8; 7] = *b"PAYEPOC";
 
-/// The longest file that is read: 128 nodes and 64 groups take at most 50 kB.
+/// The maximum file size. 128 nodes and 64 groups take at most 50 kB.
 const LEN_MAX: u64 = 1 << 20;
 
-/// Writes the roster down.
+/// Persists the roster.
 pub(crate) struct Register {
     dir: PathBuf,
     files: Arc<dyn Files>,
-    /// What was written last. Held while writing, so that a later state is never replaced by an earlier one.
+    /// The last state written. Locked during a write, so that an older state never replaces a newer
+    /// one.
     written: Mutex<Known>,
 }
 
 impl Register {
-    /// Opens the register of a data directory, and reads what it says. Only beside a log that holds nothing it may be
-    /// missing; then it is made, and says nothing.
+    /// Opens and reads a data directory's roster file. If it is missing and the log is empty, an
+    /// empty one is created.
     pub(crate) fn open(
         dir: &Path,
         files: Arc<dyn Files>,
@@ -48,24 +49,25 @@ impl Register {
         let has = |name: &str| entries.iter().any(|entry| entry.name == name);
         let is_there = has(NAME);
         if has(NAME_NEW) {
-            // Whoever wrote it died before it had its name. It is made anew, and files are only made where there is none.
+            // A crash left this file before its rename. Remove it, because `create` refuses an
+            // existing file.
             files.remove(&dir.join(NAME_NEW))?;
         }
         let known = if is_there { read(&dir.join(NAME), &*files)? } else { Known::default() };
         if !is_there && !is_log_empty {
-            let what = "it is missing, though the log holds something";
+            let what = "it is missing, but the log is not empty";
             return Err(StoreError::Corrupt { path: dir.join(NAME), offset: 0, what });
         }
         let written = Mutex::new(known.clone());
         let register = Self { dir: dir.to_owned(), files, written };
         if !is_there {
-            // What begins with it is a birth, and no change: nothing stops there on purpose.
+            // The initial write skips the failpoints, which are meant for roster changes.
             register.write(&known, |_step| ())?;
         }
         Ok((register, known))
     }
 
-    /// Writes down what the roster knows now, unless that stands there already. Blocks.
+    /// Writes the roster if it has changed. Blocks.
     pub(crate) fn keep(&self, roster: &Roster) -> Result<(), StoreError> {
         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
         let known = roster.known();
@@ -101,9 +103,9 @@ fn read(path: &Path, files: &dyn Files) -> Result<Known, StoreError> {
     let mut bytes = vec![0; len];
     file.read_at(&mut bytes, 0)?;
     if bytes.first() == Some(&codec::FORMAT) {
-        // As it was written before it had a checksum; no single flip makes one of the other.
+        // The older format, without a checksum. No single bit flip turns one format into the other.
         return codec::decode(&bytes).map_err(|error| {
-            tracing::error!(%error, file = %path.display(), "the roster's file");
+            tracing::error!(%error, file = %path.display(), "cannot decode the roster file");
             StoreError::Corrupt { path: path.to_owned(), offset: 0, what: "it does not decode" }
         });
     }
@@ -143,7 +145,7 @@ mod tests {
                 && again.is_settled()
         );
 
-        // Whoever died while it was written leaves a part of it.
+        // A crash during a write leaves a partial new file.
         std::fs::write(dir.path().join(NAME_NEW), b"\x01half").unwrap();
         let (register, known) = open();
         assert_eq!(known, roster.known());
@@ -152,7 +154,10 @@ mod tests {
         assert!(Roster::new(1, [1; 16], configured(), open().1).has_left(GroupId::single(2)));
 
         std::fs::write(dir.path().join(NAME), b"\x01nonsense").unwrap();
-        assert!(Register::open(dir.path(), Arc::new(RealFiles), true).is_err(), "nobody guesses");
+        assert!(
+            Register::open(dir.path(), Arc::new(RealFiles), true).is_err(),
+            "a damaged file is refused"
+        );
     }
 
     #[test]
@@ -162,7 +167,7 @@ mod tests {
         let (register, known) = open(true).unwrap();
         let (name, configured) =
             (dir.path().join(NAME), (Shards::new(4).unwrap(), BTreeMap::new()));
-        assert!(name.exists(), "it is there before the log holds anything");
+        assert!(name.exists(), "the file exists before anything is logged");
         let roster = Roster::new(1, [1; 16], configured, known);
         roster.set_left(GroupId::single(3), true);
         register.keep(&roster).unwrap();
@@ -182,7 +187,7 @@ mod tests {
         std::fs::remove_file(&name).unwrap();
         let error = open(false).map(|(_, known)| known).unwrap_err();
         assert_eq!(error.path(), Some(name.as_path()), "{error}");
-        // What was written before there was a checksum.
+        // The older format, without a checksum.
         std::fs::write(&name, codec::encode(&roster.known())).unwrap();
         assert_eq!(open(false).unwrap().1, roster.known());
     }

@@ -1,4 +1,4 @@
-//! What this node answers when its peers ask: openraft's requests to the group they concern, the rest here.
+//! Answers the requests of peers. Raft requests go to their group, and the rest are handled here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -32,60 +32,55 @@ use crate::raft::{DiskId, Snapshot, TransferRequest, Types, VoteRequest};
 use crate::stop::StopReason;
 use crate::transport::{Kind, Peers, Refusal};
 
-/// What a leader's word means for the groups that run here.
+/// Work that a peer's message triggers on this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Call {
     /// A leader sends entries of a group that does not run here.
     Join(GroupId),
-    /// A leader says that this node is no member of a group that runs here.
+    /// A leader reports that this node is not a member of a group that runs here.
     Leave(Foreign),
     /// A replica elsewhere has lost its state, and wants this node's newest checkpoint.
-    Send {
-        /// The group.
-        group: GroupId,
-        /// The node that wants it.
-        to: u64,
-    },
-    /// A replica elsewhere wants a later checkpoint than there is.
+    Send { group: GroupId, to: u64 },
+    /// A peer needs a newer checkpoint than this node has.
     Checkpoint(GroupId),
 }
 
-/// Calls that may wait. Leaders repeat them.
+/// The capacity of the queue of calls. Dropped calls are repeated by their senders.
 const CALLS_MAX: usize = 128;
 
-/// Who asks.
+/// The peer that sent a request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Asker {
     pub(crate) node: u64,
     pub(crate) disk: DiskId,
 }
 
-/// Everything a peer's question may touch.
+/// The state that peer requests can access.
 pub(crate) struct Responder {
     pub(crate) roster: Arc<Roster>,
     pub(crate) witness: Arc<Witness>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) clock: Arc<ClusterClock>,
     hosts: RwLock<BTreeMap<GroupId, Arc<Group>>>,
-    /// The groups whose state is on its way back from a peer, and that do not run before it is there.
+    /// The groups that wait for their state from a peer, and do not run yet.
     pub(crate) rebuilds: Rebuilds,
-    /// Who reads the cross-shard batches to this node's shards.
+    /// The handler for incoming cross-shard batches.
     pub(crate) handler: shard_lane::Slot,
-    /// The groups of which this node had anything when it was opened, or has left.
+    /// The groups of which this node had data when it was opened, or that it has left.
     traces: RwLock<BTreeSet<GroupId>>,
     /// Groups that have had a leader, and whose predecessors this node has not retired yet. At most one for each shard.
     established: RwLock<BTreeSet<GroupId>>,
     calls: mpsc::Sender<Call>,
     pub(crate) spread_pause: SpreadPause,
-    /// Nothing is to be led from here, by an operator's wish or for a restart.
+    /// The node is drained, by an operator or for a restart.
     pub(crate) is_drained: watch::Sender<bool>,
-    /// It is for a restart.
+    /// The node is drained for a restart.
     pub(crate) is_restarting: watch::Sender<bool>,
-    /// The log's disk has stopped answering.
+    /// The log's disk has stopped responding.
     pub(crate) is_stalled: AtomicBool,
-    /// Turns false when the disk is nearly full: others had better lead then.
+    /// False while the disk is nearly full. Other nodes should then lead.
     has_room: watch::Receiver<bool>,
-    /// Turns true when the node goes down: the lanes to it end then.
+    /// Set to true at shutdown, which closes the incoming lanes.
     pub(crate) going_down: watch::Receiver<bool>,
 }
 
@@ -96,7 +91,7 @@ impl std::fmt::Debug for Responder {
 }
 
 impl Responder {
-    /// A responder without groups, and the calls that it receives.
+    /// A responder without groups, and the receiving end of its queue of calls.
     pub(crate) fn new(
         peers: Arc<Peers>,
         clock: Arc<ClusterClock>,
@@ -124,7 +119,7 @@ impl Responder {
         (responder, coming)
     }
 
-    /// Begins to answer for a group.
+    /// Starts answering for a group.
     pub(crate) fn open(&self, host: Arc<Group>) {
         let mut hosts = self.hosts.write().unwrap_or_else(PoisonError::into_inner);
         hosts.insert(host.id(), host);
@@ -140,7 +135,7 @@ impl Responder {
         self.hosts.read().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
     }
 
-    /// Whether the disk has room for what is written day by day, and for each checkpoint that is due.
+    /// Whether the disk has room for normal writes, and for every checkpoint that is due.
     pub(crate) fn has_room(&self) -> bool {
         *self.has_room.borrow() && !self.hosts().iter().any(|host| host.state.lacks_room())
     }
@@ -157,12 +152,13 @@ impl Responder {
         self.hosts.write().unwrap_or_else(PoisonError::into_inner).remove(&group);
     }
 
-    /// Notes that this node has something of a group that may not run.
+    /// Records that this node has data of a group that may not be running.
     pub(crate) fn trace(&self, group: GroupId) {
         self.traces.write().unwrap_or_else(PoisonError::into_inner).insert(group);
     }
 
-    /// The groups of which this node has anything: a vote, an entry, a checkpoint, or the memory of having left.
+    /// The groups of which this node has a vote, an entry, a checkpoint, or a record of having
+    /// left.
     pub(crate) fn traces(&self) -> BTreeSet<GroupId> {
         let mut traces = self.traces.read().unwrap_or_else(PoisonError::into_inner).clone();
         let hosts = self.hosts();
@@ -170,7 +166,7 @@ impl Responder {
         traces
     }
 
-    /// A leader sent something for a group that does not run here: it is to be opened.
+    /// Requests that a group be opened, because a leader sent a message for it.
     pub(crate) fn wanted_by_leader(&self, group: GroupId) {
         if self.roster.has_group(group) {
             self.call(Call::Join(group));
@@ -195,11 +191,11 @@ impl Responder {
     }
 
     fn call(&self, call: Call) {
-        // What does not fit is said again: by a leader's next entries, or by its next beat.
+        // If the queue is full, the leader's next entries or heartbeat repeat the call.
         let _full = self.calls.try_send(call);
     }
 
-    /// Answers anything but entries, which have their own way in.
+    /// Answers every kind of request except log entries, which have their own lane.
     pub(crate) async fn answer(
         &self,
         asker: Asker,
@@ -279,13 +275,13 @@ impl Responder {
         self.host(group).ok_or(Refusal::NotRunning)
     }
 
-    /// The same; if it does not run here, a leader wants it to.
+    /// Like [`Self::running`], but also requests that a missing group be opened.
     fn running_or_called(&self, group: GroupId) -> Result<Arc<Group>, Refusal> {
         self.running(group).inspect_err(|_| self.wanted_by_leader(group))
     }
 
-    /// The same; if this node never had anything of the group, its first leader may need its vote. Who has left a group
-    /// votes in it only after a leader has had it back.
+    /// Like [`Self::running`], but opens a group that this node never had, since its first leader
+    /// may need the vote. A node that has left a group does not rejoin it for a vote.
     fn running_or_new(&self, group: GroupId) -> Result<Arc<Group>, Refusal> {
         self.running(group).inspect_err(|_| {
             if !self.traces().contains(&group) {
@@ -315,12 +311,12 @@ impl Responder {
         let request: VoteRequest = read(head)?;
         let term = request.vote.leader_id.term;
         let answer = self.running_or_new(group)?.raft.vote(request).await;
-        // Whoever asks for votes has voted for itself.
+        // A candidate has voted for itself.
         self.witness.note(group, asker.node, &Promise { disk: asker.disk, term, acked: None });
         Ok(codec::encode(&answer.map_err(|_stopped| Refusal::NotRunning)?))
     }
 
-    /// A leader says beside its entries how far the nodes of a group have its log.
+    /// Records the acknowledgements that a leader sent with its entries.
     pub(crate) fn hear_acked(&self, asker: Asker, group: GroupId, acked: &[u8]) {
         let Ok(acked) = read::<Acked>(acked) else { return };
         let Acked { term, by } = acked;
@@ -357,8 +353,8 @@ impl Responder {
         }))
     }
 
-    /// The groups that this node leads and another is no member of. Only what is committed counts, and nothing while a
-    /// change is under way.
+    /// The groups that this node leads and of which `node` is not a member. Groups with an
+    /// uncommitted membership change are left out.
     pub(crate) fn foreign_to(&self, node: u64) -> Vec<Foreign> {
         let said = self.hosts().into_iter().filter_map(|host| {
             let metrics = host.raft.metrics();
@@ -373,7 +369,7 @@ impl Responder {
         said.collect()
     }
 
-    /// Leaves the groups of which leaders say that this node is no member.
+    /// Leaves the groups whose leaders report that this node is not a member.
     pub(crate) fn heed(&self, foreign: &[Foreign]) {
         for said in foreign {
             self.note_established(said.group);
@@ -400,7 +396,8 @@ impl Responder {
         }
     }
 
-    /// A replica whose state is lost wants a checkpoint. A newer one is made for it, if that can help.
+    /// Answers a rebuilding replica's request for a checkpoint, and takes a newer one if that would
+    /// help.
     fn want(&self, asker: Asker, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
         let from: u64 = read(head)?;
         if self.rebuilds.get(group).is_some() {
@@ -443,7 +440,8 @@ impl Responder {
     }
 }
 
-/// A sealed group has given its shards away, and a settling one shares their folders with its predecessors. The leader asks again.
+/// A sealed group has given its shards away, and a settling one shares their folders with its
+/// predecessors. The leader will retry.
 fn takes_snapshots(group: Arc<Group>) -> Result<Arc<Group>, Refusal> {
     if group.state.is_sealed() || group.state.is_settling() {
         Err(Refusal::NotRunning)
@@ -457,11 +455,11 @@ pub(crate) fn read<T: serde::de::DeserializeOwned>(head: &[u8]) -> Result<T, Ref
 }
 
 fn unreadable(error: &CodecError) -> Refusal {
-    tracing::error!(%error, "a question that cannot be read");
+    tracing::error!(%error, "cannot decode a peer's request");
     Refusal::Unreadable
 }
 
-/// What a transfer's receiver says. A disk that fails while it receives stops the node like any other.
+/// Encodes a snapshot receiver's reply. A disk error while receiving stops the node.
 pub(crate) fn received(
     state: &GroupState,
     next: Result<crate::group::snapshot::Next, StoreError>,

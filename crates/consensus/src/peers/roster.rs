@@ -1,14 +1,16 @@
-//! Who is in the cluster: addresses, and the data directory behind each node id.
+//! The roster: the cluster's nodes, with the address and disk id of each.
 //!
-//! A node's promises live in its data directory. Whoever comes with a known node id and another directory has none of
-//! them, so nobody speaks with it: it has to come back under a new node id. What is known comes from the groups'
-//! memberships; before there is any, from the configuration, which knows addresses only.
+//! A node's votes and entries are in its data directory. A node with a known id and a different
+//! directory has lost them, so its peers refuse it, and it must rejoin under a new id. The roster
+//! is filled from the groups' memberships. Before there are any, it uses the configuration, which
+//! has only addresses.
 //!
-//! Nodes tell one another in their beats whom memberships have ever named. So a shard's leader can be written to by one that
-//! shares no group with it; it is dialled when somebody writes to it first ([`Roster::want`]).
+//! Heartbeats spread every node that a membership has ever listed. So a leader can send cross-shard
+//! batches to a node with which it shares no group. That link is dialled on first use
+//! ([`Roster::want`]).
 //!
-//! Memberships change while the node runs: [`Roster::watch`] tells whoever keeps links. What they said is kept in a file
-//! of its own ([`crate::peers::register`]), because a directory that was known once stays known when its node has left.
+//! [`Roster::watch`] notifies the task that maintains the links. The roster has its own file
+//! ([`crate::peers::register`]), because a disk id must stay known after its node has left.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -23,10 +25,10 @@ use tokio::sync::watch;
 use crate::raft::{DiskId, Member, StoredMembership};
 use crate::transport::proto::Greeting;
 
-/// The version of the protocol between nodes. Nodes of different versions turn each other away.
+/// The version of the peer protocol. Nodes with different versions refuse each other.
 const PROTOCOL: u32 = 4;
 
-/// Why a greeting is not accepted. Travels as text in a status, and is shown to operators.
+/// Why a greeting is refused. It is sent as text in a gRPC status, and shown to operators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum TurnedAway {
     /// The address belongs to another node: compare the topology with what runs where.
@@ -35,20 +37,20 @@ pub(crate) enum TurnedAway {
     /// The topology does not name the node.
     #[error("unknown node {0}")]
     UnknownNode(u64),
-    /// The node's data directory was replaced. It must come back under a new node id.
+    /// The node's data directory was replaced. It must rejoin under a new node id.
     #[error(
         "node {0} is known with another data directory: it must rejoin under a new node id, or after a restore be restored again with the others' --restore-id"
     )]
     OtherDisk(u64),
-    /// The node's certificate is another's, or names none. Give every node its own, which names it.
+    /// The certificate names another node, or none. Give every node a certificate that names it.
     #[error("node {node} shows a certificate that names {}", named.map_or("no node".to_owned(), |named| format!("node {named}")))]
     OtherCertificate {
-        /// Who it says it is.
+        /// The id in the greeting.
         node: u64,
-        /// Who the certificate says it is.
+        /// The id in the certificate.
         named: Option<u64>,
     },
-    /// The nodes are not of one cluster, or not of one release.
+    /// The nodes belong to different clusters, or run incompatible releases.
     #[error("another cluster, or another release")]
     OtherCluster,
     /// One of the nodes has a test clock and the other has not. Give all nodes the same topology.
@@ -56,18 +58,20 @@ pub(crate) enum TurnedAway {
     OtherClock,
 }
 
-/// What memberships have told this node, and what it has made of it.
+/// The persistent part of the roster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Known {
-    /// Every node that a membership has ever named, and its data directory. Nothing leaves: an id is never used again.
+    /// Every node that a membership has ever listed, with its disk id. Entries are never removed,
+    /// because ids are never reused.
     nodes: BTreeMap<u64, Member>,
-    /// By group: the entry of its newest membership here, and who is in it.
+    /// By group: the log index and the members of its newest membership on this node.
     groups: BTreeMap<GroupId, (u64, BTreeSet<u64>)>,
-    /// The groups that this node has left. It runs them again when a leader sends it entries, and not before.
+    /// The groups that this node has left. It restarts one only when a leader sends it entries.
     left: BTreeSet<GroupId>,
-    /// The cluster exists: this node makes no group any more.
+    /// The cluster exists, so this node no longer creates initial groups.
     is_settled: bool,
-    /// By shard: its groups of lower epochs are retired, and never run here again. The register stores it apart.
+    /// By shard: groups of lower epochs are retired, and never run here again. The roster file
+    /// stores this field separately.
     #[serde(skip)]
     pub(super) epochs: BTreeMap<u16, u16>,
 }
@@ -94,21 +98,21 @@ pub(crate) struct Roster {
     pub(crate) disk: DiskId,
     shards: Shards,
     has_test_clock: bool,
-    /// How many groups a new cluster has; 0 for one for each shard.
+    /// How many groups a new cluster has. 0 means one per shard.
     first_groups: u32,
     /// The fingerprint of a new cluster's placement.
     first_placement: u64,
-    /// Each node's zone: as configured here, until the node itself names one.
+    /// Each node's zone: from the local configuration, until the node reports its own.
     zones: RwLock<BTreeMap<u64, String>>,
     configured: BTreeMap<u64, String>,
-    /// Addresses that an operator named, of nodes that no membership names yet.
+    /// Addresses given by an operator, for nodes that are in no membership yet.
     introduced: RwLock<BTreeMap<u64, String>>,
     /// The addresses in the topology file, if it was edited since the start.
     edited: RwLock<BTreeMap<u64, String>>,
     known: RwLock<Known>,
     /// Each configured node's last greeting.
     greetings: RwLock<BTreeMap<u64, Greeting>>,
-    /// How often anything has changed.
+    /// Counts changes, to notify watchers.
     changes: watch::Sender<u64>,
 }
 
@@ -138,7 +142,7 @@ impl Roster {
         }
     }
 
-    /// The same for a node with or without a test clock. It admits only nodes of its own kind.
+    /// Sets whether this node has a test clock. It admits only nodes with the same setting.
     pub(crate) fn with_test_clock(self, has_test_clock: bool) -> Self {
         Self { has_test_clock, ..self }
     }
@@ -166,8 +170,9 @@ impl Roster {
         self.read().members()
     }
 
-    /// Whether these nodes and this one are a majority of its partners, or of each of its groups. The second matters when a zone is
-    /// down: it may hold most of the partners, but never most of a group.
+    /// Whether these nodes and this one are a majority of its partners, or of each of its groups.
+    /// The second case matters when a zone is down: a zone may hold most of the partners, but never
+    /// most of a group.
     pub(crate) fn is_majority(&self, has_answered: impl Fn(u64) -> bool) -> bool {
         let is_most = |nodes: &BTreeSet<u64>| {
             let heard = nodes.iter().filter(|node| **node == self.node || has_answered(**node));
@@ -184,17 +189,17 @@ impl Roster {
         self.read().nodes.len()
     }
 
-    /// Tells of every change of what is known.
+    /// Subscribes to changes of the roster.
     pub(crate) fn watch(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
 
-    /// All that is to be kept.
+    /// The state to persist.
     pub(crate) fn known(&self) -> Known {
         self.read().clone()
     }
 
-    /// Takes in a group's membership. An older one than is known changes nothing.
+    /// Records a group's membership, unless a newer one is known.
     pub(crate) fn record(&self, group: GroupId, membership: &StoredMembership) {
         let Some(at) = membership.log_id().as_ref().map(|at| at.index) else { return };
         let members = membership.membership().nodes();
@@ -211,7 +216,7 @@ impl Roster {
         });
     }
 
-    /// An operator names a node that is to join, and where it listens.
+    /// Adds the address of a node that is to join.
     pub(crate) fn introduce(&self, node: u64, address: String) {
         let mut introduced = self.introduced.write().unwrap_or_else(PoisonError::into_inner);
         introduced.insert(node, address);
@@ -219,12 +224,12 @@ impl Roster {
         self.tell();
     }
 
-    /// Every node that a membership has ever named, as far as this node knows.
+    /// Every node that a membership has ever listed, as far as this node knows.
     pub(crate) fn nodes(&self) -> BTreeMap<u64, Member> {
         self.read().nodes.clone()
     }
 
-    /// Takes in whom another node knows. What this node has from a membership of its own stays.
+    /// Adds the nodes that a peer knows. Existing entries are not overwritten.
     pub(crate) fn hear(&self, nodes: BTreeMap<u64, Member>) {
         let is_new = {
             let known = self.read();
@@ -239,19 +244,19 @@ impl Roster {
         }
     }
 
-    /// Somebody here has something to say to a node: from now on it is dialled, wherever it is a member.
+    /// Makes a known node a peer, so that it is dialled even without a shared group.
     pub(crate) fn want(&self, node: u64) {
         let is_peer = self.peers().contains(&node) || node == self.node;
         let Some(address) = self.address(node).filter(|_| !is_peer) else { return };
         self.introduce(node, address);
     }
 
-    /// Has whoever keeps links look at them again.
+    /// Notifies the watchers.
     pub(crate) fn tell(&self) {
         self.changes.send_modify(|changes| *changes = changes.wrapping_add(1));
     }
 
-    /// This node has left a group, or is back in it.
+    /// Records that this node has left a group, or has rejoined it.
     pub(crate) fn set_left(&self, group: GroupId, has_left: bool) {
         self.change(|known| {
             if has_left {
@@ -267,7 +272,7 @@ impl Roster {
         self.read().left.contains(&group)
     }
 
-    /// From now on the cluster exists.
+    /// Records that the cluster exists.
     pub(crate) fn settle(&self) {
         self.change(|known| known.is_settled = true);
     }
@@ -281,7 +286,7 @@ impl Roster {
         group.is_of(self.shards) && !self.read().is_retired(group)
     }
 
-    /// Whether a group is newer than the retirements here.
+    /// Whether a group has predecessors that are not retired on this node.
     pub(crate) fn is_news(&self, group: GroupId) -> bool {
         let known = self.read();
         let is_behind = |shard| known.epochs.get(&shard).copied().unwrap_or(0) < group.epoch();
@@ -306,7 +311,8 @@ impl Roster {
         self.read().left.clone()
     }
 
-    /// A configured node that would create or place the groups otherwise than this one, by its last greeting.
+    /// A configured node whose last greeting shows that it would create or place the groups
+    /// differently.
     pub(crate) fn disagrees_on_groups(&self) -> Option<u64> {
         let greetings = self.greetings.read().unwrap_or_else(PoisonError::into_inner);
         greetings
@@ -318,7 +324,8 @@ impl Roster {
             .map(|greeting| greeting.node)
     }
 
-    /// All other nodes that this one speaks with: those it was told of, and those that a group of its own names now.
+    /// The nodes that this one keeps links to: the configured and introduced ones, and the members
+    /// of its groups.
     pub(crate) fn peers(&self) -> Vec<u64> {
         let introduced = self.introduced.read().unwrap_or_else(PoisonError::into_inner);
         let mut peers: BTreeSet<u64> = self.read().members();
@@ -327,7 +334,7 @@ impl Roster {
         peers.into_iter().collect()
     }
 
-    /// All other nodes that this one has ever heard of.
+    /// All other nodes that this one has ever known.
     pub(crate) fn others(&self) -> Vec<u64> {
         let mut others: BTreeSet<u64> = self.peers().into_iter().collect();
         others.extend(self.read().nodes.keys());
@@ -335,13 +342,14 @@ impl Roster {
         others.into_iter().collect()
     }
 
-    /// The nodes of the cluster as far as memberships say, this one included; before there is any, as configured.
+    /// The members of all groups on this node, including itself. Before there is a membership, the
+    /// configured nodes.
     pub(crate) fn members(&self) -> BTreeSet<u64> {
         let members = self.read().members();
         if members.is_empty() { self.configured.keys().copied().collect() } else { members }
     }
 
-    /// The other nodes that keep a group, by its newest membership here.
+    /// The other members of a group, by its newest membership on this node.
     pub(crate) fn others_of(&self, group: GroupId) -> Vec<u64> {
         let known = self.read();
         let members = known.groups.get(&group).map(|(_, members)| members.clone());
@@ -353,8 +361,8 @@ impl Roster {
         self.configured.keys().copied()
     }
 
-    /// The greatest feature level that all configured nodes know. A node that has not greeted this
-    /// one, or whose greeting names no level, counts as knowing the first only.
+    /// The highest feature level that all configured nodes support. A node that has not sent a
+    /// greeting, or whose greeting has no level, counts as supporting only the first.
     pub(crate) fn common_level(&self) -> u32 {
         let greetings = self.greetings.read().unwrap_or_else(PoisonError::into_inner);
         let others = self.configured().filter(|node| *node != self.node);
@@ -364,12 +372,13 @@ impl Roster {
     }
 
     pub(crate) fn update_addresses(&self, mut addresses: BTreeMap<u64, String>) {
-        // This node listens where it did until it is restarted, and an edit admits no new node.
+        // This node keeps its own address until it restarts, and an edit admits no new node.
         addresses.retain(|node, _| *node != self.node && self.address(*node).is_some());
         *self.edited.write().unwrap_or_else(PoisonError::into_inner) = addresses;
     }
 
-    /// Where a node listens. What the operator configured here wins over what was recorded when it joined.
+    /// A node's peer address. The local configuration overrides the address recorded when it
+    /// joined.
     pub(crate) fn address(&self, node: u64) -> Option<String> {
         if let Some(edited) = self.edited.read().unwrap_or_else(PoisonError::into_inner).get(&node)
         {
@@ -383,7 +392,7 @@ impl Roster {
         introduced.get(&node).cloned().or(known)
     }
 
-    /// The data directory that a node is known by.
+    /// A node's recorded disk id.
     pub(crate) fn disk_of(&self, node: u64) -> Option<DiskId> {
         self.read().nodes.get(&node).map(|member| member.disk)
     }
@@ -404,14 +413,14 @@ impl Roster {
         }
     }
 
-    /// This node keeps nothing, and waits to be given something by whoever leads it: by any node of the cluster, also by one
-    /// that came after its topology was written.
+    /// This node is joining and has no group yet. It admits any node, because its first leader may
+    /// have joined after its topology was written.
     fn waits_to_join(&self) -> bool {
         let known = self.read();
         known.is_settled && known.groups.is_empty()
     }
 
-    /// What this node says first on a lane.
+    /// The first message that this node sends on a lane.
     pub(crate) fn greeting(&self, to: u64, lane: u32) -> Greeting {
         Greeting {
             node: self.node,
@@ -428,7 +437,7 @@ impl Roster {
         }
     }
 
-    /// Judges the greeting of a node that dialled this one. Its data directory, if it is welcome.
+    /// Validates the greeting of a node that dialled this one, and returns its disk id.
     pub(crate) fn admit_dialler(&self, greeting: &Greeting) -> Result<DiskId, TurnedAway> {
         if greeting.to != self.node {
             return Err(TurnedAway::WrongNode(self.node));
@@ -436,7 +445,7 @@ impl Roster {
         self.admit(greeting)
     }
 
-    /// Judges the greeting of the node that was dialled as `peer`.
+    /// Validates the greeting of the node that was dialled as `peer`.
     pub(crate) fn admit_listener(
         &self,
         peer: u64,
@@ -448,7 +457,8 @@ impl Roster {
         self.admit(greeting)
     }
 
-    /// Whether a node is still welcome after what was learnt since its greeting.
+    /// Whether a node's disk id still matches the roster, which may have changed since its
+    /// greeting.
     pub(crate) fn is_welcome(&self, node: u64, disk: DiskId) -> bool {
         self.disk_of(node).is_none_or(|known| known == disk)
     }
@@ -521,11 +531,11 @@ mod tests {
     }
 
     #[test]
-    fn whom_others_know_is_known_and_dialled_when_it_is_wanted() {
+    fn a_node_reported_by_a_peer_is_dialled_on_first_use() {
         let (one, two) = (roster(1), roster(2));
         record_at(&two, 7, 4, 4);
         one.want(4);
-        assert_eq!(one.peers(), [2, 3], "nobody knows where it is");
+        assert_eq!(one.peers(), [2, 3], "its address is unknown");
         one.hear(two.nodes());
         assert_eq!((one.address(4).as_deref(), one.peers()), (Some("old-4:1"), vec![2, 3]));
         assert_eq!(one.disk_of(4), Some([4; 16]), "with another directory it is turned away");
@@ -537,7 +547,7 @@ mod tests {
         one.want(4);
         one.hear(two.nodes());
         assert!(!changes.has_changed().unwrap(), "nothing is new");
-        // A membership of its own weighs more than hearsay.
+        // A recorded membership takes precedence over a peer's report.
         record_at(&two, 9, 4, 9);
         one.hear(two.nodes());
         assert_eq!(one.disk_of(4), Some([4; 16]));
@@ -558,7 +568,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_to_join_hears_whoever_was_told_of_it_and_after_that_whom_it_knows() {
+    fn a_joining_node_admits_any_node_until_it_has_a_group() {
         let (two, nine) = (roster(2), roster(9));
         let greeting = nine.greeting(2, LANE);
         assert_eq!(two.admit_dialler(&greeting), Err(TurnedAway::UnknownNode(9)));
@@ -566,7 +576,7 @@ mod tests {
         assert_eq!(
             two.admit_dialler(&greeting),
             Ok([9; 16]),
-            "it may lead what this one is to get"
+            "it may lead a group that this node will join"
         );
         record(&two, 3, 3);
         assert_eq!(two.admit_dialler(&greeting), Err(TurnedAway::UnknownNode(9)));
@@ -575,7 +585,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_left_is_no_peer_but_its_directory_stays_known() {
+    fn a_removed_node_is_no_peer_but_its_disk_id_stays_known() {
         let one = roster(1);
         let mut changes = one.watch();
         record_at(&one, 7, 4, 4);
@@ -586,7 +596,7 @@ mod tests {
         record_at(&one, 8, 5, 5);
         assert_eq!((one.peers(), one.members()), (vec![2, 3], BTreeSet::from([2])));
         assert_eq!(one.disk_of(4), Some([4; 16]));
-        assert_eq!(one.disk_of(5), None, "an older membership than the known one says nothing");
+        assert_eq!(one.disk_of(5), None, "an older membership is ignored");
         changes.mark_unchanged();
         record_at(&one, 9, 2, 2);
         assert!(!changes.has_changed().unwrap(), "it was known");
@@ -610,7 +620,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_and_wrong_numbers_are_turned_away() {
+    fn unknown_and_misaddressed_nodes_are_refused() {
         let (one, two) = (roster(1), roster(2));
         assert_eq!(one.admit_dialler(&two.greeting(3, LANE)), Err(TurnedAway::WrongNode(1)));
         assert_eq!(one.admit_listener(3, &two.greeting(1, LANE)), Err(TurnedAway::WrongNode(2)));

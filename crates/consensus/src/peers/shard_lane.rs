@@ -1,6 +1,7 @@
 //! Carries cross-shard batches to a shard on another node, or on this one.
 //!
-//! Consensus does not read them. A batch may arrive and its answer be lost, so the sender must be able to repeat it.
+//! The batches are opaque to this crate. A batch may arrive and its reply be lost, so delivery must
+//! be idempotent.
 
 use std::fmt::Debug;
 use std::sync::{Arc, OnceLock};
@@ -15,10 +16,10 @@ use crate::peers::responder::Responder;
 use crate::runtime;
 use crate::transport::{CallError, Lane, Peers, WorkerLanes};
 
-/// Takes in the batches to a node's shards: which shard, and the batch; gives the answer.
+/// Handles a batch for one of the node's shards, and returns the reply.
 pub type BatchHandler = Arc<dyn Fn(u16, Bytes) -> BoxFuture<'static, Bytes> + Send + Sync>;
 
-/// Where batches go out.
+/// The sender for cross-shard batches.
 #[derive(Clone)]
 pub struct ShardLane {
     responder: Arc<Responder>,
@@ -32,13 +33,11 @@ impl std::fmt::Debug for ShardLane {
     }
 }
 
-/// Why a batch brought no answer.
+/// Why a batch got no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ShardLaneError {
-    /// It was not delivered.
     #[error("the batch was not delivered")]
     NotDelivered,
-    /// It may have been.
     #[error("the batch may have arrived, but no answer came")]
     NoAnswer,
 }
@@ -52,23 +51,21 @@ impl ShardLane {
         Self { responder, peers, lanes }
     }
 
-    /// The node that this is.
+    /// This node's id.
     #[must_use]
     pub fn node(&self) -> u64 {
         self.peers.roster.node
     }
 
-    /// Every other node that is known, in the order of their ids: also those that this one has never spoken with, for a
-    /// shard can have moved to them.
+    /// All other known nodes, ordered by id. This includes nodes without a link, because a shard
+    /// may have moved to them.
     #[must_use]
     pub fn nodes(&self) -> Vec<u64> {
         self.peers.roster.others()
     }
 
-    /// Sends a batch to a shard on a node, this one included, and waits for the answer.
-    ///
-    /// # Errors
-    /// When there is none in time.
+    /// Sends a batch to a shard on a node, which may be this one, and waits up to `within` for the
+    /// reply.
     pub async fn send(
         &self,
         to: u64,
@@ -97,5 +94,5 @@ impl ShardLane {
     }
 }
 
-/// Where batches come in: set once, when the node's shards are there to read them.
+/// The handler for incoming batches. Set once, when the node's shards are ready.
 pub(crate) type Slot = OnceLock<BatchHandler>;

@@ -1,12 +1,13 @@
-//! What this node has seen others promise: the cluster's memory of a disk that went backwards.
+//! Remembers other nodes' Raft promises, so that a node with a rolled-back disk is detected.
 //!
-//! A follower that acknowledged an entry, or granted a vote, has promised to remember it. If its disk loses the end of
-//! its log it cannot know that it forgot, but whoever received the promise can. So leaders note what their followers
-//! acknowledged and candidates what votes they were granted; all tell each other in their beats; and a node that starts
-//! asks for what it promised before it takes part.
+//! A follower that acknowledges an entry or grants a vote promises to remember it. If its disk
+//! loses the end of its log, the follower cannot notice, but the node that received the promise
+//! can. So leaders record their followers' acknowledgements, and candidates record the votes they
+//! were granted. Heartbeats spread these records, and a starting node checks its disk against them
+//! before it takes part.
 //!
-//! The memory is volatile on purpose. A disk that goes backwards is one machine's accident; when a whole cluster was off,
-//! there is nobody to remember and each log stands.
+//! The records are deliberately kept only in memory. They guard against a fault on a single
+//! machine. After the whole cluster was down, no records remain and each log is trusted.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -18,19 +19,20 @@ use serde::{Deserialize, Serialize};
 use crate::failpoint::Plant;
 use crate::raft::{DiskId, LogId};
 
-/// What a node has promised within one group, as far as somebody saw.
+/// What a node has been seen to promise in one group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Promise {
-    /// The data directory that made it.
+    /// The disk id with which the promise was made.
     pub(crate) disk: DiskId,
     /// The highest term in which it voted or acknowledged.
     pub(crate) term: u64,
-    /// The term of the leader it last acknowledged to, and the last entry that it acknowledged to it.
+    /// The term of the last leader that it acknowledged, and the last entry that it acknowledged to
+    /// that leader.
     pub(crate) acked: Option<(u64, LogId)>,
 }
 
 impl Promise {
-    /// Both promises hold: the later counts.
+    /// Merges two promises, keeping the later of each part.
     fn join(&mut self, other: &Self) {
         self.term = self.term.max(other.term);
         self.acked = self.acked.max(other.acked);
@@ -44,21 +46,15 @@ pub(crate) struct Kept {
     pub(crate) last_log: Option<LogId>,
 }
 
-/// How what is on the disk falls short of what was promised.
+/// How a node's disk falls short of its promises.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Forgotten {
-    /// The node voted or acknowledged in a later term than its disk knows.
+    /// The node voted or acknowledged in a later term than its disk records.
     #[error("promised itself in term {promised}, the disk knows term {kept}")]
-    Vote {
-        /// The term it promised.
-        promised: u64,
-        /// The term on its disk.
-        kept: u64,
-    },
+    Vote { promised: u64, kept: u64 },
     /// The node acknowledged entries that its disk does not have.
     #[error("acknowledged entry {promised}, the disk ends with {kept}")]
     Entries {
-        /// The last entry it acknowledged.
         promised: u64,
         /// The last entry on its disk; 0 when there is none.
         kept: u64,
@@ -66,11 +62,11 @@ pub enum Forgotten {
 }
 
 impl Kept {
-    /// Judges what the disk holds by what was promised.
+    /// Checks the disk against a promise.
     ///
-    /// A follower may rightly lose entries that it acknowledged: a later leader truncates them. It has then stored a vote
-    /// of that later leader's term first, so a later vote excuses a shorter log; the log is one stream, and who still has
-    /// the vote has everything before it.
+    /// A follower may legitimately lose acknowledged entries when a later leader truncates them. It
+    /// stores a vote of that leader's term first, so a later vote excuses a shorter log. The log is
+    /// one stream, so a disk that has the vote also has everything written before it.
     pub(crate) fn judge(&self, promise: &Promise) -> Result<(), Forgotten> {
         if Plant::TrustAnyDisk.is_on() {
             return Ok(());
@@ -93,13 +89,13 @@ impl Kept {
 /// By group and node.
 type Promises = BTreeMap<(GroupId, u64), Promise>;
 
-/// One for each shard that a group can begin with, the meta group included.
+/// One lock for each shard that a group can begin with, including the meta group.
 const STRIPES: usize = 65;
 
-/// The promises this node knows of, its own excepted.
+/// The known promises of other nodes.
 #[derive(Debug)]
 pub(crate) struct Witness {
-    /// Every entry is noted here, so each group has a lock of its own.
+    /// Every log entry updates this, so each group has its own lock.
     stripes: Box<[Mutex<Promises>]>,
 }
 
@@ -110,19 +106,19 @@ impl Default for Witness {
 }
 
 impl Witness {
-    /// Notes a promise, by somebody who saw it or heard of it.
+    /// Records a promise that this node saw or that a peer reported.
     pub(crate) fn note(&self, group: GroupId, node: u64, promise: &Promise) {
         let mut promises = self.stripe(group);
         let known = promises.entry((group, node)).or_insert(*promise);
         if known.disk == promise.disk {
             known.join(promise);
         } else {
-            // The node was replaced; the directory that is spoken of last is the one that is there.
+            // The node's disk was replaced. The latest report wins.
             *known = *promise;
         }
     }
 
-    /// What a node promised from this data directory, by group.
+    /// A node's promises with this disk id, by group.
     pub(crate) fn of(&self, node: u64, disk: DiskId) -> BTreeMap<GroupId, Promise> {
         let all = self.all().into_iter();
         let its = all.filter(|(_, whose, promise)| *whose == node && promise.disk == disk);
@@ -147,7 +143,7 @@ impl Witness {
         }
     }
 
-    /// Everything, to be passed on.
+    /// All promises, for heartbeats.
     pub(crate) fn all(&self) -> Vec<(GroupId, u64, Promise)> {
         let mut all = Vec::new();
         for stripe in &self.stripes {
@@ -165,7 +161,7 @@ impl Witness {
 }
 
 fn lock(stripe: &Mutex<Promises>) -> MutexGuard<'_, Promises> {
-    // Each promise is written whole: a panic elsewhere leaves nothing half done.
+    // Each promise is written whole, so a poisoned lock still guards a valid state.
     stripe.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -190,7 +186,8 @@ mod tests {
         );
         let empty = Kept { vote_term: 2, last_log: None };
         assert_eq!(empty.judge(&acked), Err(Forgotten::Entries { promised: 100, kept: 0 }));
-        // A leader of term 3 cut entries 91 to 100: before or after it wrote its own first one.
+        // A leader of term 3 truncated entries 91 to 100, and has or has not written its first
+        // entry.
         assert_eq!(kept(3, 2, 90).judge(&acked), Ok(()));
         assert_eq!(kept(3, 3, 91).judge(&acked), Ok(()));
         assert_eq!(kept(1, 1, 140).judge(&acked), Err(Forgotten::Vote { promised: 2, kept: 1 }));
@@ -218,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_says_what_was_acknowledged_to_it_and_nothing_of_an_earlier_one() {
+    fn a_leader_reports_only_the_acknowledgements_of_its_own_term() {
         let witness = Witness::default();
         witness.note(ledger::GroupId::single(0), 1, &promise(4, Some((4, log_id(4, 9)))));
         witness.note(ledger::GroupId::single(0), 2, &promise(4, Some((3, log_id(3, 8)))));

@@ -1,15 +1,15 @@
-//! openraft's values as bytes, for the log and for the wire.
+//! Encodes openraft's values for the log and for the wire.
 //!
-//! Votes, log ids, memberships and requests go through bincode with a version byte in front. Entries do not: an entry's
-//! payload is stored and sent as its proposer wrote it, and says by its first byte what it is.
+//! Votes, log ids, memberships and requests use bincode, prefixed with a version byte. An entry's
+//! payload is stored and sent as its proposer wrote it, and its first byte gives its kind.
 //!
 //! ```text
-//! payload   nothing                     a blank entry: the first of a leader's term
+//! payload   empty                       a blank entry: the first of a leader's term
 //!           255 · version · bincode     a membership
 //!           255 · 2 · level 4 · bincode the same, of a group that was created above feature level 1
 //!           254 · version · bincode     a seal, which ends the group
 //!           a batch                     begins with the batch format's version, which never reaches 254
-//! in a log  term 8 · payload            the index stands beside it
+//! in a log  term 8 · payload            the log stores the index separately
 //! ```
 
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ use serde::de::DeserializeOwned;
 
 use crate::raft::{BatchBytes, Entry, LogId, Member, Membership, Payload, log_id, start_level};
 
-/// The version in front of everything that goes through bincode here.
+/// The version prefix of all bincode values in this module.
 pub(crate) const FORMAT: u8 = 1;
 
 /// The first byte of a membership's payload.
@@ -34,18 +34,19 @@ const MEMBERSHIP: u8 = u8::MAX;
 /// level 1 refuses it, as it must.
 const FORMAT_WITH_LEVEL: u8 = 2;
 
-/// The most that one decoded value may claim: a membership of a thousand nodes, a beat of 64 shards.
+/// The size limit of one decoded value: enough for a membership of a thousand nodes, or a heartbeat
+/// for 64 shards.
 const VALUE_BYTES_MAX: usize = 1 << 20;
 
 const CONFIG: Configuration<LittleEndian, Fixint, Limit<VALUE_BYTES_MAX>> =
     bincode::config::standard().with_fixed_int_encoding().with_limit();
 
-/// Bytes that are not what they should be. In the log this is corruption, from a peer it is a bad peer.
+/// Undecodable bytes: corruption if they come from the log, or a faulty peer otherwise.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CodecError {
     #[error("format {0}, this release reads up to {FORMAT}")]
     Format(u8),
-    #[error("the bytes end too early, or too late")]
+    #[error("the value is truncated or has trailing bytes")]
     Length,
     #[error(transparent)]
     Value(#[from] bincode::error::DecodeError),
@@ -57,7 +58,7 @@ impl From<CodecError> for std::io::Error {
     }
 }
 
-/// Encodes a value behind a version byte.
+/// Encodes a value with a version prefix.
 pub(crate) fn encode<T: Serialize>(value: &T) -> Bytes {
     let mut bytes = vec![FORMAT];
     put(value, &mut bytes);
@@ -69,7 +70,7 @@ fn put<T: Serialize>(value: &T, to: &mut Vec<u8>) {
         .expect("plain structs can always be written to memory");
 }
 
-/// Decodes what [`encode`] made, to the last byte.
+/// Decodes the output of [`encode`]. Trailing bytes are an error.
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     match bytes.split_first() {
         Some((&FORMAT, rest)) => get(rest),
@@ -121,7 +122,7 @@ pub(crate) fn decode_payload(bytes: &Bytes) -> Result<Payload, CodecError> {
     })
 }
 
-/// An entry as the log keeps it beside its index.
+/// Encodes an entry for the log, which stores its index separately.
 pub(crate) fn encode_entry(entry: &Entry) -> Bytes {
     let payload = encode_payload(&entry.payload);
     let mut body = BytesMut::with_capacity(payload.len().saturating_add(8));
@@ -137,7 +138,6 @@ pub(crate) fn decode_entry(index: u64, body: &Bytes) -> Result<Entry, CodecError
     Ok(Entry { log_id: log_id(u64::from_le_bytes(*term), index), payload })
 }
 
-/// The term of a log id.
 pub(crate) fn term(log_id: LogId) -> u64 {
     log_id.committed_leader_id().term
 }

@@ -1,7 +1,7 @@
-//! openraft's log storage over one group's part of the node's log.
+//! Implements openraft's log storage on one group's part of the node's log.
 //!
-//! The log orders everything by itself: votes, entries, truncations and purge points of a group become durable in the
-//! order in which they were asked for. What is in memory is read at once, the rest off the runtime's thread.
+//! A group's votes, entries, truncations and purge points become durable in the order in which they
+//! were submitted. Cached entries are read directly, and the rest on a blocking thread.
 
 use std::fmt::Debug;
 use std::io;
@@ -22,19 +22,20 @@ use crate::raft::{Entry, LogId, Types, Vote};
 use crate::runtime;
 use storage::log::{Done, GroupLog};
 
-/// Bytes of entries that are read at once to be sent or applied: enough to keep a link busy, and one message.
+/// The maximum size of one read for replication or apply: enough to keep a link busy, and small
+/// enough for one message.
 pub(crate) const READ_BYTES_MAX: u64 = 4 << 20;
 
-/// Bytes of entries that are handed to the log in one request: a fourth of what it takes.
+/// The maximum size of one append: a quarter of the log's own limit.
 const APPEND_BYTES_MAX: usize = 64 << 20;
 
 /// A larger append is written at once: its own bytes cost more than a second sync.
 const DEFERRED_BYTES_MAX: usize = 64 << 10;
 
-/// The last entry of a group that became durable, in the order of the log. Clones are the same one.
+/// A group's last durable entry, in log order. Clones share the value.
 ///
-/// What was truncated since does not count back: but nobody truncates what was written in the term of a leader that still
-/// leads, so an entry of that term is there.
+/// Truncation does not move it back. That is safe, because entries of the current leader's term are
+/// never truncated while it leads.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Flushed(Arc<Mutex<Option<LogId>>>);
 
@@ -55,7 +56,7 @@ pub(crate) struct LogStore {
     log: GroupLog,
     offload: Offload,
     flushed: Flushed,
-    /// Who is in the group, for failpoints.
+    /// The membership, for failpoints.
     crew: Crew,
 }
 
@@ -69,13 +70,13 @@ impl LogStore {
         self.flushed.clone()
     }
 
-    /// Entries from the front of a range, at least one if there is any.
+    /// Reads entries from the start of a range: at least one, if there is any.
     async fn read(&self, range: Range<u64>, bytes_max: u64) -> io::Result<Vec<Entry>> {
         let bodies = self.bodies(range, bytes_max).await?;
         bodies.iter().map(|(index, body)| Ok(codec::decode_entry(*index, body)?)).collect()
     }
 
-    /// The same as they are stored, each with its index.
+    /// Like [`Self::read`], but returns each entry's index and stored bytes.
     pub(crate) async fn bodies(
         &self,
         range: Range<u64>,
@@ -95,7 +96,7 @@ impl LogStore {
         Ok(entries.last().map(|entry| entry.log_id()))
     }
 
-    /// The log id of an entry; nothing, when the log does not hold it.
+    /// The log id of an entry. `None` if the log does not hold it.
     pub(crate) async fn log_id_at(&self, index: u64) -> io::Result<Option<LogId>> {
         let held = self.log.first_index().zip(self.log.last_index());
         if held.is_none_or(|(first, last)| index < first || index > last) {
@@ -105,7 +106,7 @@ impl LogStore {
         Ok(entries.first().map(|entry| entry.log_id()))
     }
 
-    /// The last entry that was let go, behind which the log begins.
+    /// The last purged entry. The log begins after it.
     pub(crate) fn purge_point(&self) -> io::Result<Option<LogId>> {
         self.log.purge_point().map(|(_, point)| Ok(codec::decode(&point)?)).transpose()
     }
@@ -128,18 +129,18 @@ impl LogStore {
         self.log.committed().map(|committed| Ok(codec::decode(&committed)?)).transpose()
     }
 
-    /// Nothing was ever promised here.
+    /// Whether the group has no vote, entry or purge point.
     pub(crate) fn is_pristine(&self) -> bool {
         let log = &self.log;
         log.vote().is_none() && log.last_index().is_none() && log.purge_point().is_none()
     }
 
-    /// Bytes of the node's log that lie behind this group's oldest entry.
+    /// Bytes of the node's log from this group's oldest entry on.
     pub(crate) fn bytes_held(&self) -> u64 {
         self.log.bytes_held()
     }
 
-    /// Asks for something, and waits until it is durable.
+    /// Submits a request to the log, and waits until it is durable.
     async fn durably(&self, ask: impl FnOnce(&GroupLog, Done)) -> io::Result<()> {
         let (told, done) = oneshot::channel();
         let tell: Done = Box::new(move |result| {
@@ -149,13 +150,13 @@ impl LogStore {
         done.await.unwrap_or_else(|_| Err(io::Error::other("the log is gone")))
     }
 
-    /// Waits while the log has more to write than it should.
+    /// Waits while the log's write queue is over its limit.
     async fn room(&self) {
         let (told, room) = oneshot::channel();
         self.log.log().when_room(Box::new(move || {
             let _gone = told.send(());
         }));
-        // A log that is gone has no queue either; the request itself will fail.
+        // If the log has stopped, the request that follows will fail.
         let _gone = room.await;
     }
 }
@@ -243,7 +244,7 @@ impl RaftLogStorage<Types> for LogStore {
         let mut bytes = 0_usize;
         for (index, body) in entries {
             if bytes >= APPEND_BYTES_MAX {
-                // Whoever waits for the last request has waited for all before it.
+                // Only the last request needs a callback, because requests complete in order.
                 self.log.append(std::mem::take(&mut run), Box::new(|_| ()));
                 bytes = 0;
             }
@@ -265,7 +266,8 @@ impl RaftLogStorage<Types> for LogStore {
         });
         let wakeup = self.log.append_deferred(run, flushed);
         if wakeup.is_some() && bytes < DEFERRED_BYTES_MAX {
-            // Other groups with entries of the same round are ready to run. They come first, and share the sync.
+            // Delay the wakeup, so that other groups of the same round can append and share the
+            // sync.
             runtime::spawn(async move { drop(wakeup) });
         }
         if let Some(early) = early {
@@ -284,7 +286,7 @@ impl RaftLogStorage<Types> for LogStore {
     }
 }
 
-/// A range of indexes, its end not included.
+/// Converts range bounds into a half-open range.
 fn indexes(range: &impl RangeBounds<u64>) -> Range<u64> {
     let start = match range.start_bound() {
         Bound::Included(start) => *start,

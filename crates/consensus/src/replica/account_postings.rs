@@ -1,4 +1,4 @@
-//! An account's postings within a window of a list.
+//! Reads one page of an account's postings for a list request.
 
 use ledger::lists::{Slice, Window};
 use ledger::{AccountId, Direction, EventPlace, Posting, PostingKey, Sequence};

@@ -8,7 +8,8 @@ use storage::store::{Cold, Page, StoreError};
 use crate::group::reads::ReadError;
 use crate::replica::Replica;
 
-/// Old records for one entry, which then takes about as long to apply as a full batch.
+/// The maximum number of old records per entry, which then takes about as long to apply as a full
+/// batch.
 const RECORDS_MAX: usize = 2_048;
 
 impl Replica {
@@ -17,7 +18,7 @@ impl Replica {
     /// # Errors
     /// When no checkpoint can be written now, or a volume cannot be read; the latter stops the node.
     pub async fn next_backfill(&self) -> Result<Vec<Request>, ReadError> {
-        // Old history includes the whole millisecond of the raise.
+        // Old history includes the whole millisecond in which the feature level was raised.
         let due = |ledger: &Ledger| ledger.backfill().filter(|it| it.at < ledger.now()).cloned();
         let Some(backfill) = self.with_ledger(due) else { return Ok(Vec::new()) };
         if self.with_ledger(|ledger| ledger.has_history_until(backfill.at)) {
@@ -52,7 +53,7 @@ impl Replica {
     }
 }
 
-/// The lowest keys that are left, over all volumes with old history.
+/// The records with the lowest remaining keys, across all volumes with old history.
 fn next_records(cold: &Cold, backfill: &Backfill) -> Result<Vec<Page>, StoreError> {
     let volumes = cold.volumes();
     let mut lowest = BTreeMap::new();

@@ -24,7 +24,7 @@ impl Replica {
     /// # Errors
     /// When a volume cannot be read; the node then stops.
     pub async fn children(&self, scans: &[ChildScan]) -> Result<Vec<Vec<Child>>, ReadError> {
-        // Memory first: whatever leaves it meanwhile is in the volumes by then.
+        // Read memory first. A record that is evicted meanwhile is already in a volume.
         let mut results: Vec<Vec<Child>> = self
             .with_ledger(|ledger| scans.iter().map(|scan| ledger.recent_children(scan)).collect());
         let shard = &self.shard;

@@ -12,11 +12,12 @@ use crate::group::reads::ReadError;
 use crate::replica::Replica;
 use crate::shard::cold::of_account;
 
-/// Events that are read at once, where it is looked for those that are later than a time.
+/// The page size when searching for the events after a given time.
 const EVENTS_AT_ONCE: usize = 1_000;
 
 impl Replica {
-    /// Up to `limit` of an account's events after a place, the oldest first: from the volumes, and then from memory.
+    /// Up to `limit` of an account's events after a position, oldest first: from the volumes, and
+    /// then from memory.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
@@ -26,8 +27,8 @@ impl Replica {
         after: EventPlace,
         (filter, limit): (EventFilter, usize),
     ) -> Result<Vec<(EventPlace, Event)>, ReadError> {
-        // Memory first, and the volumes only for what is older: all of that was there by then, of both kinds. Of what is applied meanwhile,
-        // a posting might be found and the report before it not.
+        // Read memory first, and use the volumes only for older events, which are complete. For
+        // entries applied meanwhile, a scan could find a posting but miss the report before it.
         let (recent, index) = self
             .with_ledger(|ledger| (ledger.events(account, after, (filter, limit)), ledger.index()));
         let unapplied = EventPlace { index: index.saturating_add(1), number: 0 };
@@ -50,8 +51,9 @@ impl Replica {
         Ok(events)
     }
 
-    /// The same after one event that somebody has seen. Where this log has another one there, because it was restored or is another shard's,
-    /// those are meant that are later.
+    /// Like [`Self::events`], after an event that the caller has seen. If this log has a different
+    /// event at that position, because it was restored or is another shard's, returns the events
+    /// with a later time.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
@@ -68,12 +70,13 @@ impl Replica {
         if known.first().is_some_and(is_it) {
             return self.events(account, seen.place, (filter, limit)).await;
         }
-        // Postings first: whatever is applied after that look is not before the place that it gives.
+        // Search the postings first. Anything applied after that search is at or after the position
+        // that it returns.
         let index = self.place_at(account, seen.at.plus_ms(1)).await?.index;
         let posting = EventPlace { index, number: 0 };
         let first =
             self.report_after(account, seen.at).await?.map_or(posting, |it| it.min(posting));
-        // Between that place and the first later posting there may be older reports.
+        // There may be older reports between that position and the first later posting.
         let (mut after, mut later) = (first.before(), Vec::new());
         while later.len() < limit {
             let page = self.events(account, after, (filter, EVENTS_AT_ONCE)).await?;
@@ -85,13 +88,13 @@ impl Replica {
         Ok(later)
     }
 
-    /// Where the first report to an account stands that is later than a log time.
+    /// The position of an account's first report after `at`.
     async fn report_after(
         &self,
         account: AccountId,
         at: Time,
     ) -> Result<Option<EventPlace>, ReadError> {
-        // What lies in volumes that end before is older.
+        // Skip the volumes that end at or before `at`.
         let volumes = self.shard.checkpoints.cold().volumes();
         let ends_before = |volume: &&Arc<Volume>| volume.facts().interval.last_ms.0 <= at.0;
         let older = volumes.iter().take_while(ends_before).last();

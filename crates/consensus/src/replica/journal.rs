@@ -85,7 +85,7 @@ impl Replica {
         let wanted = left.clone();
         let mut found = self.backfilled_journals(&old).await?;
         while !left.is_empty() {
-            // One name of each entry, since its block often holds the others too.
+            // Look up one name per entry, since its block often holds the others too.
             let mut round: Vec<TransferId> = left.iter().copied().collect();
             round.dedup_by_key(|id| id.index);
             round.truncate(BLOCKS_AT_ONCE_MAX.into());

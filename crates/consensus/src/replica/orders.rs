@@ -43,7 +43,7 @@ impl Replica {
                     order.get_or_insert_with(|| ended.clone());
                 }
             }
-            // Unless history has left memory meanwhile, what was not found does not exist.
+            // If no history left memory meanwhile, the orders that were not found do not exist.
             if self.with_ledger(Ledger::sealed) == sealed {
                 return Ok(orders);
             }

@@ -1,4 +1,4 @@
-//! Stored events, which are all but postings, within a window of a list.
+//! Reads one page of stored events for a list request. All events except postings are stored.
 
 use std::collections::BTreeMap;
 

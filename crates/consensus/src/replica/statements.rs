@@ -1,4 +1,4 @@
-//! Statements oldest first, and the newest lines of many at once.
+//! Reads statements oldest first, and the newest postings of many accounts at once.
 
 use ledger::{AccountId, ColdName, Posting, PostingKey, posting_range};
 use storage::store::{LogIndex, Stretch};
@@ -17,7 +17,7 @@ impl Replica {
         first: PostingKey,
         limit: usize,
     ) -> Result<Vec<Posting>, ReadError> {
-        // Memory first: whatever leaves it meanwhile is in the volumes by then.
+        // Read memory first. A posting that is evicted meanwhile is already in a volume.
         let recent = self.with_ledger(|ledger| ledger.postings_from(first, limit));
         let (lower, (_, past_all)) = (ColdName::Posting(first).key(), posting_range(first.account));
         let upper = recent.first().map_or(past_all, |oldest| ColdName::Posting(oldest.key).key());
@@ -30,20 +30,21 @@ impl Replica {
         postings.collect::<Result<_, _>>().map_err(|error| self.corrupt(error))
     }
 
-    /// What [`Self::postings`] finds of each account from its newest line on, with one walk through each volume for all.
+    /// The newest postings of each account, as from [`Self::postings`], with one pass over each
+    /// volume for all accounts.
     ///
     /// # Errors
     /// When a volume cannot be read; the node then stops.
     ///
     /// # Panics
-    /// When the accounts do not rise strictly.
+    /// If the accounts are not strictly ascending.
     pub async fn newest_postings(
         &self,
         accounts: &[AccountId],
         limit: usize,
     ) -> Result<Vec<Vec<Posting>>, ReadError> {
-        // Memory first: what leaves it meanwhile is in the volumes by then, and those are asked only for what is older. The
-        // ledger is held for one account at a time.
+        // Read memory first, and the volumes only for older postings. A posting that is evicted
+        // meanwhile is already in a volume. The ledger is locked for one account at a time.
         let recent = |account| self.with_ledger(|ledger| ledger.postings(account, None, limit));
         let mut pages: Vec<Vec<Posting>> = accounts.iter().map(recent).collect();
         let older = |(account, page): (&AccountId, &Vec<Posting>)| {

@@ -11,8 +11,8 @@ use crate::failpoint::Plant;
 pub(crate) const RUNS: Runs =
     Runs { records: ledger::runs::unpack, filter_keys: ledger::runs::filter_keys };
 
-/// What a filter knows a record by. All postings and events of an account share an item, so that a statement skips volumes.
-/// So do all children of a parent.
+/// A record's filter item. All postings and events of an account share one item, so that a
+/// statement can skip volumes. So do all children of a parent.
 pub(crate) fn filter_of(key: &[u8], value: &[u8]) -> Option<Sought> {
     let history = key.strip_prefix(b"p").or_else(|| key.strip_prefix(b"e"));
     let account = history.and_then(|rest| rest.first_chunk::<16>());
@@ -26,12 +26,13 @@ pub(crate) fn filter_of(key: &[u8], value: &[u8]) -> Option<Sought> {
     Some(sought)
 }
 
-/// What a record is known by that is looked for by its whole name.
+/// The filter item of a record that is looked up by its whole key.
 fn by_name(key: &[u8]) -> Sought {
     Sought { item: FilterItem(xxh3_64(key)), made: made_at(key).map(|made| MadeMs(made.0)) }
 }
 
-/// When a key was used, and not when it was made.
+/// For a planted bug: the time at which a key was used, instead of the time at which it was
+/// created.
 fn executed_at(key: &[u8], value: &[u8]) -> Option<MadeMs> {
     match ColdValue::read(&ColdName::parse(key).ok()?, value).ok()? {
         ColdValue::Outcome(kept) => Some(MadeMs(kept.at.0)),
@@ -46,12 +47,12 @@ fn executed_at(key: &[u8], value: &[u8]) -> Option<MadeMs> {
     }
 }
 
-/// What a filter knows all postings and events of an account by.
+/// The filter item of all postings and events of an account.
 pub(crate) fn of_account(account: AccountId) -> Sought {
     Sought { item: FilterItem(posting_filter(account)), made: None }
 }
 
-/// The same, by a record's name.
+/// Like [`filter_of`], from a record's name.
 pub(crate) fn filter_of_name(name: &ColdName) -> Sought {
     match name {
         ColdName::Posting(posting) => of_account(posting.account),
@@ -67,7 +68,8 @@ pub(crate) fn filter_of_name(name: &ColdName) -> Sought {
     }
 }
 
-/// Whether volumes whose youngest key is `newest` may have a key's outcome; `false` is certain.
+/// Whether the volumes may have a key's outcome. `newest` is the creation time of their newest key.
+/// `false` is certain.
 #[inline]
 pub(crate) fn may_have_outcome(cold: &Cold, newest: Option<MadeMs>, scoped: &ScopedKey) -> bool {
     let is_younger = scoped.key.time().is_some_and(|made| newest < Some(MadeMs(made.0)));

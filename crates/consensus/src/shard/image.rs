@@ -12,19 +12,19 @@ use storage::store::{
 
 use crate::shard::spill;
 
-/// Bytes on disk for a byte of a request, about: a transfer leaves one, what ends a hold more.
+/// Estimated bytes on disk per request byte. A transfer takes one, and ending a hold takes more.
 const DISK_BYTES_PER_REQUEST_BYTE: u64 = 2;
 
-/// Bytes on disk for a byte of an image, about: 1.54 were measured.
+/// Estimated bytes on disk per image byte. The measured value is 1.54.
 const DISK_BYTES_PER_IMAGE_BYTE: u64 = 2;
 
-/// What a checkpoint of next to nothing takes on disk: a store's file has half a mebibyte at the least.
+/// The size of a nearly empty checkpoint. A store's file takes at least half a mebibyte.
 const DISK_BYTES_MIN: u64 = 1 << 20;
 
-/// Pages that are read before they are taken in: a dozen megabytes.
+/// The number of pages read ahead while loading, about 12 MB.
 const PAGES_AHEAD: usize = 64;
 
-/// Opens a shard's directory, and makes a ledger of the newest checkpoint that is whole.
+/// Opens a shard's directory, and loads a ledger from the newest intact checkpoint.
 pub(crate) fn open(
     dir: &Path,
     parts: Parts,
@@ -33,9 +33,10 @@ pub(crate) fn open(
     Checkpoints::open(dir, parts, |checkpoint, pages| read(books, checkpoint, pages))
 }
 
-/// Makes a ledger of a checkpoint's pages, and checks that it is the one that was written.
+/// Loads a ledger from a checkpoint's pages, and verifies its digest.
 ///
-/// What a newer release wrote is not looked at: read wrongly, it would pass for damaged.
+/// A checkpoint of an unknown feature level is refused unread, because decoding it could mistake it
+/// for damaged.
 pub(crate) fn read(
     books: Books,
     checkpoint: &Checkpoint,
@@ -51,7 +52,8 @@ pub(crate) fn read(
     Ok(ledger)
 }
 
-/// While one thread reads pages, another one puts what they have where it is found again: both take about as long.
+/// One thread reads and decodes pages while another inserts their records. Both take about equally
+/// long.
 fn take_in(
     mut restore: Restore,
     pages: impl IntoIterator<Item = Result<Page, StoreError>>,
@@ -66,7 +68,7 @@ fn take_in(
             let (name, value) = page?;
             let page = ImagePage::read(&name, &value).map_err(|error| refused(&error))?;
             if sender.send(page).is_err() {
-                // The other one has found something wrong, and says what.
+                // The other thread has failed, and returns the error.
                 break;
             }
         }
@@ -77,11 +79,12 @@ fn take_in(
 }
 
 fn refused(error: &ledger::Corrupt) -> StoreError {
-    tracing::error!(%error, "a checkpoint's image");
+    tracing::error!(%error, "a checkpoint's image is corrupt");
     StoreError::Refused { what: "a page of the image is corrupt" }
 }
 
-/// Writes an image's history, unless that was taken out, then its pages, and names both. Blocks.
+/// Writes an image's history, unless that was taken out, then its pages, and publishes both.
+/// Blocks.
 pub(crate) fn write(
     checkpoints: &Checkpoints,
     mut image: Image,
@@ -97,7 +100,8 @@ pub(crate) fn write(
     writer.finish(Summary { log_index: step, meta, records, digest, level })
 }
 
-/// About what a shard's checkpoint takes on disk, with an image of this size and the history of so many bytes of requests.
+/// The estimated disk size of a checkpoint with an image of `image_bytes` and the history of
+/// `request_bytes` of requests.
 pub(crate) const fn disk_bytes(image_bytes: u64, request_bytes: u64) -> u64 {
     DISK_BYTES_MIN
         .saturating_add(image_bytes.saturating_mul(DISK_BYTES_PER_IMAGE_BYTE))

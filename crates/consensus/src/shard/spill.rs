@@ -1,11 +1,14 @@
-//! History leaves memory between checkpoints too: whenever enough has gathered it is *spilled* into a volume, without an image.
+//! Spills: writes a shard's recent history into a volume between checkpoints, without an image, to
+//! free memory.
 //!
-//! An image costs by the number of accounts, so a large shard takes one seldom, and memory cannot wait for that. A spill promises
-//! nothing, and the log stays as it is. A restart before the next checkpoint makes the same history again. It freezes it at the same
-//! steps, and so can copy the volumes that it finds.
+//! An image's cost grows with the number of accounts, so a large shard checkpoints too rarely to
+//! bound its memory. A spill adds no durability, and the log is not purged. A restart before the
+//! next checkpoint regenerates the same history. It freezes that history at the same steps, and so
+//! can reuse the volumes that it finds.
 //!
-//! A shard spills after a number of bytes of its own, or earlier when its [group's memory](crate::group::memory) asks for it. Applying
-//! is faster than spilling, so apply waits for a spill that is late.
+//! A shard spills after a fixed number of bytes, or earlier when its [group's
+//! memory](crate::group::memory) is short. Applying is faster than spilling, so apply waits for a
+//! spill that is late.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -34,7 +37,7 @@ pub(crate) struct Spiller {
     turns: Arc<Semaphore>,
     room: Room,
     meter: Meter,
-    /// Taken while a spill is under way or waits, and for a moment afterwards.
+    /// Held while a spill is running or queued, and briefly afterwards.
     idle: Arc<Semaphore>,
     /// A volume from before the restart ends at a later step, and is worth waiting for.
     is_replaying: bool,
@@ -43,16 +46,16 @@ pub(crate) struct Spiller {
 /// The memory of a shard's history, in bytes.
 pub(crate) struct Usage {
     pub(crate) staying: u64,
-    /// What a spill or a checkpoint is writing.
+    /// History that a spill or a checkpoint is writing.
     pub(crate) leaving: u64,
 }
 
-/// A spill that has only to be written.
+/// A spill that is ready to be written.
 struct Frozen {
     history: History,
-    /// The last log entry of which it has anything.
+    /// The last step that the history covers.
     index: u64,
-    /// What may be the same, written by an earlier life.
+    /// A volume from before the restart that may have the same content.
     left: Option<Box<Left>>,
     writing: Writing,
     turn: OwnedSemaphorePermit,
@@ -90,7 +93,7 @@ impl Spiller {
         }
     }
 
-    /// Frees what is written, and measures the rest. Called between two steps.
+    /// Evicts history that is written, and measures the rest. Called between two steps.
     pub(crate) fn usage(&self) -> Usage {
         let state = &self.shard.state;
         let is_writing = state.is_writing();
@@ -133,8 +136,9 @@ impl Spiller {
         });
     }
 
-    /// Waits until the spill before has left memory and the next one is frozen: for disks, and never for anything that needs the state
-    /// machine. Where the disk has no room for a spill, history gathers until a checkpoint takes it or the leader stops taking requests.
+    /// Waits until the previous spill has left memory and the next one is frozen. It waits only for
+    /// disks, never for the state machine. If the disk has no room for a spill, history accumulates
+    /// until a checkpoint writes it or the leader refuses requests.
     pub(crate) async fn catch_up(&self, left: Option<Box<Left>>) {
         let (state, begun) = (&self.shard.state, Instant::now());
         let gathered = state.bytes_since_history();
@@ -156,10 +160,11 @@ impl Spiller {
         left: Option<Box<Left>>,
     ) -> Option<Frozen> {
         let Shard { state, stop, .. } = &self.shard;
-        // It must not take the room of a checkpoint, its own shard's or another's. That there is none is said when one is due.
+        // A spill must not use the space that any shard's checkpoint needs. The keeper reports the
+        // lack of space when a checkpoint is due.
         let bytes = self.shard.checkpoint_bytes();
         let has_room = self.room.fits_beside(bytes).await;
-        // A checkpoint or another spill may have taken it meanwhile.
+        // A checkpoint or another spill may have written the history meanwhile.
         let is_due = left.is_some() || self.has_gathered(gathered);
         if !has_room || !is_due || stop.is_stopped() {
             return None;
@@ -178,7 +183,7 @@ impl Spiller {
         };
         match offload.run_on_own_thread(work).await {
             Ok(()) => tracing::debug!(shard, index, took = ?begun.elapsed(), "history spilled"),
-            // A snapshot came in between, and has all of it.
+            // A snapshot was installed meanwhile, and includes this history.
             Err(StoreError::Superseded) => {}
             Err(error) => drop(self.shard.store_failed(error)),
         }
@@ -187,7 +192,7 @@ impl Spiller {
 }
 
 /// Writes a history that was frozen at `last`. Blocks.
-#[expect(clippy::needless_pass_by_value, reason = "its memory is free only when nobody holds it")]
+#[expect(clippy::needless_pass_by_value, reason = "dropping it frees its memory")]
 pub(crate) fn write(
     checkpoints: &Checkpoints,
     history: History,

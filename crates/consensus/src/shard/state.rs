@@ -1,4 +1,4 @@
-//! A shard's ledger, shared between the one task that changes it and everybody who reads.
+//! A shard's ledger, shared between its single writer and its readers.
 
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -9,28 +9,32 @@ use tokio::sync::OwnedMutexGuard;
 
 use crate::backup::StateImage;
 
-/// The ledger and what is known about it outside of it.
+/// The ledger, and the bookkeeping for its spills and checkpoints.
 ///
-/// The lock is held for one batch or one read at a time, and never across an await. Only the state machine's task changes
-/// what it says, so it is all but uncontended.
+/// The lock is held for one batch or one read at a time, and never across an await. Only the state
+/// machine's task changes the ledger, so there is almost no contention.
 #[derive(Debug)]
 pub(crate) struct State {
     ledger: Mutex<Ledger>,
     /// The product rules, for a ledger that replaces this one.
     products: &'static dyn Products,
-    /// Changes when a snapshot replaces the ledger: what was frozen before is of another life.
+    /// A generation counter that changes when a snapshot replaces the ledger. History frozen in an
+    /// earlier generation is stale.
     life: AtomicU64,
-    /// Held from when history is frozen until it is written: the next one would have the same records once more.
+    /// Held from freezing a history until it is written. A second freeze meanwhile would contain
+    /// the same records.
     writing: Arc<tokio::sync::Mutex<()>>,
-    /// An image is about to be taken: no spill begins, for the shard would wait for its end.
+    /// An image is about to be taken. No spill may start, because the shard would have to wait for
+    /// it.
     is_image_wanted: AtomicBool,
-    /// The life in which a history was frozen that a volume has now, and its number.
+    /// The generation and the number of a history that is now in a volume, and can be evicted.
     written: Mutex<Option<(u64, u64)>>,
-    /// The size of the newest checkpoint's image. The store knows it too, behind a lock that it holds while it waits for the disk.
+    /// The size of the newest checkpoint's image. The store has it too, but behind a lock that it
+    /// holds during disk IO.
     image_bytes: AtomicU64,
     /// Bytes of requests applied since history was last frozen.
     bytes_since_history: AtomicU64,
-    /// What the last state cut found, for a while.
+    /// The image of the last state cut, until it expires.
     state_image: Mutex<Option<Arc<StateImage>>>,
 }
 
@@ -50,12 +54,12 @@ impl State {
     }
 
     /// # Panics
-    /// When the ledger has panicked: what it holds then may be half of a change, and nobody may read it.
+    /// If the ledger has panicked. It may then hold a partial change, and must not be read.
     pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
         self.ledger.lock().expect("a ledger that panicked stops the node")
     }
 
-    /// The ledger's log time; nothing when the ledger has panicked.
+    /// The ledger's log time. `None` if the ledger has panicked.
     pub(crate) fn log_time(&self) -> Option<ledger::Time> {
         self.ledger.lock().ok().map(|ledger| ledger.now())
     }
@@ -76,13 +80,15 @@ impl State {
         self.bytes_since_history.load(Ordering::Relaxed)
     }
 
-    /// Returns when no spill is being written, and lets none begin before the next image: then [`Self::freeze`] holds up no batch.
+    /// Waits for the current spill, and blocks new ones until the next image, so that
+    /// [`Self::freeze`] delays no batch.
     pub(crate) async fn make_way_for_image(&self) {
         self.is_image_wanted.store(true, Ordering::Release);
         self.until_history_is_written().await;
     }
 
-    /// Lets spills begin although an image is wanted: that is taken between two runs of entries, and one that catches up may be a gigabyte.
+    /// Allows spills although an image is wanted. Images are taken only between two runs of
+    /// entries, and a run during catch-up may be a gigabyte.
     pub(crate) fn put_history_first(&self) {
         self.is_image_wanted.store(false, Ordering::Release);
     }
@@ -91,7 +97,7 @@ impl State {
         self.writing.try_lock().is_err()
     }
 
-    /// Returns when what is frozen, with an image or without, is in a volume or given up.
+    /// Waits until any frozen history is in a volume or abandoned.
     pub(crate) async fn until_history_is_written(&self) {
         drop(self.writing.lock().await);
     }
@@ -106,8 +112,8 @@ impl State {
         (image, writing)
     }
 
-    /// Freezes history alone, and says up to which step. `None` while the one before is being written or has not left memory, or an
-    /// image is wanted.
+    /// Freezes history without an image, and returns its last step. `None` while the previous
+    /// history is being written or is still in memory, or an image is wanted.
     pub(crate) fn freeze_history(&self) -> Option<(History, u64, Writing)> {
         let turn = Arc::clone(&self.writing).try_lock_owned().ok()?;
         if self.written().is_some() || self.is_image_wanted.load(Ordering::Acquire) {
@@ -124,7 +130,7 @@ impl State {
         Writing { life: self.life.load(Ordering::Acquire), history: history.number(), _turn: turn }
     }
 
-    /// Keeps what a state cut found, in the place of what an earlier one did, and not in that of a later one.
+    /// Keeps a state cut's image, unless a later cut's is already kept.
     pub(crate) fn keep_state_image(&self, image: StateImage) {
         let mut slot = self.state_image_slot();
         let is_later = |kept: &Arc<StateImage>| kept.cut() > image.cut();
@@ -134,7 +140,7 @@ impl State {
         }
     }
 
-    /// Lets go of what a state cut found, when its time is over. Whoever reads it keeps it.
+    /// Drops the state cut's image once it has expired. Readers keep their references.
     pub(crate) fn pass_state_image(&self, now: Time) {
         let mut slot = self.state_image_slot();
         let is_over = |kept: &Arc<StateImage>| kept.at().plus_ms(CUT_IMAGE_MS_MAX) <= now;
@@ -142,17 +148,18 @@ impl State {
         drop((slot, gone));
     }
 
-    /// What a state cut found, while it is kept.
+    /// The image of this state cut, if it is still kept.
     pub(crate) fn state_image(&self, cut: u64) -> Option<Arc<StateImage>> {
         self.state_image_slot().clone().filter(|kept| kept.cut() == cut)
     }
 
     fn state_image_slot(&self) -> MutexGuard<'_, Option<Arc<StateImage>>> {
-        // It is replaced whole: a panic elsewhere leaves nothing half done.
+        // The value is replaced whole, so a poisoned lock still guards a valid state.
         self.state_image.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Look-ups find a history in a volume: it may leave memory, between two batches.
+    /// Records that a history is readable from a volume, so that it can be evicted between two
+    /// batches.
     pub(crate) fn is_written(&self, writing: Writing) {
         *self.written() = Some((writing.life, writing.history));
         drop(writing);
@@ -162,8 +169,8 @@ impl State {
         self.written.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Lets go of what is written. Called between two batches, so that nothing a batch names leaves memory between its
-    /// fetch and its apply.
+    /// Evicts the history that is written. Called between two batches, so that no record leaves
+    /// memory between a batch's fetch and its apply.
     pub(crate) fn evict(&self) {
         let mut written = self.written();
         if let Some((life, history)) = written.take()
@@ -173,9 +180,9 @@ impl State {
         }
     }
 
-    /// Puts another ledger in the place of this one.
+    /// Replaces the ledger, after a snapshot.
     pub(crate) fn replace(&self, ledger: Ledger) {
-        // Whoever freezes sees a ledger with its own life.
+        // Change the generation under the ledger's lock, so that a freeze sees a matching pair.
         let mut current = self.ledger();
         *current = ledger.with_products(self.products);
         self.life.fetch_add(1, Ordering::AcqRel);
@@ -183,7 +190,7 @@ impl State {
     }
 }
 
-/// A history on its way to the disk. While there is one, no other is frozen.
+/// A guard for a history that is being written. No other history is frozen while it exists.
 #[derive(Debug)]
 pub(crate) struct Writing {
     life: u64,
@@ -217,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn who_wants_an_image_waits_for_a_spill_so_that_the_shard_need_not() {
+    fn a_checkpoint_waits_for_a_spill_so_that_the_shard_need_not() {
         let state = state();
         let (.., writing) = state.freeze_history().unwrap();
         assert!(state.make_way_for_image().now_or_never().is_none());

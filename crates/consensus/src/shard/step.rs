@@ -1,7 +1,7 @@
-//! One step of a shard: fetch what the batch names and memory lacks, then apply.
+//! One step of a shard: fetches the records that the batch needs from the volumes, then applies it.
 //!
-//! Records leave memory only between two steps, so what a batch names stays where its fetch saw it. Any error stops the node: a disk
-//! error must never become an outcome, or replicas would differ.
+//! Records leave memory only between two steps, so the fetch stays valid until the apply. Any error
+//! stops the node: a disk error must never become an outcome, or replicas would diverge.
 
 use std::any::Any;
 use std::io;
@@ -62,8 +62,8 @@ impl Shard {
         self.fail(StopReason::Newer { shard: self.number, index, unknown })
     }
 
-    /// Keeps what a state cut found in the batch that was applied just now, with the volumes that belong to it: another
-    /// checkpoint may seal others before anybody asks.
+    /// Keeps the image if the batch just applied made a state cut. Its volumes are pinned now,
+    /// because a later checkpoint may add others before the backup asks.
     fn look_for_state_cut(&self) {
         let state = &self.state;
         let (now, taken) = {
@@ -81,7 +81,8 @@ impl Shard {
         }
     }
 
-    /// Reads what a batch names and memory lacks. Most batches name nothing of the kind, and do not wait.
+    /// Reads the records that a batch needs and that are not in memory. Most batches need none, and
+    /// do not wait.
     pub(crate) async fn fetch(&self, batch: &Batch, meter: &Meter) -> io::Result<Fetched> {
         self.state.evict();
         let cold = self.checkpoints.cold();
@@ -114,7 +115,7 @@ impl Shard {
     }
 }
 
-/// What a panic said.
+/// A panic's message.
 fn words(panic: &(dyn Any + Send)) -> &str {
     let owned = || panic.downcast_ref::<String>().map(String::as_str);
     panic.downcast_ref::<&str>().copied().or_else(owned).unwrap_or("nothing")

@@ -1,4 +1,5 @@
-//! Keeps the lanes of a link up: connect, greet, carry, and again when it breaks.
+//! Keeps a link's lanes up: connects, exchanges greetings, carries messages, and reconnects after a
+//! failure.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -20,8 +21,8 @@ use crate::runtime;
 /// How long connecting and greeting may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The first pause after a failure, doubled up to the last: short enough that a restarted peer is found before an
-/// election, long enough to cost nothing while it is away.
+/// The reconnect backoff doubles from the minimum to the maximum. A restarted peer is found before
+/// an election, and a dead one costs almost nothing.
 const PAUSE_MIN: Duration = Duration::from_millis(25);
 const PAUSE_MAX: Duration = Duration::from_millis(800);
 
@@ -42,11 +43,11 @@ enum DialError {
     Ended,
 }
 
-/// Where peers are, and how they are reached.
+/// The peers' addresses, and the TLS settings for dialling them.
 #[derive(Clone, Debug)]
 pub(crate) struct Way {
     pub(crate) roster: Arc<Roster>,
-    /// With TLS.
+    /// `None` means plaintext.
     pub(crate) tls: Option<PeerTls>,
 }
 
@@ -62,7 +63,7 @@ impl Way {
     }
 }
 
-/// Keeps one lane up until `stop` changes or its sender goes.
+/// Keeps one lane up until `stop` changes or its sender is dropped.
 pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch::Receiver<bool>) {
     let mut pause = PAUSE_MIN;
     let mut distrusts = false;
@@ -81,7 +82,7 @@ pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch:
                 if has_cause(&error, ErrorKind::ConnectionRefused) {
                     link.set_refused(true);
                 }
-                // Said once, and not with every attempt, until something else is wrong.
+                // Log a TLS failure once, not on every attempt, until the kind of error changes.
                 let is_news = !std::mem::replace(&mut distrusts, is_distrust(&error));
                 if is_news && distrusts {
                     let why = told(&error);
@@ -96,7 +97,7 @@ pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch:
                 pause = if was_up { PAUSE_MIN } else { pause.saturating_mul(2).min(PAUSE_MAX) };
             }
         }
-        // Peers that lost the same node do not all come back to it at the same moment.
+        // Jitter keeps peers that lost the same node from reconnecting at the same moment.
         let spread = runtime::random_between(PAUSE_MIN..=pause);
         tokio::select! {
             biased;
@@ -107,9 +108,9 @@ pub(crate) async fn dial(link: Arc<Link>, lane: Lane, way: Way, mut stop: watch:
     link.disconnect(lane);
 }
 
-/// Takes note when the peer knows this node with another data directory. It is only a peer's word when the peer itself is
-/// the one that is known here: a node of a cluster that this one's was restored from knows others by these ids, and must
-/// not stop anybody here.
+/// Records that the peer knows this node with another disk id. The refusal counts only if the
+/// peer's own disk id is the recorded one. After a restore, the old cluster has the same node ids,
+/// and its nodes must not stop the new ones.
 fn heed(link: &Link, roster: &Roster, error: &DialError) {
     let DialError::Status(status) = error else { return };
     if status.code() != OTHER_DISK {
@@ -117,14 +118,14 @@ fn heed(link: &Link, roster: &Roster, error: &DialError) {
     }
     let theirs = DiskId::try_from(status.details()).ok();
     if theirs.is_some_and(|theirs| !roster.is_welcome(link.peer, theirs)) {
-        tracing::debug!(peer = link.peer, "turned away by a node of another cluster");
+        tracing::debug!(peer = link.peer, "refused by a node of another cluster");
         return;
     }
     link.set_turned_away();
     roster.tell();
 }
 
-/// One connection's life. `Ok` when it was up for a while.
+/// Runs one connection until it ends. `Ok` if it was established.
 async fn run(link: &Link, lane: Lane, way: &Way) -> Result<(), DialError> {
     let roster = &way.roster;
     let channel = way
@@ -143,7 +144,7 @@ async fn run(link: &Link, lane: Lane, way: &Way) -> Result<(), DialError> {
 
     let greeting = roster.greeting(link.peer, lane.number());
     let first = Parcel { greeting: Some(greeting), messages: Vec::new() };
-    // The queue is made only once the peer has answered the greeting: until then the lane refuses.
+    // The queue is created only after the peer's greeting. Until then the lane refuses requests.
     let (start, started) = tokio::sync::oneshot::channel();
     let rest = stream::once(async move { started.await.ok() })
         .filter_map(std::future::ready)
@@ -171,8 +172,8 @@ async fn run(link: &Link, lane: Lane, way: &Way) -> Result<(), DialError> {
     Ok(())
 }
 
-/// Whether an error says that one of the two does not trust the other: the peer says so, or it comes as data that cannot
-/// be, where a network that fails breaks or refuses the connection.
+/// Whether an error is a TLS trust failure: the peer refused the certificate, or the error is
+/// `InvalidData`. Network failures show as broken or refused connections instead.
 fn is_distrust(error: &DialError) -> bool {
     if let DialError::Status(status) = error
         && status.code() == OTHER_CERTIFICATE
@@ -189,7 +190,7 @@ fn has_cause(error: &DialError, kind: ErrorKind) -> bool {
     })
 }
 
-/// The innermost of an error's causes, which says what it was.
+/// The message of an error's innermost cause.
 fn told(error: &DialError) -> String {
     causes(error).last().map_or_else(String::new, ToString::to_string)
 }

@@ -1,8 +1,8 @@
-//! Entries as they arrive: one session per group, answered in order.
+//! Receives log entries: one session per group, answered in order.
 //!
-//! A session is one attempt of a leader to stream its log: it ends with the first request that does not fit, and what
-//! was sent behind that is void. The leader then begins another, under another number. openraft appends the requests
-//! of a session in the order of the lane; several are under way at once.
+//! A session is one attempt of a leader to stream its log. It ends with the first rejected request,
+//! and later requests of that session are dropped. The leader then starts another with a new
+//! number. Several requests are in flight at once, and openraft appends them in lane order.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::peers::responder::Responder;
 use crate::raft::codec;
 use crate::runtime;
 
-/// Requests of one session that may be under way; the sender keeps to the same number.
+/// The maximum number of requests in flight per session. The sender uses the same limit.
 pub(super) const SESSION_REQUESTS_MAX: usize = 32;
 
 /// The sessions of one lane, by group.
@@ -46,7 +46,7 @@ impl Sessions {
         let (decoded, host) = match (decoded, host) {
             (Ok(decoded), Some(host)) => (decoded, host),
             (Err(error), _) => {
-                tracing::error!(group, %error, "entries that cannot be read");
+                tracing::error!(group, %error, "cannot decode a peer's entries");
                 let _gone = answers.send(refuse(Refusal::Unreadable)).await;
                 return;
             }
@@ -67,7 +67,7 @@ impl Sessions {
             self.0.insert(group, Session { number: decoded.session, requests });
         }
         if let Some(session) = self.0.get(&group) {
-            // A session that has ended drops what comes after its end; the leader knows that it ended.
+            // An ended session drops further requests. The leader already knows that it ended.
             let _ended = session.requests.send((request, decoded.request)).await;
         }
     }

@@ -1,8 +1,8 @@
-//! The way to one peer: questions out, answers back under their numbers.
+//! The link to one peer: sends requests, and matches replies to them by number.
 //!
-//! A link has four lanes; each is up or down. A lane that is down refuses at once, so that whoever asks can back off by
-//! its own rules; when a lane breaks, everybody who waits on it hears so at once. Nothing is sent twice here: whether a
-//! lost question may be repeated, only the asker knows.
+//! A link has four lanes, each of which is up or down. A lane that is down fails a request at once,
+//! so that the caller can apply its own backoff. When a lane breaks, all its pending requests fail
+//! at once. The link never retries, because only the caller knows whether that is safe.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -18,47 +18,47 @@ use crate::peers::roster::TurnedAway;
 use crate::raft::DiskId;
 use crate::runtime;
 
-/// Answers that may be outstanding on one lane. The askers bound themselves far below.
+/// The maximum number of pending requests on one lane. Callers limit themselves to far fewer.
 const OUTSTANDING_MAX: usize = 65_536;
 
-/// Why there is no answer.
+/// Why a request got no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CallError {
     /// Nothing was sent.
     #[error("the peer cannot be reached")]
     Unreachable,
-    /// The question may have arrived.
+    /// The request may have arrived.
     #[error("the connection broke before the answer")]
     Broken,
-    /// The question may have arrived.
+    /// The request may have arrived.
     #[error("no answer in time")]
     TimedOut,
-    /// The peer answered that it has no answer.
+    /// The peer refused the request.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// The answer cannot be read.
-    #[error("the answer makes no sense")]
+    /// The reply cannot be decoded.
+    #[error("the answer cannot be decoded")]
     Unreadable,
 }
 
-/// Everything this node sends to one peer passes here.
+/// This node's outgoing connections to one peer.
 #[derive(Debug)]
 pub(crate) struct Link {
     pub(crate) peer: u64,
     next_request: AtomicU64,
     lanes: [Mutex<Option<Connection>>; 4],
     is_turned_away: AtomicBool,
-    /// What the peer last was: its data directory, or why it is not welcome.
+    /// The result of the last handshake: the peer's disk id, or why it was refused.
     found: Mutex<Option<Result<DiskId, TurnedAway>>>,
-    /// The peer said that it may lead.
+    /// The peer's last report of whether it may lead.
     may_lead: AtomicBool,
     /// The peer's machine has refused a connection since a lane was last opened.
     is_refused: watch::Sender<bool>,
     /// See [`crate::peers::proximity`].
     is_near: watch::Sender<bool>,
-    /// Since the peer last answered a heartbeat of this node.
+    /// The time since the peer last answered one of this node's heartbeats.
     pub(crate) unanswered: Silence,
-    /// Since a heartbeat of the peer last arrived.
+    /// The time since the peer's last heartbeat.
     pub(crate) unheard: Silence,
     /// Picks the neighbour for the next [detour](crate::peers::detour) to the peer.
     failed_detours: AtomicUsize,
@@ -71,7 +71,8 @@ struct Connection {
     waiting: Arc<Waiting>,
 }
 
-/// Who waits for which answer; nobody can any more once the connection has ended. Then all of them hear it, in their order.
+/// A connection's pending requests, by number. `None` after the connection has ended, which fails
+/// them in order.
 #[derive(Debug)]
 pub(super) struct Waiting(Mutex<Option<BTreeMap<u64, oneshot::Sender<Message>>>>);
 
@@ -81,7 +82,7 @@ impl Waiting {
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<BTreeMap<u64, oneshot::Sender<Message>>>> {
-        // The map is changed by single calls: a panic elsewhere leaves nothing half done.
+        // Each change is a single call, so a poisoned lock still guards a valid map.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -102,7 +103,7 @@ impl Waiting {
         self.lock().as_mut()?.remove(&request)
     }
 
-    /// Hands an answer to whoever waits for it, if anybody still does.
+    /// Passes a reply to its caller, if that is still waiting.
     pub(super) fn resolve(&self, answer: Message) {
         if let Some(waiter) = self.leave(answer.request) {
             let _gone = waiter.send(answer);
@@ -110,7 +111,7 @@ impl Waiting {
     }
 }
 
-/// A question under way. Dropping it forgets the question.
+/// A request in flight. Dropping it discards the reply.
 #[derive(Debug)]
 pub(crate) struct Asked {
     request: u64,
@@ -119,7 +120,7 @@ pub(crate) struct Asked {
 }
 
 impl Asked {
-    /// Waits for the answer's head.
+    /// Waits for the reply, and returns its `head`.
     pub(crate) async fn answer(&mut self) -> Result<Bytes, CallError> {
         let answer = (&mut self.answer).await.map_err(|_| CallError::Broken)?;
         match Kind::from_number(answer.kind) {
@@ -156,12 +157,12 @@ impl Link {
         }
     }
 
-    /// Whether questions can be sent.
+    /// Whether requests can be sent on this lane.
     pub(crate) fn is_up(&self, lane: Lane) -> bool {
         self.lane(lane).is_some()
     }
 
-    /// The peer's data directory, or why it is not welcome; nothing before it has answered.
+    /// The peer's disk id, or why it was refused. `None` before the first handshake.
     pub(crate) fn found(&self) -> Option<Result<DiskId, TurnedAway>> {
         *self.found.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -170,7 +171,7 @@ impl Link {
         *self.found.lock().unwrap_or_else(PoisonError::into_inner) = Some(found);
     }
 
-    /// Whether the peer may lead, as far as it has said.
+    /// Whether the peer last reported that it may lead.
     pub(crate) fn may_lead(&self) -> bool {
         self.may_lead.load(Ordering::Acquire)
     }
@@ -179,7 +180,7 @@ impl Link {
         self.may_lead.store(may_lead, Ordering::Release);
     }
 
-    /// Changes when the peer's machine begins or ceases to refuse connections.
+    /// Changes when the peer's machine starts or stops refusing connections.
     pub(crate) fn watch_refused(&self) -> watch::Receiver<bool> {
         self.is_refused.subscribe()
     }
@@ -217,7 +218,8 @@ impl Link {
         self.is_turned_away.store(true, Ordering::Release);
     }
 
-    /// Sends a question, waiting only for room in the queue. Questions of one lane arrive in the order of these calls.
+    /// Sends a request, waiting only for room in the queue. Requests on one lane arrive in the
+    /// order of these calls.
     pub(crate) async fn ask(&self, lane: Lane, mut question: Message) -> Result<Asked, CallError> {
         let connection = self.lane(lane).clone().ok_or(CallError::Unreachable)?;
         let request = self.next_request.fetch_add(1, Ordering::Relaxed);
@@ -228,7 +230,7 @@ impl Link {
         Ok(asked)
     }
 
-    /// Asks, and waits for the answer.
+    /// Sends a request, and waits for the reply.
     pub(crate) async fn call(
         &self,
         lane: Lane,
@@ -239,8 +241,8 @@ impl Link {
         runtime::timeout(within, both).await.unwrap_or(Err(CallError::TimedOut))
     }
 
-    /// Puts a lane into service. The caller carries what comes out of the queue to the peer, and the peer's answers to
-    /// [`Waiting::resolve`], until the connection ends and it calls [`Self::disconnect`].
+    /// Marks a lane as up. The caller forwards the returned queue to the peer, and the peer's
+    /// replies to [`Waiting::resolve`]. It calls [`Self::disconnect`] when the connection ends.
     pub(super) fn connect(&self, lane: Lane) -> (mpsc::Receiver<Message>, Arc<Waiting>) {
         let (queue, outbound) = mpsc::channel(QUEUE_MESSAGES_MAX);
         let waiting = Arc::new(Waiting::new());
@@ -249,7 +251,7 @@ impl Link {
         (outbound, waiting)
     }
 
-    /// Takes a lane out of service: everybody who waits on it hears that it broke.
+    /// Marks a lane as down, and fails its pending requests.
     pub(super) fn disconnect(&self, lane: Lane) {
         let connection = self.lane(lane).take();
         if let Some(connection) = connection {

@@ -1,7 +1,8 @@
-//! Who listens on a lane: takes its questions, and answers each when the desk has.
+//! The receiving end of a lane: passes requests to the responder, and sends back its replies.
 //!
-//! Questions on the control, mail and snapshot lanes are answered concurrently, entries in order within their session
-//! ([`super::lanes`]). A lane whose node turns out to have another data directory than its group records is cut.
+//! Requests on the control, cross-shard and snapshot lanes are handled concurrently. Entries are
+//! handled in order within their session ([`super::lanes`]). A lane is closed if its node's disk id
+//! turns out to differ from the recorded one.
 
 use std::sync::Arc;
 
@@ -13,8 +14,9 @@ use super::{Kind, Lane, Message, Refusal};
 use crate::peers::responder::{Asker, Responder};
 use crate::runtime;
 
-/// Questions of one lane that are worked on at a time. Past it the lane is read no further, and its sender's queue
-/// fills: 64 groups with a vote, a heartbeat and a read each, with room to spare.
+/// The maximum number of concurrent requests per lane. Beyond it the lane is not read, and the
+/// sender's queue fills. It covers a vote, a heartbeat and a read for each of 64 groups, with room
+/// to spare.
 const CONCURRENT_MAX: usize = 512;
 
 /// The listening end of one lane.
@@ -37,8 +39,8 @@ impl std::fmt::Debug for Listener {
 }
 
 impl Listener {
-    /// Somebody who was greeted, on one of his lanes. Answers go to `answers`, which ends when the listener is dropped and
-    /// nothing is worked on any more.
+    /// A listener for one lane of an admitted peer. Replies go to `answers`, which closes when the
+    /// listener is dropped and all its requests have finished.
     pub(super) fn new(
         responder: Arc<Responder>,
         (asker, lane): (Asker, Lane),
@@ -48,17 +50,18 @@ impl Listener {
         Self { responder, asker, lane, sessions, room, answers }
     }
 
-    /// Turns true when the node goes down: the lane ends then.
+    /// Turns true at shutdown, which ends the lane.
     pub(super) fn going_down(&self) -> watch::Receiver<bool> {
         self.responder.going_down.clone()
     }
 
-    /// Waits until nobody wants to hear the answers any more.
+    /// Waits until the reply channel is closed.
     pub(super) async fn deserted(&self) {
         self.answers.closed().await;
     }
 
-    /// Takes questions in, waiting only for room to work on them. `false`: the lane is to be cut.
+    /// Starts handling requests, waiting only for the concurrency limit. Returns `false` if the
+    /// lane must be closed.
     pub(super) async fn hear(&mut self, questions: Vec<Message>) -> bool {
         let Asker { node, disk } = self.asker;
         if !self.responder.roster.is_welcome(node, disk) {
@@ -66,7 +69,8 @@ impl Listener {
             return false;
         }
         for question in questions {
-            // Before anything is answered: what the answer makes the leader do, its peers have to know of.
+            // Record the acknowledgements before replying, because the reply may let the leader
+            // commit.
             if !question.acked.is_empty() {
                 self.responder.hear_acked(
                     self.asker,
@@ -105,6 +109,6 @@ async fn answer(
         }
         None => Err(Refusal::Unreadable),
     };
-    // Nobody is left to hear it when the lane has ended.
+    // The lane may have ended.
     let _gone = answers.send(Message::answer(group, request, answer)).await;
 }

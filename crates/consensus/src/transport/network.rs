@@ -1,7 +1,8 @@
-//! openraft's network, over links.
+//! Implements openraft's network on top of links.
 //!
-//! Entries are pipelined: a session keeps several requests under way and hands their answers on in order. Heartbeats,
-//! votes and reads go one by one on the control lane, so they never wait behind entries.
+//! Entries are pipelined: a session keeps several requests in flight, and returns their replies in
+//! order. Heartbeats, votes and read confirmations use the control lane, so they never wait behind
+//! entries.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
@@ -38,11 +39,11 @@ use crate::raft::{
 };
 use crate::runtime;
 
-/// Bytes of entries that one session keeps under way: what a 10 Gb/s link carries in 10 ms, and then some.
+/// The maximum bytes in flight per session: a little more than a 10 Gb/s link carries in 10 ms.
 const SESSION_BYTES_MAX: usize = 16 << 20;
 
-/// Entries are answered after the follower's sync. A disk that takes longer is broken, and a connection that is silent
-/// for a second breaks by itself.
+/// The reply to entries follows the follower's sync. A slower disk is considered broken. Keepalives
+/// detect a dead connection much sooner.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a commit notice waits for entries, which would carry it. A notice of its own costs almost as much as an entry.
@@ -51,7 +52,7 @@ const NEWS_WAIT: Duration = Duration::from_millis(1);
 
 type RpcError = RPCError<Types>;
 
-/// The links of this node, and what its groups' networks share.
+/// This node's links, and the state that its groups' networks share.
 #[derive(Debug)]
 pub(crate) struct Peers {
     pub(crate) roster: Arc<Roster>,
@@ -74,14 +75,14 @@ impl Peers {
         }
     }
 
-    /// A group's rounds of reads, which its networks confirm.
+    /// A group's read rounds, which its networks confirm.
     pub(crate) fn read_rounds(&self, group: GroupId) -> Arc<ReadRounds> {
         let mut rounds = self.read_rounds.write().unwrap_or_else(PoisonError::into_inner);
         rounds.retain(|_, rounds| Arc::strong_count(rounds) > 1);
         Arc::clone(rounds.entry(group).or_default())
     }
 
-    /// The link to a node; made when first asked for, down until somebody dials.
+    /// The link to a node. It is created on first use, and is down until it is dialled.
     pub(crate) fn link(&self, node: u64) -> Arc<Link> {
         if let Some(link) = self.links.read().unwrap_or_else(PoisonError::into_inner).get(&node) {
             return Arc::clone(link);
@@ -91,12 +92,12 @@ impl Peers {
     }
 }
 
-/// Makes the networks of one group.
+/// Creates the networks of one group.
 #[derive(Clone, Debug)]
 pub(crate) struct GroupPeers {
     pub(crate) group: GroupId,
     pub(crate) peers: Arc<Peers>,
-    /// How far this node has the group's log on its own disk.
+    /// The group's last durable entry on this node.
     pub(crate) flushed: Flushed,
     /// The lanes of the group's worker, on a node with several threads.
     pub(crate) lanes: Option<Arc<WorkerLanes>>,
@@ -128,11 +129,11 @@ impl RaftNetworkFactory<Types> for GroupPeers {
     }
 }
 
-/// One group's way to one peer.
+/// One group's connection to one peer.
 #[derive(Clone, Debug)]
 pub(crate) struct Network {
     group: GroupId,
-    /// Where entries go. Heartbeats have a network of their own on the control lane.
+    /// The lane for appends. Heartbeats have their own network on the control lane.
     lane: Lane,
     link: Arc<Link>,
     lanes: Option<Arc<WorkerLanes>>,
@@ -169,15 +170,15 @@ impl Network {
         read_answer(&answer).inspect(|answer| self.note_answer(sent, answer))
     }
 
-    /// Any answer but a higher vote confirms this node as the leader.
+    /// Any reply but a higher vote confirms this node as the leader.
     fn note_answer(&self, sent: Sent, answer: &StreamAppendResult) {
         if !matches!(answer, Err(StreamAppendError::HigherVote(_))) {
             self.read_rounds.acknowledge(self.link.peer, sent);
         }
     }
 
-    /// What the leader of a term says of the group's disks, its own among them: its own sync counts towards a majority as
-    /// anybody's, and when it has died others have to know what it promised.
+    /// Encodes how much of the log each member has synced in this term. The leader includes itself:
+    /// its sync counts towards the majority, so the others must remember it if the leader dies.
     fn acked(&self, term: u64) -> Bytes {
         let own = self.peers.roster.node;
         let mut by = self.peers.witness.acked_to(self.group, term);
@@ -188,7 +189,7 @@ impl Network {
         if by.is_empty() { Bytes::new() } else { codec::encode(&Acked { term, by }) }
     }
 
-    /// Notes that the peer has the log up to an entry on its disk.
+    /// Records that the peer has synced the log up to `last`.
     fn note_acked(&self, term: u64, last: LogId) {
         if let Some(disk) = self.peers.roster.disk_of(self.link.peer) {
             let promise = Promise { disk, term, acked: Some((term, last)) };
@@ -196,7 +197,7 @@ impl Network {
         }
     }
 
-    /// Notes that the peer has granted its vote.
+    /// Records that the peer has granted its vote.
     fn note_vote(&self, vote: &Vote) {
         if let Some(disk) = self.peers.roster.disk_of(self.link.peer) {
             let promise = Promise { disk, term: vote.leader_id.term, acked: None };
@@ -213,7 +214,7 @@ fn read_answer(answer: &Bytes) -> Result<StreamAppendResult, RpcError> {
 
 fn rpc_error(error: CallError) -> RpcError {
     match error {
-        // openraft pauses before it tries an unreachable peer again, and repeats the others soon.
+        // openraft backs off after `Unreachable`, and retries soon after a network error.
         CallError::Unreachable | CallError::Refused(_) => {
             RPCError::Unreachable(Unreachable::new(&error))
         }
@@ -223,7 +224,7 @@ fn rpc_error(error: CallError) -> RpcError {
     }
 }
 
-/// A session: requests under way, oldest first.
+/// A replication session and its requests in flight, oldest first.
 struct Session<S> {
     number: u64,
     network: Network,
@@ -232,14 +233,15 @@ struct Session<S> {
     requests: Option<S>,
     under_way: VecDeque<UnderWay>,
     bytes_under_way: usize,
-    /// A request without entries, and until when it waits for one that has some. openraft counts an answer for all requests before it.
+    /// A deferred commit notice, and how long it waits for a request with entries. openraft counts
+    /// a reply for all earlier requests too.
     news: Option<(AppendEntriesRequest, runtime::Instant)>,
-    /// When the answer to the oldest is late. Its time begins when the one before it is answered: whoever answers slowly is not
-    /// broken. Whatever is sent behind it changes nothing.
+    /// The deadline for the oldest request. It starts when the previous reply arrives, so a slow
+    /// but steady follower does not time out. Sending further requests does not extend it.
     oldest_until: runtime::Instant,
 }
 
-/// A request that is not answered yet.
+/// A request in flight.
 struct UnderWay {
     bytes: usize,
     asked: Asked,
@@ -264,7 +266,8 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         let sent = self.network.read_rounds.stamp(term);
         let Network { link, lanes, lane, .. } = &self.network;
         let own_link = lanes.as_ref().and_then(|lanes| lanes.link(link.peer, *lane));
-        // Only one connection keeps requests in order, so it changes only when none is under way.
+        // Order is guaranteed only within one connection, so switch only when no request is in
+        // flight.
         if self.under_way.is_empty() {
             self.own_link = own_link;
         }
@@ -277,7 +280,8 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         Ok(())
     }
 
-    /// The next answer, sending whatever may be sent meanwhile. `None` when the session is over.
+    /// Waits for the next reply, and sends further requests meanwhile. `None` when the session has
+    /// ended.
     async fn next(&mut self) -> Option<Result<StreamAppendResult, RpcError>> {
         loop {
             let has_room = self.has_room();
@@ -306,7 +310,8 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         }
     }
 
-    /// A request with entries goes at once, and says what waited. One without waits.
+    /// Returns a request with entries, which supersedes a deferred commit notice. Defers a request
+    /// without entries.
     fn unless_news(&mut self, request: AppendEntriesRequest) -> Option<AppendEntriesRequest> {
         let waited = self.news.take();
         if !request.entries.is_empty() {
@@ -321,7 +326,8 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         self.news.take().map(|(request, _)| request)
     }
 
-    /// The oldest request is answered. What the peer has acknowledged is noted before anything is made of it.
+    /// Handles the reply to the oldest request. The acknowledgement is recorded before openraft
+    /// sees it.
     fn take(&mut self, answer: Result<Bytes, CallError>) -> Result<StreamAppendResult, RpcError> {
         let oldest = self.under_way.pop_front();
         self.oldest_until = runtime::instant_in(APPEND_TIMEOUT);
@@ -330,7 +336,8 @@ impl<S: Stream<Item = AppendEntriesRequest> + Unpin> Session<S> {
         let answer = answer.map_err(rpc_error).and_then(|answer| read_answer(&answer))?;
         let Some(UnderWay { sent, .. }) = oldest else { return Ok(answer) };
         self.network.note_answer(sent, &answer);
-        // A question without entries counts too: it may be the one that tells of entries whose own answer was lost.
+        // The reply to an empty request counts too: it may acknowledge entries whose own reply was
+        // lost.
         if let Ok(Some(matched)) = &answer {
             self.network.note_acked(sent.term, *matched);
         }
@@ -342,7 +349,7 @@ async fn next_request<S: Stream + Unpin>(requests: &mut Option<S>) -> Option<S::
     requests.as_mut()?.next().await
 }
 
-/// That point on the clock; without one, never.
+/// Sleeps until `until`, or forever if it is `None`.
 async fn reached(until: Option<runtime::Instant>) {
     match until {
         Some(until) => runtime::sleep_until(until).await,
@@ -350,7 +357,7 @@ async fn reached(until: Option<runtime::Instant>) {
     }
 }
 
-/// The answer to the oldest request; without one, never.
+/// Waits for the reply to the oldest request, or forever if there is none.
 async fn oldest_answer(
     oldest: Option<&mut UnderWay>,
     until: runtime::Instant,
@@ -400,7 +407,7 @@ impl RaftNetworkV2<Types> for Network {
         let answers = stream::unfold(Some(session), |session| async move {
             let mut session = session?;
             let answer = session.next().await?;
-            // A session ends with the first answer that is not a plain yes.
+            // A session ends with the first error or rejection.
             let goes_on = matches!(answer, Ok(Ok(_)));
             Some((answer, goes_on.then_some(session)))
         });

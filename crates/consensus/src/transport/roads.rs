@@ -1,4 +1,4 @@
-//! What keeps the lanes between nodes up: gRPC, or a network that is simulated.
+//! The network that keeps the lanes between nodes up: gRPC, or a simulated one.
 
 use std::sync::Arc;
 
@@ -15,11 +15,12 @@ use crate::runtime;
 
 /// A network between nodes.
 pub(crate) trait Network: Send + Sync {
-    /// Says where questions to this node go: to its desk, from now on.
+    /// Routes this node's incoming requests to `responder`.
     fn lead_to(&self, responder: &Arc<Responder>);
 
-    /// Keeps one lane up until `stop` changes or its sender goes: greets the peer, puts the lane into service with
-    /// [`Link::connect`], carries, takes it out of service when it breaks, and begins again after a pause.
+    /// Keeps one lane up until `stop` changes or its sender is dropped. It greets the peer, calls
+    /// [`Link::connect`] and carries messages. When the lane breaks, it disconnects and retries
+    /// after a pause.
     fn keep_up(
         &self,
         lane: (Arc<Link>, Lane),
@@ -28,7 +29,7 @@ pub(crate) trait Network: Send + Sync {
     ) -> BoxFuture<'static, ()>;
 }
 
-/// The ways from a node to its peers.
+/// A node's network to its peers.
 #[derive(Clone)]
 pub struct Roads(Arc<dyn Network>);
 
@@ -39,13 +40,12 @@ impl std::fmt::Debug for Roads {
 }
 
 impl Roads {
-    /// Over gRPC, with TLS when there is any. Who mounts [`crate::PeerService`] can be reached.
+    /// Uses gRPC, with TLS if given. A node is reachable once it mounts [`crate::PeerService`].
     #[must_use]
     pub fn grpc(tls: Option<PeerTls>) -> Self {
         Self(Arc::new(Grpc { tls }))
     }
 
-    /// Over a simulated network.
     #[cfg(feature = "simulated")]
     pub(crate) fn over(network: Arc<dyn Network>) -> Self {
         Self(network)
@@ -55,7 +55,8 @@ impl Roads {
         self.0.lead_to(responder);
     }
 
-    /// Keeps a lane up while the peer is near enough to need it. A connection's probes are fixed, so it is made again when that changes.
+    /// Keeps a lane up while the peer is near enough to need it. A connection's keepalive interval
+    /// is fixed, so it reconnects when the proximity changes.
     pub(crate) fn keep_up(
         &self,
         (link, lane): (Arc<Link>, Lane),
@@ -93,7 +94,7 @@ struct Grpc {
 
 impl Network for Grpc {
     fn lead_to(&self, _responder: &Arc<Responder>) {
-        // The service is mounted by whoever has the server.
+        // The owner of the gRPC server mounts the service.
     }
 
     fn keep_up(

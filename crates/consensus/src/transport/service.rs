@@ -1,4 +1,5 @@
-//! The listening end of a lane as a gRPC service: greets, reads questions, and sends what the listener answers.
+//! The gRPC service for incoming lanes: exchanges greetings, reads requests, and sends the
+//! listener's replies.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -20,13 +21,13 @@ use crate::peers::responder::{Asker, Responder};
 use crate::peers::roster::TurnedAway;
 use crate::runtime;
 
-/// How a node is told that its data directory is not the one it is known by.
+/// The status for a node whose disk id is not the recorded one.
 pub(super) const OTHER_DISK: Code = Code::PermissionDenied;
 
-/// How a node is told that its certificate does not say that it is this node.
+/// The status for a node whose certificate does not name it.
 pub(super) const OTHER_CERTIFICATE: Code = Code::Unauthenticated;
 
-/// Where peers' lanes end. Mount it on the node's gRPC server.
+/// Accepts the peers' lanes. Mount it on the node's gRPC server.
 #[derive(Clone, Debug)]
 pub struct PeerService {
     responder: Arc<Responder>,
@@ -34,16 +35,16 @@ pub struct PeerService {
 }
 
 impl PeerService {
-    /// With TLS, every lane comes with what its certificate says.
+    /// With TLS, every lane must carry a [`Certified`] extension.
     pub(crate) fn new(responder: Arc<Responder>, with_tls: bool) -> PeerServer<Self> {
         PeerServer::new(Self { responder, with_tls })
             .max_decoding_message_size(PARCEL_READ_BYTES_MAX)
     }
 }
 
-/// Gives a gRPC server what the lanes between nodes need: no delay, wide windows, probes of silent connections.
+/// Configures a gRPC server for peer lanes: `TCP_NODELAY`, large windows and keepalives.
 ///
-/// A server that is handed its connections must switch off Nagle's algorithm on each of them itself.
+/// A server that is given accepted connections must set `TCP_NODELAY` on each of them itself.
 #[must_use]
 pub fn tune<L>(server: Server<L>) -> Server<L> {
     server
@@ -76,7 +77,8 @@ impl Peer for PeerService {
         let disk = admitted.map_err(|away| {
             tracing::warn!(node = greeting.node, %away, "turned a node away");
             match away {
-                // With whom it dealt: it may know another node here, and then it is not for it to go.
+                // Include this node's disk id. If the peer knows another one, the two are in
+                // different clusters, and the peer must not stop.
                 TurnedAway::OtherDisk(_) => {
                     let own = Bytes::copy_from_slice(&roster.disk);
                     Status::with_details(OTHER_DISK, away.to_string(), own)
@@ -108,7 +110,7 @@ impl Peer for PeerService {
 }
 
 impl PeerService {
-    /// Whether a node that greets as this one has shown that it is.
+    /// Checks that the certificate names the node in the greeting.
     fn compare(&self, node: u64, certified: Option<Certified>) -> Result<(), TurnedAway> {
         let named = certified.and_then(|certified| certified.node);
         if self.with_tls && named != Some(node) {

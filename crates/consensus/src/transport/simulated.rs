@@ -1,9 +1,9 @@
-//! A network in memory: lanes that open and break, and messages that are late, lost, doubled or overtaken, as the
-//! [`Weather`] has it.
+//! An in-memory network for the simulator. Lanes open and break, and messages are delayed, lost,
+//! duplicated or reordered, as the fault profile ([`Weather`]) decides.
 //!
-//! The dialler's side and the listener's are the code that gRPC carries: [`Link`] and [`Listener`]. Between them every
-//! message, question or answer, asks the weather. A lane is as long up as both its nodes are and nobody breaks it; what is
-//! in the air when it breaks may still arrive at the listener, and no answer comes back.
+//! Both ends are the production code: [`Link`] and [`Listener`]. Every request and reply between
+//! them passes the fault profile. A lane stays up until one of its nodes dies or a fault breaks it.
+//! Requests in flight at that moment may still reach the listener, but no reply returns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -26,23 +26,23 @@ use crate::runtime;
 /// How long a greeting may take.
 const GREETING_MAX: Duration = Duration::from_secs(2);
 
-/// Between two attempts to open a lane.
+/// The range of the pause between two attempts to open a lane.
 const PAUSE_MIN: Duration = Duration::from_millis(25);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
 
-/// Calls that a node may not have answered yet.
+/// The size of a node's accept queue.
 const CALLS_MAX: usize = 256;
 
-/// What becomes of one message.
+/// The fate of one message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Passage {
-    /// After how long each of its copies arrives; it is lost when there is none.
+    /// The delay of each copy. No copies means that the message is lost.
     pub copies: Vec<Duration>,
-    /// It may arrive before what was sent earlier on the same lane.
+    /// The message may arrive before earlier ones on the same lane.
     pub overtakes: bool,
 }
 
-/// What the network does to messages. Asked in the order in which they are sent.
+/// The network's fault profile. It is consulted for each message, in sending order.
 pub trait Weather: Send + Sync {
     /// Whether a lane from one node to another can be opened now.
     fn is_open(&self, from: u64, to: u64) -> bool;
@@ -50,25 +50,25 @@ pub trait Weather: Send + Sync {
     /// Whether a node's port takes new connections.
     fn accepts(&self, node: u64) -> bool;
 
-    /// What becomes of a message on its way.
+    /// Decides the fate of the next message.
     fn passage(&self, from: u64, to: u64) -> Passage;
 }
 
-/// A network of simulated nodes. Clones are the same one.
+/// A network of simulated nodes. Clones share it.
 #[derive(Clone)]
 pub struct SimNetwork(Arc<Shared>);
 
 struct Shared {
     weather: Arc<dyn Weather>,
-    /// Where the nodes that are there take calls.
+    /// The accept queue of each running node.
     nodes: Mutex<BTreeMap<u64, mpsc::Sender<Call>>>,
-    /// The lost nodes whose machines still run, and so refuse connections.
+    /// The dead nodes whose machines still run, and so refuse connections.
     refusing: Mutex<BTreeSet<u64>>,
-    /// The lanes that are up: dialler, listener, lane; and how each is broken.
+    /// The open lanes by dialler, listener and lane, each with the signal that breaks it.
     lanes: Mutex<BTreeMap<(u64, u64, Lane), Arc<Notify>>>,
 }
 
-/// Somebody wants to open a lane.
+/// A request to open a lane.
 struct Call {
     greeting: Greeting,
     questions: mpsc::Receiver<Message>,
@@ -83,39 +83,38 @@ impl std::fmt::Debug for SimNetwork {
 }
 
 impl SimNetwork {
-    /// A network without nodes.
     #[must_use]
     pub fn new(weather: Arc<dyn Weather>) -> Self {
         let (nodes, lanes) = (Mutex::default(), Mutex::default());
         Self(Arc::new(Shared { weather, nodes, refusing: Mutex::default(), lanes }))
     }
 
-    /// The ways of a node that is opened on it.
+    /// The [`Roads`] for a node on this network.
     #[must_use]
     pub fn roads(&self) -> Roads {
         Roads::over(Arc::new(self.clone()))
     }
 
-    /// Breaks every lane for which this holds, given its dialler and its listener. Says how many.
+    /// Breaks every lane whose dialler and listener satisfy `which`. Returns how many.
     pub fn break_lanes(&self, which: impl Fn(u64, u64) -> bool) -> usize {
         let lanes = lock(&self.0.lanes);
         let broken = lanes.iter().filter(|((from, to, _), _)| which(*from, *to));
         broken.map(|(_, lane)| lane.notify_one()).count()
     }
 
-    /// A node is gone: nobody reaches it, and its lanes break.
+    /// Removes a dead node: it becomes unreachable, and its lanes break.
     pub fn lose(&self, node: u64) {
         lock(&self.0.nodes).remove(&node);
         lock(&self.0.refusing).remove(&node);
         self.break_lanes(|from, to| from == node || to == node);
     }
 
-    /// A lost node's machine refuses connections, until the node is back.
+    /// Makes a dead node's machine refuse connections until the node restarts.
     pub fn refuse(&self, node: u64) {
         lock(&self.0.refusing).insert(node);
     }
 
-    /// One lane's life, from its greeting to its end.
+    /// Runs one lane from its greeting until it breaks.
     async fn keep(&self, link: &Link, lane: Lane, roster: &Roster) {
         let (from, to) = (roster.node, link.peer);
         let weather = &self.0.weather;
@@ -165,7 +164,7 @@ impl SimNetwork {
         lock(&self.0.lanes).remove(&(from, to, lane));
     }
 
-    /// Carries what comes out of a queue until it ends.
+    /// Delivers a queue's messages until the queue closes.
     async fn carry(&self, (from, to): (u64, u64), mut queue: mpsc::Receiver<Message>, way: Way) {
         let mut last = elapsed();
         while let Some(message) = queue.recv().await {
@@ -197,7 +196,7 @@ impl Way {
     async fn arrive(&self, message: Message) {
         match self {
             Self::Ask(questions) => {
-                // The listener has ended.
+                // The listener may have ended.
                 let _gone = questions.send(message).await;
             }
             Self::Answer(waiting) => waiting.resolve(message),
@@ -239,13 +238,13 @@ impl Network for SimNetwork {
     }
 }
 
-/// Greets whoever calls, and listens to him, as long as the node is there.
+/// Accepts incoming lanes and serves them while the node runs.
 async fn take_calls(responder: Arc<Responder>, mut calls: mpsc::Receiver<Call>) {
     while let Some(Call { greeting, mut questions, answers, greeted }) = calls.recv().await {
         let admitted = responder.roster.admit_dialler(&greeting);
         let lane = Lane::from_number(greeting.lane);
         let (Ok(disk), Some(lane), false) = (admitted, lane, *responder.going_down.borrow()) else {
-            // A node that goes down, or hears of a lane it does not know, answers nothing.
+            // A node that is shutting down, or does not know the lane, sends no reply.
             let _gone = admitted.err().map(|away| greeted.send(Err(away)));
             continue;
         };
@@ -271,6 +270,6 @@ async fn take_calls(responder: Arc<Responder>, mut calls: mpsc::Receiver<Call>) 
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // Every change is a single call: a panic elsewhere leaves nothing half done.
+    // Every change is a single call, so a poisoned lock still guards a valid state.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

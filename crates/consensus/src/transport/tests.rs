@@ -12,7 +12,7 @@ fn message(bytes: usize) -> Message {
 }
 
 #[tokio::test]
-async fn what_waits_shares_a_parcel_up_to_its_bound() {
+async fn queued_messages_share_a_parcel_up_to_its_bound() {
     let (queue, outbound) = mpsc::channel(QUEUE_MESSAGES_MAX);
     for _ in 0..600 {
         queue.send(message(10)).await.unwrap();
@@ -23,7 +23,8 @@ async fn what_waits_shares_a_parcel_up_to_its_bound() {
     queue.send(message(PARCEL_BYTES_MAX * 4)).await.unwrap();
     drop(queue);
     let sizes: Vec<usize> = parcels(outbound).map(|parcel| parcel.messages.len()).collect().await;
-    // 512 small ones; the other 88 and one half; a half each; and one that is longer than a parcel, alone.
+    // The parcels hold: 512 small messages; the other 88 and a half-size one; one half-size
+    // message, twice; and the oversized one.
     assert_eq!(sizes, [512, 89, 1, 1, 1]);
 }
 
@@ -42,7 +43,7 @@ fn numbers_are_stable_and_unique() {
 }
 
 #[tokio::test]
-async fn a_lane_that_is_down_refuses_and_one_that_breaks_tells_everybody() {
+async fn a_lane_that_is_down_refuses_and_one_that_breaks_fails_all_requests() {
     let link = Link::new(2);
     let question = || Message::question(ledger::GroupId::single(0), Kind::Vote, Bytes::new());
     assert_eq!(link.ask(Lane::Control, question()).await.err(), Some(CallError::Unreachable));
@@ -54,7 +55,7 @@ async fn a_lane_that_is_down_refuses_and_one_that_breaks_tells_everybody() {
     let requests: Vec<u64> = [outbound.recv().await, outbound.recv().await, outbound.recv().await]
         .map(|sent| sent.unwrap().request)
         .to_vec();
-    // Answers may come in any order, and twice.
+    // Replies may come in any order, and twice.
     for _ in 0..2 {
         waiting.resolve(Message::answer(0, requests[1], Ok(Bytes::from_static(b"yes"))));
     }
@@ -68,7 +69,7 @@ async fn a_lane_that_is_down_refuses_and_one_that_breaks_tells_everybody() {
 }
 
 #[tokio::test]
-async fn a_question_nobody_waits_for_is_forgotten() {
+async fn an_abandoned_request_is_forgotten() {
     let link = Link::new(2);
     let (_outbound, waiting) = link.connect(Lane::Control);
     let within = Duration::from_millis(1);
@@ -84,7 +85,7 @@ async fn a_question_nobody_waits_for_is_forgotten() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_installation_is_asked_for_until_its_answer_is_heard() {
+async fn an_install_request_is_repeated_until_it_is_answered() {
     let link = Link::new(2);
     let (mut outbound, waiting) = link.connect(Lane::Snapshot);
     let install_timeout = std::time::Duration::from_secs(120);
@@ -113,7 +114,7 @@ async fn an_installation_is_asked_for_until_its_answer_is_heard() {
     assert_eq!(installed.unwrap(), vote);
     assert!(begun.elapsed() < install_timeout / 4, "{:?}", begun.elapsed());
 
-    // Never answered, it ends when its time is over; refused, at once.
+    // Without a reply the install fails at its timeout. On a lane that is down it fails at once.
     let begun = tokio::time::Instant::now();
     assert!(transfer().install(request).await.is_err());
     assert_eq!(begun.elapsed().as_secs(), install_timeout.as_secs());

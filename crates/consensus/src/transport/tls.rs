@@ -1,7 +1,9 @@
-//! What the lanes ask of TLS, whoever provides it: that both ends are the nodes that they say they are.
+//! The lanes' TLS requirement: both ends must prove their node ids. The caller supplies the TLS
+//! implementation.
 //!
-//! A node's certificate names the node. Who dials asks for the name of the node that he means, and who listens compares
-//! what the certificate names with what the greeting says. So a certificate of one node speaks for no other.
+//! A node's certificate names the node. The dialler requires the name of the node that it wants,
+//! and the listener compares the certificate with the greeting. So one node's certificate cannot be
+//! used by another.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,8 +15,8 @@ use tonic::transport::ClientTlsConfig;
 pub struct PeerTls(Arc<dyn Fn(u64) -> ClientTlsConfig + Send + Sync>);
 
 impl PeerTls {
-    /// Asks, for every new connection, how a node is dialled: whom this node trusts, what it shows, and that the other
-    /// end's certificate is that node's.
+    /// `how` is called with the peer's id for every new connection. It returns the trusted roots,
+    /// this node's certificate, and the name that the peer's certificate must have.
     #[must_use]
     pub fn new(how: impl Fn(u64) -> ClientTlsConfig + Send + Sync + 'static) -> Self {
         Self(Arc::new(how))
@@ -31,10 +33,9 @@ impl fmt::Debug for PeerTls {
     }
 }
 
-/// What the certificate of whoever opens a lane says. The server puts it among the call's extensions; of a node that has
-/// TLS, a lane without it is turned away.
+/// The node that a dialler's certificate names, if any. The server adds it to the request's
+/// extensions. A node with TLS refuses a lane without it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Certified {
-    /// The node that it names; `None` when it names none.
     pub node: Option<u64>,
 }

@@ -14,7 +14,7 @@ use super::{Lane, Link, Roads};
 use crate::peers::roster::Roster;
 use crate::runtime;
 
-/// A lane closes after a whole period without use. No answer is awaited for so long.
+/// A lane closes after a whole period without use. The period is longer than any request's timeout.
 const IDLE_PERIOD: Duration = Duration::from_secs(30);
 
 /// The lanes of one worker. Only that thread uses them.

@@ -1,4 +1,4 @@
-//! Nodes on loopback: what a shard above may rely on while nothing is wrong, and when leaders come and go.
+//! Tests of nodes on loopback: normal operation, and leader changes.
 
 use crate::support::{Cluster, NOON, account, answers, batch, key, open, soon, transfer, until};
 use bytes::Bytes;
@@ -63,7 +63,7 @@ async fn another_leads_when_the_leader_dies_and_nothing_is_lost() {
     cluster.stop(old).await;
     let new = cluster.leader(0).await;
     assert_ne!(old, new);
-    // Whoever leads now shows what was acknowledged before, after a read round.
+    // After a read round, the new leader shows what was acknowledged before.
     let replica = cluster.replica(new, 0);
     soon("the round", replica.group().read_index()).await.unwrap();
     assert_eq!(replica.with_ledger(|ledger| ledger.account(&account(1)).unwrap().posted), 1_000);
@@ -95,7 +95,7 @@ async fn a_leader_that_refuses_connections_is_replaced_without_a_time_out() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_says_who_leads_and_proposes_nothing() {
+async fn a_follower_names_the_leader_and_proposes_nothing() {
     let cluster = Cluster::new(3, 1).await;
     let leader = cluster.leader(0).await;
     let follower = (1..=3).find(|id| *id != leader).unwrap();
@@ -134,7 +134,7 @@ async fn all_may_stop_and_start_again() {
     let mut last = [0; 3];
     for shard in 0..3 {
         for number in 0..20 {
-            // Any account will do: which shard an id belongs to is the business of whoever routes.
+            // Any account works, because routing an id to its shard is the caller's job.
             let opening = open(key(number, NOON), 1, 5);
             last[usize::from(shard)] =
                 cluster.propose(shard, &batch(NOON + number, vec![opening])).await.index;
@@ -154,7 +154,7 @@ async fn all_may_stop_and_start_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn events_go_on_after_one_that_was_seen_or_after_its_time_from_volumes_and_memory() {
+async fn events_resume_after_a_seen_event_or_its_time_from_volumes_and_memory() {
     let cluster = Cluster::new(1, 1).await;
     let replica = cluster.replica(1, 0);
     // An account that is opened without money has a report, and then a posting in each millisecond.

@@ -18,7 +18,7 @@ async fn one_group(nodes: u64) -> Cluster {
     cluster
 }
 
-/// Asks whichever node leads a shard, until the group is sealed.
+/// Sends the request to the shard's leader until the group is sealed.
 async fn regroup(cluster: &Cluster, shard: u16, regroup: Regroup) {
     soon("the group is sealed", async {
         loop {
@@ -37,7 +37,7 @@ async fn regroup(cluster: &Cluster, shard: u16, regroup: Regroup) {
     .await;
 }
 
-/// Waits until every node has settled in these groups, beside the meta group.
+/// Waits until every node has exactly these groups and the meta group, all settled.
 async fn settled(cluster: &Cluster, groups: &[&str]) {
     for running in cluster.nodes.values() {
         eventually("the groups settle", || {
@@ -94,7 +94,7 @@ async fn payments_inside_a_group_are_final_in_their_entry() {
     assert_eq!(twice.answers, [false, true].map(|replayed| Said::Later { replayed }));
     assert!(
         matches!(twice.finals[..], [(_, Err(Rejection::Returned { .. }))]),
-        "both callers hear it"
+        "both callers get the outcome"
     );
 }
 

@@ -1,4 +1,4 @@
-//! Leaders spread by themselves, and a large cluster works with fewer lanes.
+//! Tests of automatic leader balancing, and of a large cluster with fewer lanes.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ fn leads(cluster: &Cluster, node: u64) -> Vec<u16> {
     (0..cluster.shards).filter(is_led).collect()
 }
 
-/// Asks again while a node that has just started cannot be reached, or has heard no clock.
+/// Retries while a newly started node is unreachable or has no clock samples.
 async fn change(cluster: &Cluster, shard: u16, change: Change) {
     soon("the change is made", async {
         let mut look = tokio::time::interval(Duration::from_millis(50));
@@ -40,7 +40,7 @@ async fn leaders_spread_after_a_failure_unless_they_are_pinned() {
     change(&cluster, 1, Change::LeadUnpinned { node: 2 }).await;
     change(&cluster, 1, Change::Lead { node: 1 }).await;
     change(&cluster, 2, Change::LeadUnpinned { node: 1 }).await;
-    // Groups are offered in their order, so the last one goes only because the others are pinned.
+    // Groups are offered in order, so the last one moves only because the others are pinned.
     eventually("one lead moves", || leads(&cluster, 2).len() == 1).await;
     assert_eq!(leads(&cluster, 1), [0, 1]);
 

@@ -1,4 +1,5 @@
-//! What nodes do together. One program, because compiling and linking a node takes longer than most of these tests.
+//! Multi-node tests. They share one binary, because compiling and linking a node takes longer than
+//! most of them.
 
 #![allow(
     clippy::arithmetic_side_effects,

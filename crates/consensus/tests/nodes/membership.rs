@@ -1,4 +1,4 @@
-//! Nodes on loopback that come and go: who keeps a shard changes while it works.
+//! Tests of membership changes in a running group, with nodes on loopback.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,8 @@ async fn cluster(nodes: u64) -> Cluster {
     cluster.started().await
 }
 
-/// Two accounts with money, and `count` transfers from the first to the second; the last entry's index.
+/// Opens two funded accounts and makes `count` transfers from the first to the second. Returns the
+/// last log index.
 async fn history(cluster: &Cluster, first_key: u64, count: u64) -> u64 {
     let accounts = vec![open(key(1, NOON), 1, 1_000_000), open(key(2, NOON), 2, 1_000_000)];
     let mut last = cluster.propose(0, &batch(NOON, accounts)).await.index;
@@ -28,13 +29,13 @@ async fn history(cluster: &Cluster, first_key: u64, count: u64) -> u64 {
     last
 }
 
-/// Waits until a node keeps a shard and has applied an entry.
+/// Waits until a node has a replica of shard 0 and has applied an entry.
 async fn catches_up(cluster: &Cluster, node: u64, index: u64) {
     eventually("the replica is opened", || cluster.nodes[&node].node.replica(0).is_some()).await;
     soon("it applies", cluster.replica(node, 0).group().applied(index)).await.unwrap();
 }
 
-/// Waits until something holds that has to be asked for.
+/// Polls an async condition until it holds.
 async fn holds(what: &str, mut ask: impl AsyncFnMut() -> bool) {
     soon(what, async {
         let mut look = tokio::time::interval(std::time::Duration::from_millis(20));
@@ -46,7 +47,7 @@ async fn holds(what: &str, mut ask: impl AsyncFnMut() -> bool) {
 }
 
 async fn lead(cluster: &Cluster, node: u64) {
-    // A node that has just come has heard no clock but its own yet.
+    // A newly joined node has no clock samples from its peers yet.
     holds("the node may lead", async || match cluster.change(0, Change::Lead { node }).await {
         Ok(_) => true,
         Err(ChangeError::MustNotLead(_)) => false,
@@ -62,7 +63,7 @@ async fn a_cluster_grows_from_one_node_to_three_and_its_newest_node_may_lead() {
     history(&cluster, 10, 20).await;
     for node in [2, 3] {
         cluster.join(node).await.unwrap();
-        assert!(cluster.nodes[&node].node.replicas().is_empty(), "nobody has given it anything");
+        assert!(cluster.nodes[&node].node.replicas().is_empty(), "no leader has sent it a group");
         cluster.add_voter(0, node).await;
     }
     let last = history(&cluster, 100, 5).await;
@@ -72,13 +73,13 @@ async fn a_cluster_grows_from_one_node_to_three_and_its_newest_node_may_lead() {
     }
     cluster.agree(0);
     lead(&cluster, 3).await;
-    // The first node goes: two of three are a majority.
+    // The first node stops, and the other two are a majority.
     cluster.stop(1).await;
     let last = history(&cluster, 200, 5).await;
     catches_up(&cluster, 2, last).await;
     cluster.agree(0);
 
-    // All start again, from what they remember of one another.
+    // All nodes restart from their stored rosters.
     cluster.stop_all().await;
     cluster.start_all().await;
     let again = cluster.propose(0, &batch(NOON, vec![transfer(key(12, NOON + 12), 1, 2, 1)])).await;
@@ -109,7 +110,7 @@ async fn a_learner_may_come_by_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_so_already_is_done_already_and_what_cannot_be_is_refused() {
+async fn changes_are_idempotent_and_impossible_ones_are_refused() {
     let mut cluster = cluster(3).await;
     history(&cluster, 10, 5).await;
     let leader = cluster.leader(0).await;
@@ -127,7 +128,7 @@ async fn what_is_so_already_is_done_already_and_what_cannot_be_is_refused() {
     assert_eq!(
         cluster.change(0, Change::Remove { node: other }).await,
         Err(ChangeError::WrongRole(other)),
-        "a voter is not let go"
+        "a voter cannot be removed directly"
     );
     let nobody = Change::AddLearner { node: 9, address: "127.0.0.1:1".to_owned() };
     let node = &cluster.nodes[&leader].node;
@@ -138,7 +139,7 @@ async fn what_is_so_already_is_done_already_and_what_cannot_be_is_refused() {
     let asked = cluster.nodes[&other].node.change(0, Change::Lead { node: other }).await;
     assert_eq!(asked, Err(ChangeError::NotLeader { leader: Some(leader) }));
 
-    // One of three is down: without another one, one of two would be alive.
+    // One of three is down. Removing another would leave one of two voters alive.
     let third = 6 - leader - other;
     cluster.stop(third).await;
     holds("it is noticed", async || {
@@ -150,26 +151,29 @@ async fn what_is_so_already_is_done_already_and_what_cannot_be_is_refused() {
         cluster.change(0, voters(None, Some(other))).await,
         Err(ChangeError::AtRisk { alive: 1, voters: 2 })
     );
-    assert!(is_new(cluster.change(0, voters(None, Some(third))).await), "the dead one may go");
+    assert!(
+        is_new(cluster.change(0, voters(None, Some(third))).await),
+        "a dead voter can be demoted"
+    );
     history(&cluster, 20, 5).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removed_replica_ends_and_one_that_was_away_hears_it_and_disturbs_nobody() {
+async fn a_removed_replica_stops_even_if_it_was_down_and_causes_no_election() {
     let mut cluster = cluster(3).await;
     history(&cluster, 10, 20).await;
     lead(&cluster, 1).await;
 
-    // Node 2 is there when it is removed.
+    // Node 2 is up when it is removed.
     cluster.remove(0, 2).await;
     eventually("its replica ends", || cluster.nodes[&2].node.replica(0).is_none()).await;
-    // It starts again, and keeps nothing.
+    // After a restart it has no replica.
     cluster.stop(2).await;
     cluster.start(2).await.unwrap();
     assert!(cluster.nodes[&2].node.replica(0).is_none());
     cluster.add_voter(0, 2).await;
 
-    // Node 3 is away when it is removed.
+    // Node 3 is down when it is removed.
     cluster.stop(3).await;
     history(&cluster, 100, 5).await;
     cluster.remove(0, 3).await;
@@ -177,9 +181,9 @@ async fn a_removed_replica_ends_and_one_that_was_away_hears_it_and_disturbs_nobo
     cluster.start(3).await.unwrap();
     eventually("its replica ends", || cluster.nodes[&3].node.replica(0).is_none()).await;
     let last = history(&cluster, 200, 20).await;
-    assert_eq!(cluster.replica(1, 0).group().status().term, term, "nobody was disturbed");
+    assert_eq!(cluster.replica(1, 0).group().status().term, term, "there was no election");
 
-    // It comes back, with what it had.
+    // It rejoins with its old data.
     cluster.add_voter(0, 3).await;
     catches_up(&cluster, 3, last).await;
     lead(&cluster, 3).await;
@@ -202,13 +206,13 @@ async fn a_node_id_is_not_taken_with_another_disk_even_after_its_node_has_left()
     cluster.remove(0, 2).await;
     eventually("its replica ends", || cluster.nodes[&2].node.replica(0).is_none()).await;
     cluster.stop(2).await;
-    // The first node forgets nothing over a restart and a checkpoint.
+    // The first node's roster survives a checkpoint and a restart.
     cluster.replica(1, 0).group().checkpoint().await.unwrap();
     cluster.stop(1).await;
     cluster.start(1).await.unwrap();
 
     std::fs::remove_dir_all(cluster.data_dir(2)).unwrap();
-    // It hears so before it takes part; or soon after, when nobody has answered it for a second.
+    // It is refused at startup, or soon after if no peer answered within the first second.
     let reason = match cluster.join(2).await {
         Err(reason) => Some(reason),
         Ok(()) => {
@@ -233,7 +237,7 @@ async fn a_change_that_a_leaders_death_cut_short_is_completed_by_asking_again() 
     let address = cluster.peers[&4].clone();
     cluster.change(0, Change::AddLearner { node: 4, address }).await.unwrap();
     let swap = Change::Voters { add: Some(4), remove: Some(2) };
-    // The leader is gone before the second half can be committed: at every moment between, sooner or later.
+    // Stop the leader during the change. The exact point varies between runs.
     let cut_short = {
         let node = &cluster.nodes[&1].node;
         tokio::select! {
@@ -252,7 +256,7 @@ async fn a_change_that_a_leaders_death_cut_short_is_completed_by_asking_again() 
     let status = cluster.replica(leader, 0).group().status();
     assert_eq!((status.voters, status.is_changing), (vec![1, 3, 4], false));
 
-    // And back, by asking for the opposite.
+    // The opposite request undoes the change.
     cluster.start(1).await.unwrap();
     if cluster.leader(0).await == 4 {
         lead(&cluster, 3).await;
@@ -265,7 +269,7 @@ async fn a_change_that_a_leaders_death_cut_short_is_completed_by_asking_again() 
     cluster.agree(0);
 }
 
-/// Waits until a follower has the first half of a change.
+/// Waits until a follower has the joint configuration.
 async fn until_changing(cluster: &Cluster, node: u64) {
     eventually("the change begins", || cluster.replica(node, 0).group().status().is_changing).await;
 }
@@ -276,7 +280,7 @@ async fn nodes_that_share_no_group_write_to_each_other() {
     holds("node 2 leads", async || cluster.change(1, Change::Lead { node: 2 }).await.is_ok()).await;
     cluster.remove(1, 1).await;
     eventually("its replica ends", || cluster.nodes[&1].node.replica(1).is_none()).await;
-    // Nobody has ever told node 1 of this one: it is in no topology of its, and in no group of its.
+    // Node 4 is neither in node 1's topology nor in any of its groups.
     cluster.join(4).await.unwrap();
     cluster.add_voter(1, 4).await;
     for node in [1, 4] {
@@ -285,7 +289,7 @@ async fn nodes_that_share_no_group_write_to_each_other() {
     }
     for (from, to, shard) in [(1, 4, 1), (4, 1, 0)] {
         let mail = cluster.nodes[&from].node.shard_lane();
-        holds("a letter is answered", async || {
+        holds("a batch is answered", async || {
             let letter = Bytes::from_static(b"letter");
             mail.send(to, shard, letter.clone(), Duration::from_secs(1)).await == Ok(letter)
         })
@@ -298,13 +302,13 @@ async fn a_drained_node_leads_nothing_until_it_is_undrained() {
     let mut cluster = cluster(3).await;
     history(&cluster, 10, 5).await;
     lead(&cluster, 1).await;
-    // Nodes that have just come have heard no clock but their own yet, and are no heirs.
+    // Newly started peers have no clock samples yet, so they cannot take over at once.
     holds("it is drained", async || cluster.nodes[&1].node.set_drained(true).await == Ok(true))
         .await;
     assert!(!cluster.nodes[&1].node.set_drained(true).await.unwrap(), "it is drained already");
     until(&cluster.replica(1, 0), |now| now.leader.is_some_and(|leader| leader != 1)).await;
     let wants = Change::Lead { node: 1 };
-    holds("the others hear of it", async || {
+    holds("the others learn of the drain", async || {
         let leader = cluster.leader(0).await;
         let changed = cluster.nodes[&leader].node.change(0, wants.clone()).await;
         changed == Err(ChangeError::MustNotLead(1))
@@ -313,7 +317,7 @@ async fn a_drained_node_leads_nothing_until_it_is_undrained() {
     cluster.stop(1).await;
     cluster.start(1).await.unwrap();
     assert!(cluster.nodes[&1].node.is_drained(), "a restart changes nothing");
-    // Nobody else is alive enough to lead: the last two cannot both be drained.
+    // After the undrain, node 1 may lead again.
     let leader = cluster.leader(0).await;
     assert!(cluster.nodes[&1].node.set_drained(false).await.unwrap());
     assert_ne!(leader, 1);

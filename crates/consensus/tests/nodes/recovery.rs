@@ -1,4 +1,5 @@
-//! Nodes on loopback: checkpoints, replicas that fall behind, and disks that lost something.
+//! Tests of recovery with nodes on loopback: checkpoints, lagging replicas, and disks that lost
+//! data.
 
 use std::path::Path;
 
@@ -15,7 +16,8 @@ async fn cluster(nodes: u64) -> Cluster {
     cluster.started().await
 }
 
-/// Two accounts with money, and `count` transfers from the first to the second; the last entry's index.
+/// Opens two funded accounts and makes `count` transfers from the first to the second. Returns the
+/// last log index.
 async fn history(cluster: &Cluster, first_key: u64, count: u64) -> u64 {
     let accounts = vec![open(key(1, NOON), 1, 1_000_000), open(key(2, NOON), 2, 1_000_000)];
     let mut last = cluster.propose(0, &batch(NOON, accounts)).await.index;
@@ -43,7 +45,7 @@ async fn a_restart_begins_at_the_checkpoint_and_the_log_is_purged_up_to_the_olde
         cluster.replica(1, 0).group().status().purged == Some(first)
     })
     .await;
-    // What a volume has leaves memory, and is still found.
+    // Outcomes in a volume leave memory, and are still found.
     let memory_has = |number| {
         let scoped = transfer(key(number, NOON + number), 1, 2, 1).scoped_key();
         cluster.replica(1, 0).with_ledger(|ledger| ledger.outcome(&scoped).is_some())
@@ -64,7 +66,7 @@ async fn a_restart_begins_at_the_checkpoint_and_the_log_is_purged_up_to_the_olde
         replica.with_ledger(|ledger| ledger.account(&account(2)).unwrap().posted),
         1_000_090
     );
-    // A key whose outcome lies in a volume is still answered by it.
+    // A key whose outcome is in a volume is still replayed.
     let again = cluster.propose(0, &batch(NOON, vec![transfer(key(12, NOON + 12), 1, 2, 1)])).await;
     assert!(
         answers(&again)[0].replayed && answers(&again)[0].outcome.is_ok(),
@@ -102,7 +104,7 @@ async fn many_statements_at_once_are_those_read_alone_from_memory_and_volumes() 
             assert_eq!(alone[12].len(), limit.min(usize::from(round) + 1));
             assert_eq!(replica.newest_postings(&accounts, limit).await.unwrap(), alone);
         }
-        // While lines leave memory, none is missed and none is doubled.
+        // While postings leave memory, none is missed or duplicated.
         let before = replica.newest_postings(&accounts, 1_000).await.unwrap();
         let reading = async {
             for _ in 0..20 {
@@ -135,12 +137,12 @@ async fn a_bad_checkpoint_falls_back_to_the_one_before() {
     cluster.applied_everywhere(0, last).await;
     let replica = cluster.replica(1, 0);
     assert_eq!(replica.group().status().checkpoint, Some(first));
-    // A new leader's first entry is no batch: the books are what they were.
+    // A new leader's first entry is blank, so the digest is unchanged.
     assert_eq!(replica.with_ledger(ledger::Ledger::digest), digest);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_fell_behind_the_log_gets_a_snapshot_and_may_then_lead() {
+async fn a_replica_behind_the_log_gets_a_snapshot_and_may_then_lead() {
     let mut cluster = cluster(3).await;
     history(&cluster, 10, 10).await;
     let away =
@@ -206,7 +208,7 @@ async fn what_was_spilled_is_neither_done_again_nor_lost_with_a_restart() {
     history(&cluster, 10, 40).await;
     let again = || batch(NOON + 10, vec![transfer(key(10, NOON + 10), 1, 2, 1)]);
     for makes_checkpoint in [false, true, false] {
-        // Repetitions count as log, and are where memory lets go.
+        // Retries count as log bytes, and each entry may evict history.
         soon("history leaves memory", async {
             loop {
                 assert!(answers(&cluster.propose(0, &again()).await)[0].replayed);
@@ -236,7 +238,7 @@ async fn a_disk_that_went_backwards_is_noticed_before_it_votes() {
     let follower =
         (1..=3).find(|id| !cluster.replica(*id, 0).group().leadership().borrow().leads).unwrap();
 
-    // Keep what its disk holds now, let it acknowledge more, then put the old bytes back.
+    // Copy the follower's disk, let it acknowledge more, then put the copy back.
     cluster.stop(follower).await;
     let (dir, kept) = (cluster.data_dir(follower), cluster.dir.path().join("kept"));
     copy(&dir, &kept);
@@ -253,7 +255,7 @@ async fn a_disk_that_went_backwards_is_noticed_before_it_votes() {
     std::fs::remove_dir_all(&dir).unwrap();
     copy(&kept, &dir);
 
-    // The beat that carries what the leader knows is a matter of time; the node would wait as well.
+    // Retry until a heartbeat has spread the leader's record of the acknowledgement.
     let refused = soon("the node is refused", async {
         loop {
             match cluster.start(follower).await {
@@ -275,7 +277,7 @@ async fn a_disk_that_went_backwards_is_noticed_before_it_votes() {
         ),
         "{refused:?}"
     );
-    // The others go on.
+    // The other nodes continue.
     history(&cluster, 200, 2).await;
 }
 
@@ -324,7 +326,8 @@ fn flip_a_byte(path: &Path) {
     std::fs::write(path, bytes).unwrap();
 }
 
-/// A replica whose log was purged, whose checkpoints are gone, and whose peers have made none: one is made for it.
+/// A replica has a purged log and no checkpoints, and its peers have none either. One of them takes
+/// a checkpoint for it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_state_comes_from_a_peer_that_makes_a_checkpoint_for_it() {
     let mut cluster = cluster(3).await;
@@ -356,18 +359,18 @@ async fn a_lost_state_comes_from_a_peer_that_makes_a_checkpoint_for_it() {
         cluster.agree(0);
         let named = std::fs::read_dir(&shard).unwrap().map(|entry| entry.unwrap().file_name());
         let generations = named.filter(|name| name.to_string_lossy().starts_with("gen-")).count();
-        assert_eq!(generations, 1, "what was there before is gone");
-        // It goes on like any other: it makes a checkpoint, leads, and knows keys that it has from the peer alone.
+        assert_eq!(generations, 1, "the old checkpoints are removed");
+        // The rebuilt replica takes a checkpoint, and the group still replays old keys.
         cluster.replica(follower, 0).group().checkpoint().await.unwrap();
         let old = batch(NOON, vec![transfer(key(110, NOON + 110), 1, 2, 1)]);
         assert!(answers(&cluster.propose(0, &old).await)[0].replayed);
     }
 }
 
-/// A leader counts itself towards the majority. When it dies at once and its disk has lost the end of its log, whoever has
-/// heard of the commit knows what the leader had promised.
+/// A leader counts itself towards the majority. If it then dies and its disk loses the log's tail,
+/// a follower that saw the commit remembers the leader's promise.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_whose_disk_went_backwards_is_found_out_by_who_heard_of_the_commit() {
+async fn a_leaders_disk_rollback_is_detected_by_a_follower_that_saw_the_commit() {
     let mut cluster = cluster(3).await;
     let early = history(&cluster, 10, 5).await;
     cluster.applied_everywhere(0, early).await;
@@ -377,14 +380,15 @@ async fn a_leader_whose_disk_went_backwards_is_found_out_by_who_heard_of_the_com
         2 => (1, 3),
         _ => (1, 2),
     };
-    // Only the leader and one more are left: without the leader's own sync nothing is committed.
+    // With only one follower left, every commit needs the leader's own sync.
     cluster.stop(away).await;
     let settled = history(&cluster, 100, 1).await;
     cluster.applied_everywhere(0, settled).await;
     let (dir, kept) = (cluster.data_dir(leader), cluster.dir.path().join("kept"));
     copy(&dir, &kept);
     let paid = history(&cluster, 200, 1).await;
-    // It hears of the commit with the leader's next message, and not only with a beat.
+    // The follower learns of the commit from the leader's next message, without waiting for a
+    // heartbeat.
     soon("the other applies", cluster.replica(other, 0).group().applied(paid)).await.unwrap();
     cluster.stop(leader).await;
     std::fs::remove_dir_all(&dir).unwrap();
@@ -403,9 +407,10 @@ async fn a_leader_whose_disk_went_backwards_is_found_out_by_who_heard_of_the_com
     );
 }
 
-/// A node that joins has promised nothing; one whose disk was set back to when it joined has.
+/// A disk that was rolled back to the time of joining looks new, but the peers remember the node's
+/// promises.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_was_set_back_to_when_it_joined_is_found_out() {
+async fn a_disk_rolled_back_to_the_time_of_joining_is_detected() {
     let mut cluster = cluster(3).await;
     history(&cluster, 10, 5).await;
     cluster.join(4).await.unwrap();
@@ -423,9 +428,9 @@ async fn who_was_set_back_to_when_it_joined_is_found_out() {
     assert!(matches!(refused, StopReason::Forgot { shard: 0, .. }), "{refused:?}");
 }
 
-/// When nobody can make anybody whole, everybody says so, instead of waiting for one another without a word.
+/// If every replica has lost its state, each reports that instead of waiting silently.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_for_a_state_that_nobody_has_says_so() {
+async fn a_state_lost_on_all_replicas_is_reported() {
     let mut cluster = cluster(3).await;
     for round in 1..=2 {
         let last = history(&cluster, 100 * round, 20).await;
@@ -450,10 +455,10 @@ async fn who_waits_for_a_state_that_nobody_has_says_so() {
     cluster.start_all().await;
     for id in 1..=3 {
         let vitals = cluster.nodes[&id].node.vitals();
-        eventually("it says so", || vitals.rebuilding() == Some((0, true))).await;
+        eventually("it is reported", || vitals.rebuilding() == Some((0, true))).await;
     }
 
-    // One that has it again, from wherever, is enough for all.
+    // One replica with its state back is enough to rebuild the others.
     cluster.stop(3).await;
     std::fs::remove_dir_all(&shards[2]).unwrap();
     copy(&kept, &shards[2]);

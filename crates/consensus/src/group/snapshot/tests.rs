@@ -1,4 +1,4 @@
-//! A transfer step by step, without a network between.
+//! Tests a snapshot transfer step by step, without a network.
 
 use std::path::Path;
 
@@ -62,7 +62,7 @@ fn piece(of: &Outgoing, Next(wanted): Next) -> (Bytes, Vec<u8>) {
 }
 
 #[tokio::test]
-async fn a_transfer_goes_on_where_it_stopped_and_what_was_damaged_is_asked_for_again() {
+async fn a_transfer_resumes_and_damaged_pieces_are_requested_again() {
     let dir = tempfile::tempdir().unwrap();
     let from = sender(&dir.path().join("from")).await;
     let to = group(&dir.path().join("to"));
@@ -77,19 +77,19 @@ async fn a_transfer_goes_on_where_it_stopped_and_what_was_damaged_is_asked_for_a
     let first = receiver.offered(&to, (1, &offer)).await.unwrap();
     let (head, mut body) = piece(&source, first);
     body[3] ^= 1;
-    assert_eq!(receiver.piece(&to, 1, (&head, &body)).await.unwrap(), first, "damaged on its way");
+    assert_eq!(receiver.piece(&to, 1, (&head, &body)).await.unwrap(), first, "damaged in transit");
     body[3] ^= 1;
-    // A leader that is none any more is not listened to, and nobody installs a part.
+    // A deposed leader's piece is refused, and an incomplete snapshot is not installed.
     assert!(receiver.piece(&to, 2, (&head, &body)).await.is_err(), "another node's");
     assert!(
         receiver.finish(1, id).is_none() && receiver.finish(2, id).is_none(),
-        "not all is here"
+        "the snapshot is incomplete"
     );
     let second = receiver.piece(&to, 1, (&head, &body)).await.unwrap();
     assert_ne!(first, second);
     assert_eq!(receiver.piece(&to, 1, (&head, &body)).await.unwrap(), second, "it came twice");
 
-    // Another attempt, even of another process, begins where this one ended.
+    // A new attempt, even by another process, resumes where this one ended.
     let mut receiver = Receiver::default();
     assert_eq!(receiver.offered(&to, (1, &offer)).await.unwrap(), second);
     let mut next = second;
@@ -106,18 +106,19 @@ async fn a_transfer_goes_on_where_it_stopped_and_what_was_damaged_is_asked_for_a
     assert_eq!(ledgers(&to), ledgers(&from));
     assert!(receiver.finish(1, id).is_none());
 
-    // Whoever asked, and has not heard the answer, hears it again; until something else is on its way.
+    // A repeated install request gets the same reply, until the next offer.
     let vote = |term| Vote::new_committed(term, 1);
     let asked = |term| InstallRequest { vote: vote(term), offer: id };
     assert_eq!(receiver.answered(asked(2)), None);
     receiver.set_answered(asked(2), vote(3));
     assert_eq!(receiver.answered(asked(2)), Some(vote(3)));
-    assert_eq!(receiver.answered(asked(1)), None, "somebody else");
+    assert_eq!(receiver.answered(asked(1)), None, "another request");
     receiver.offered(&to, (1, &offer)).await.unwrap();
     assert_eq!(receiver.answered(asked(2)), None);
 }
 
-/// A replica without a state has asked its leader for a checkpoint, and the leader has sent the next one unasked.
+/// A rebuilding replica has requested a checkpoint, and the leader sends the next one on its own
+/// initiative.
 #[tokio::test]
 async fn two_checkpoints_of_one_sender_are_not_mixed() {
     let dir = tempfile::tempdir().unwrap();
@@ -131,12 +132,18 @@ async fn two_checkpoints_of_one_sender_are_not_mixed() {
     let wanted = receiver.offered(&to, (1, &older_offer)).await.unwrap();
     let mut next = receiver.offered(&to, (1, &newer_offer)).await.unwrap();
     let (head, body) = piece(&older, wanted);
-    assert!(receiver.piece(&to, 1, (&head, &body)).await.is_err(), "it fits, and is another's");
+    assert!(
+        receiver.piece(&to, 1, (&head, &body)).await.is_err(),
+        "the piece fits, but belongs to another offer"
+    );
     while next.0.is_some() {
         let (head, body) = piece(&newer, next);
         next = receiver.piece(&to, 1, (&head, &body)).await.unwrap();
     }
-    assert!(receiver.finish(1, OfferId::of(&older_offer)).is_none(), "that is not what is here");
+    assert!(
+        receiver.finish(1, OfferId::of(&older_offer)).is_none(),
+        "a different offer was received"
+    );
     let (_, received) = receiver.finish(1, OfferId::of(&newer_offer)).unwrap();
     received.install(&to).await.unwrap();
     let mark = to.mark().unwrap();
@@ -144,7 +151,7 @@ async fn two_checkpoints_of_one_sender_are_not_mixed() {
 }
 
 #[tokio::test]
-async fn a_checkpoint_that_is_told_of_late_does_not_hide_a_later_one() {
+async fn a_checkpoint_reported_late_does_not_hide_a_newer_one() {
     let dir = tempfile::tempdir().unwrap();
     let shard = sender(dir.path()).await;
     let older = shard.mark().unwrap();

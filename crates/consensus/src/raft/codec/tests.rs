@@ -65,7 +65,7 @@ fn the_bytes_in_the_log_stay_as_they_are() {
 }
 
 #[test]
-fn a_payload_is_not_copied_on_its_way() {
+fn a_payload_is_not_copied() {
     let entry = entries().remove(1);
     let body = encode_entry(&entry);
     let EntryPayload::Normal(batch) = decode_entry(9, &body).unwrap().payload else {
@@ -89,7 +89,7 @@ fn requests_travel_whole() {
     assert_eq!(format!("{:?}", back.request), format!("{request:?}"));
     assert!(AppendRequest::decode(&head, bodies[1..].to_vec()).is_err(), "a body is missing");
     assert!(AppendRequest::decode(&head[..head.len() - 1], bodies).is_err(), "cut short");
-    // A log that begins: its first entry has index 0.
+    // The first entry of a log has index 0.
     let first = Entry { log_id: log_id(0, 0), payload: EntryPayload::Blank };
     let request =
         AppendEntriesRequest { prev_log_id: None, entries: vec![first.clone()], ..request };
@@ -109,11 +109,11 @@ fn what_is_newer_or_longer_is_refused() {
     assert!(matches!(decode::<AppendAnswer>(&[]), Err(CodecError::Length)));
 }
 
-/// Inputs for each decoder.
+/// The number of mutated inputs per decoder.
 const INPUTS: usize = 20_000;
 
 #[test]
-fn whatever_comes_is_read_or_refused() {
+fn mutated_input_is_decoded_or_refused() {
     let entries = entries();
     let mut bodies = Mutants::of(entries.iter().map(encode_entry));
     for _ in 0..INPUTS {

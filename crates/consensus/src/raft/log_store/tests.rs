@@ -1,5 +1,5 @@
-//! openraft's own suite over what it stands on here: the log on a simulated and on a real disk, the state machine over
-//! each state store.
+//! Runs openraft's storage test suite against the log on simulated and real disks, and the state
+//! machine on each state store.
 
 use std::sync::Arc;
 

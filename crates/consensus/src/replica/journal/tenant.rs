@@ -32,7 +32,7 @@ struct Query {
     bounds: (Sequence, Sequence),
     direction: Direction,
     limit: usize,
-    /// Whether a journal gives only the tenant's first debit, and not all its postings.
+    /// Return only the tenant's first debit of each journal, instead of all its postings.
     is_payments: bool,
 }
 

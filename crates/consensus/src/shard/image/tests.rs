@@ -1,4 +1,4 @@
-//! What a release may not read, it leaves as it is.
+//! A checkpoint from a newer release is refused and left unchanged.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -33,7 +33,7 @@ fn content(dir: &Path) -> BTreeMap<std::path::PathBuf, Vec<u8>> {
     content
 }
 
-/// A checkpoint of a release that knew the rules of `level`.
+/// Writes a checkpoint at feature level `level`.
 fn write_at(dir: &Path, (index, level): (u64, u32)) {
     let (checkpoints, opened) = open(dir, parts(), books()).unwrap();
     let mut ledger = opened.image.map_or_else(|| Ledger::new(books()), |(_, ledger)| ledger);

@@ -9,7 +9,7 @@ use super::*;
 use crate::raft::{Entry, StoredMembership, log_id};
 use crate::transport::link::Waiting;
 
-/// Node 1's way to node 2 in a group of three, with a lane for entries that is up.
+/// Node 1's link to node 2 in a group of three, with the bulk lane up.
 struct Way {
     peers: Arc<Peers>,
     flushed: Flushed,
@@ -40,7 +40,7 @@ impl Way {
             .network(2, Lane::Bulk)
     }
 
-    /// What the leader says beside the next request, and the request's number.
+    /// The next request's number, and the acknowledgements sent with it.
     async fn said(&mut self) -> (u64, Option<Acked>) {
         let sent = self.outbound.recv().await.unwrap();
         let acked = (!sent.acked.is_empty()).then(|| codec::decode(&sent.acked).unwrap());
@@ -60,7 +60,7 @@ fn request(index: u64) -> AppendEntriesRequest {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_sent_behind_it_gives_no_request_more_time() {
+async fn later_requests_do_not_extend_the_timeout() {
     let way = Way::new();
     let every_second = stream::unfold(10, |index| async move {
         runtime::sleep(Duration::from_secs(1)).await;
@@ -72,11 +72,11 @@ async fn what_is_sent_behind_it_gives_no_request_more_time() {
     let mut answers = network.stream_append(Box::pin(every_second), option).await.unwrap();
     assert!(matches!(answers.next().await, Some(Err(_))), "the first is never answered");
     assert_eq!(begun.elapsed(), Duration::from_secs(1) + APPEND_TIMEOUT);
-    assert!(answers.next().await.is_none(), "the session is over");
+    assert!(answers.next().await.is_none(), "the session has ended");
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_answers_one_after_the_other_may_take_his_time() {
+async fn a_slow_but_steady_follower_does_not_time_out() {
     let mut way = Way::new();
     let mut network = way.network();
     let input = stream::iter((10..13).map(request)).chain(stream::pending());
@@ -99,7 +99,7 @@ async fn whoever_answers_one_after_the_other_may_take_his_time() {
 }
 
 #[tokio::test]
-async fn what_is_on_the_disks_is_said_with_the_next_request() {
+async fn acknowledgements_are_sent_with_the_next_request() {
     let mut way = Way::new();
     let (requests, input) = mpsc::channel(8);
     let mut network = way.network();
@@ -107,7 +107,7 @@ async fn what_is_on_the_disks_is_said_with_the_next_request() {
     let option = RPCOption::new(Duration::from_millis(200));
     let mut answers = network.stream_append(input, option).await.unwrap();
 
-    // Of its own disk a leader says what it has synced in its own term.
+    // A leader reports its own sync only for entries of its own term.
     way.flushed.set(Some(log_id(3, 9)));
     requests.send(request(10)).await.unwrap();
     let (first, said) = tokio::join!(async { answers.next().await }, async {
@@ -119,7 +119,7 @@ async fn what_is_on_the_disks_is_said_with_the_next_request() {
     assert!(matches!(first, Some(Ok(Ok(_)))));
     assert_eq!(said, None);
 
-    // And of its followers' what they have said, by the next request.
+    // It reports its followers' acknowledgements with the next request.
     way.flushed.set(Some(log_id(4, 10)));
     requests.send(request(11)).await.unwrap();
     let said = tokio::select! {
@@ -130,7 +130,7 @@ async fn what_is_on_the_disks_is_said_with_the_next_request() {
     assert_eq!(said, Some(Acked { term: 4, by }));
 }
 
-/// Of a commit the next entries tell. Only when there are none, it has a message of its own.
+/// A commit notice travels with the next entries. It gets its own message only if there are none.
 #[tokio::test(start_paused = true)]
 async fn a_commit_waits_for_the_next_entries() {
     let mut way = Way::new();
@@ -152,7 +152,7 @@ async fn a_commit_waits_for_the_next_entries() {
     let begun = tokio::time::Instant::now();
     while sent.len() < 2 {
         tokio::select! {
-            _ = answers.next() => unreachable!("nobody answers"),
+            _ = answers.next() => unreachable!("the peer never replies"),
             Some(message) = way.outbound.recv() => {
                 let read = AppendRequest::decode(&message.head, message.bodies).unwrap().request;
                 sent.push((read.leader_commit.unwrap().index, read.entries.len(), begun.elapsed()));
@@ -162,9 +162,10 @@ async fn a_commit_waits_for_the_next_entries() {
     assert_eq!(sent, [(11, 1, Duration::ZERO), (12, 0, NEWS_WAIT)]);
 }
 
-/// The answer to entries may be lost; then a question without any hears that they are there, and the leader counts it.
+/// If the reply to entries is lost, the reply to an empty request acknowledges them, and the leader
+/// counts that.
 #[tokio::test]
-async fn what_a_follower_says_to_a_question_without_entries_is_remembered_too() {
+async fn the_reply_to_an_empty_request_is_witnessed_too() {
     let mut way = Way::new();
     let (requests, input) = mpsc::channel(8);
     let mut network = way.network();

@@ -34,10 +34,10 @@ use tokio::task::JoinHandle;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::transport::Server;
 
-/// Nothing here takes longer, unless it hangs.
+/// The timeout after which a test is considered hung.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Waits for something that must happen.
+/// Awaits a future, and panics after [`PATIENCE`].
 pub(crate) async fn soon<T>(what: &str, happens: impl Future<Output = T>) -> T {
     tokio::time::timeout(PATIENCE, happens)
         .await
@@ -58,7 +58,7 @@ pub(crate) struct Cluster {
     pub(crate) timing: Timing,
     pub(crate) spread_leaders_after: Option<Duration>,
     pub(crate) nodes: BTreeMap<u64, Running>,
-    /// Ports that no other test shall get before the node opens.
+    /// Listeners that reserve each node's port until it opens.
     held: Mutex<BTreeMap<u64, TcpListener>>,
 }
 
@@ -92,12 +92,12 @@ impl Cluster {
         }
     }
 
-    /// A cluster that has just been made.
+    /// A new, running cluster.
     pub(crate) async fn new(count: u64, shards: u16) -> Self {
         Self::planned(count, shards).await.started().await
     }
 
-    /// Starts all nodes at once, and makes the cluster if it is new.
+    /// Starts all nodes at once, and creates the cluster if it is new.
     pub(crate) async fn started(mut self) -> Self {
         self.start_all().await;
         self
@@ -134,13 +134,13 @@ impl Cluster {
         config
     }
 
-    /// Opens a node and lets its peers in; it has not started.
+    /// Opens a node and serves its peer port, without starting it.
     pub(crate) async fn open(&self, id: u64) -> Running {
         let node = Node::open(self.config(id)).await.unwrap();
         self.serve(id, node).await
     }
 
-    /// Lets a node's peers in.
+    /// Serves a node's peer port.
     pub(crate) async fn serve(&self, id: u64, node: Node) -> Running {
         let address: SocketAddr = self.peers[&id].parse().unwrap();
         let held = self.held.lock().unwrap().remove(&id);
@@ -159,7 +159,7 @@ impl Cluster {
         Running { node, server }
     }
 
-    /// Starts a node that is to join a running cluster, and has a disk of its own.
+    /// Starts a node that joins the running cluster.
     pub(crate) async fn join(&mut self, id: u64) -> Result<(), StopReason> {
         self.add_address(id).await;
         let config = NodeConfig { joins: true, ..self.config(id) };
@@ -169,7 +169,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Gives a node that was not planned an address.
+    /// Reserves an address for a node that was not planned.
     pub(crate) async fn add_address(&mut self, id: u64) {
         if self.peers.contains_key(&id) {
             return;
@@ -179,7 +179,7 @@ impl Cluster {
         self.held.lock().unwrap().insert(id, listener);
     }
 
-    /// Changes a shard, asking whoever leads, until it is done or refused for good.
+    /// Sends a change to the shard's leader, and retries until it succeeds or is finally refused.
     pub(crate) async fn change(&self, shard: u16, change: Change) -> Result<Changed, ChangeError> {
         soon("a change is decided", async {
             loop {
@@ -198,14 +198,14 @@ impl Cluster {
         .await
     }
 
-    /// Gives a node a replica that votes.
+    /// Adds a node as a learner, and promotes it.
     pub(crate) async fn add_voter(&self, shard: u16, node: u64) {
         let address = self.peers[&node].clone();
         self.change(shard, Change::AddLearner { node, address }).await.unwrap();
         self.change(shard, Change::Voters { add: Some(node), remove: None }).await.unwrap();
     }
 
-    /// Takes a node's replica away; it does not lead.
+    /// Removes a node's replica. The node must not be the leader.
     pub(crate) async fn remove(&self, shard: u16, node: u64) {
         self.change(shard, Change::Voters { add: None, remove: Some(node) }).await.unwrap();
         self.change(shard, Change::Remove { node }).await.unwrap();
@@ -223,7 +223,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Takes a node down in good order.
+    /// Shuts a node down cleanly.
     pub(crate) async fn stop(&mut self, id: u64) {
         self.nodes.remove(&id).unwrap().stop().await;
     }
@@ -245,7 +245,7 @@ impl Cluster {
         self.replica(id, shard)
     }
 
-    /// The node that leads a shard, once one does.
+    /// Waits for a shard's leader, and returns its id.
     pub(crate) async fn leader(&self, shard: u16) -> u64 {
         let replicas =
             self.nodes.iter().filter_map(|(id, running)| Some((*id, running.node.replica(shard)?)));
@@ -253,16 +253,16 @@ impl Cluster {
             let mut leadership = replica.group().leadership();
             Box::pin(async move {
                 if leadership.wait_for(|now| now.leads).await.is_err() {
-                    // The node keeps it no more.
+                    // The node no longer has this replica.
                     std::future::pending::<()>().await;
                 }
                 id
             })
         });
-        soon("somebody leads", futures::future::select_all(watching)).await.0
+        soon("a leader is elected", futures::future::select_all(watching)).await.0
     }
 
-    /// Proposes to whoever leads, until it is applied. Only what was certainly not proposed is tried again.
+    /// Proposes to the current leader until the batch is applied. Only `NotProposed` is retried.
     pub(crate) async fn propose(&self, shard: u16, batch: &Batch) -> Applied {
         let bytes = Bytes::from(batch.encode().unwrap());
         soon("a proposal is applied", async {
@@ -286,7 +286,7 @@ impl Cluster {
         }
     }
 
-    /// Whether all running replicas add up to the same.
+    /// Asserts that all running replicas have the same step and digest.
     pub(crate) fn agree(&self, shard: u16) {
         let digests: BTreeMap<u64, (u64, u128)> = self
             .nodes
@@ -323,8 +323,8 @@ pub(crate) async fn until(
 }
 
 impl Cluster {
-    /// Makes a node lead a shard. Whoever leads is asked again and again: it may have lost its reign meanwhile, and a node that has its log by a
-    /// snapshot does not take over before an entry has followed that.
+    /// Makes a node the shard's leader. The request is repeated, because the leader may change
+    /// meanwhile, and a node that caught up by snapshot takes over only after a further entry.
     pub(crate) async fn hand_over(&self, shard: u16, to: u64) {
         let heir = self.replica(to, shard);
         soon("it leads", async {
@@ -340,7 +340,7 @@ impl Cluster {
     }
 }
 
-/// Waits until something holds that nobody announces, looking again and again.
+/// Polls a condition until it holds.
 pub(crate) async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     soon(what, async {
         let mut look = tokio::time::interval(Duration::from_millis(5));
@@ -356,7 +356,7 @@ pub(crate) fn account(number: u16) -> AccountId {
     AccountId::in_slot(u128::from(number) << 16, Slot::new(number % 4_096).unwrap())
 }
 
-/// A key of the given number, made at a log time.
+/// A key with the given number and creation time.
 pub(crate) fn key(number: u64, at_ms: u64) -> Key {
     let bits = u128::from(at_ms) << 80 | 7 << 76 | 2 << 62 | u128::from(number);
     Key::from_uuid_v7(bits).unwrap()
@@ -370,29 +370,27 @@ pub(crate) fn request(key: Key, command: Command) -> Request {
     Request { key, tenant: TenantId(1), command }
 }
 
-/// Opens an account with money in it.
+/// A request that opens a funded account.
 pub(crate) fn open(key: Key, number: u16, minor: u64) -> Request {
     let opening = Amount::from_minor(minor).ok();
     let account = account(number);
     request(key, Command::Open { account, currency: yuan(), kind: AccountKind::Wallet, opening })
 }
 
-/// Moves money.
 pub(crate) fn transfer(key: Key, debit: u16, credit: u16, minor: u64) -> Request {
     let amount = Amount::from_minor(minor).unwrap();
     let (debit, credit) = (account(debit), account(credit));
     request(key, Command::Transfer { debit, credit, amount, currency: yuan() })
 }
 
-/// Some time.
+/// An arbitrary log time.
 pub(crate) const NOON: u64 = 1_800_000_000_000;
 
-/// A batch with a stamp.
 pub(crate) fn batch(at_ms: u64, requests: Vec<Request>) -> Batch {
     Batch::new(Time(at_ms), requests).unwrap()
 }
 
-/// The answers of one shard that waits for no other.
+/// The answers of a batch without cross-shard payments.
 pub(crate) fn answers(applied: &Applied) -> Vec<ledger::Answer> {
     let answers = applied.decided.answers.iter();
     answers.map(|answer| answer.now().expect("nothing here waits for another shard")).collect()

@@ -2,7 +2,7 @@
 
 use ledger::{Command, EventRules, Order, Posted, Product, Products, Report};
 
-/// Has no orders, and reports the opening of each account, so that there are events beside postings.
+/// Has no orders, and reports each account's opening, so that there are events other than postings.
 #[derive(Debug)]
 pub(crate) struct ReportsOpenings;
 
