@@ -8,11 +8,11 @@
 pub enum Failpoint {
     /// Planted bug: the log does not sync a frame.
     SkipSync,
-    /// Planted bug: recovery takes corruption in the middle of the log for a torn end.
+    /// Planted bug: recovery mistakes corruption in the middle of the log for a torn tail.
     CutCorruptMiddle,
-    /// A received snapshot is in place, and `CURRENT` does not name it yet.
+    /// A received snapshot's files are in place, but `CURRENT` does not refer to them yet.
     SnapshotInstalled,
-    /// `CURRENT` names the snapshot, and the caller has not been told.
+    /// `CURRENT` refers to the snapshot, but the call has not returned.
     SnapshotNamed,
 }
 

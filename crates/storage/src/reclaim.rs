@@ -1,13 +1,15 @@
-//! Gives the room of large files back to the disk piece by piece.
+//! Frees the space of large deleted files gradually.
 //!
-//! A file system frees a file when its name and its last handle have gone, all at once, and one that discards keeps the device busy
-//! meanwhile: half a second for a gigabyte was measured, in which no sync of the log returned. So a large file loses its name at once, and
-//! when nobody reads it any more a thread makes it shorter step by step.
+//! A file system frees a whole file when its name and its last handle are gone. With discard
+//! enabled, that keeps the device busy: a gigabyte was measured to block the log's syncs for half a
+//! second. So a large file is unlinked at once, and a thread truncates it in steps after its last
+//! reader has closed it.
 //!
-//! - **Invariant:** a file becomes shorter only when it has no name, and no [`Handle`] of it is left. Whoever has it open by other means,
-//!   in another process for one, may find it shorter; a second name keeps it whole.
+//! **Invariant:** a file is truncated only when it has no name and no [`Handle`]. A reader that
+//! opened it by other means, such as another process, may see it shrink. A hard link keeps it
+//! whole.
 //!
-//! Nothing but time hangs on the thread: what it has not come to is freed when the process ends.
+//! Correctness does not depend on the thread: whatever is left is freed when the process exits.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -20,19 +22,19 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-/// What is freed in one step: some milliseconds of a device that discards.
+/// The bytes freed per step, which take a few milliseconds on a device with discard.
 const STEP_BYTES: u64 = 8 << 20;
 
-/// Files that wait for the thread. One more is freed at once.
+/// The capacity of the thread's queue. Further files are freed at once.
 const WAITING_MAX: usize = 128;
 
-/// How often a name is opened whose file is replaced in that very moment.
+/// The number of attempts to open a file that is being replaced concurrently.
 const OPEN_TRIES_MAX: usize = 8;
 
-/// A file, whatever its names: device and inode.
+/// A file's identity: device and inode.
 type Inode = (u64, u64);
 
-/// Who has a file open.
+/// The open handles of one file.
 #[derive(Default)]
 struct Users {
     handles: usize,
@@ -45,12 +47,12 @@ static OPEN: Mutex<BTreeMap<Inode, Users>> = Mutex::new(BTreeMap::new());
 static SHRINKING: LazyLock<SyncSender<File>> = LazyLock::new(|| {
     let (sender, waiting) = mpsc::sync_channel(WAITING_MAX);
     let work = move || waiting.into_iter().for_each(|file| drop(shrink(&file)));
-    // Without the thread nothing can be sent, and files are freed at once.
+    // If the thread cannot start, sends fail and files are freed at once.
     let _refused = thread::Builder::new().name("reclaim".to_owned()).spawn(work);
     sender
 });
 
-/// An open file that stays whole, also when it is removed.
+/// An open file that is not truncated while the handle exists, even if it is removed.
 #[derive(Debug)]
 pub(crate) struct Handle {
     file: File,
@@ -58,10 +60,6 @@ pub(crate) struct Handle {
 }
 
 impl Handle {
-    /// Opens a file.
-    ///
-    /// # Errors
-    /// What the system says.
     pub(crate) fn open(path: &Path, options: &OpenOptions) -> io::Result<Self> {
         for _ in 0..OPEN_TRIES_MAX {
             let file = options.open(path)?;
@@ -72,7 +70,7 @@ impl Handle {
             users.handles = users.handles.saturating_add(1);
             drop(open);
             let handle = Self { file, inode };
-            // One that lost its name before it was counted may be shorter already.
+            // A file that was unlinked before the handle was counted may already be truncated.
             if handle.metadata()?.nlink() > 0 {
                 return Ok(handle);
             }
@@ -104,14 +102,11 @@ impl Drop for Handle {
     }
 }
 
-/// A large file without a name. Dropped, it is freed like any other.
+/// A large unlinked file. If it is dropped, it is freed all at once.
 #[must_use]
 pub(crate) struct Removed(Handle);
 
-/// Removes a name, and returns its file if that is large.
-///
-/// # Errors
-/// What the system says.
+/// Unlinks a file, and returns it if it is large.
 pub(crate) fn remove(path: &Path) -> io::Result<Option<Removed>> {
     let is_large = |about: fs::Metadata| about.is_file() && about.len() > STEP_BYTES;
     let large = fs::symlink_metadata(path).is_ok_and(is_large);
@@ -121,8 +116,8 @@ pub(crate) fn remove(path: &Path) -> io::Result<Option<Removed>> {
 }
 
 impl Removed {
-    /// Has it freed piece by piece, once nobody reads it. Until its directory is synced a power cut may bring the name back, and then with
-    /// a part of the file only.
+    /// Frees the file gradually once it has no readers. Until its directory is synced, a power cut
+    /// may bring the name back with a truncated file.
     pub(crate) fn reclaim(self) {
         let Self(handle) = self;
         let file = handle.try_clone().ok();
@@ -132,7 +127,7 @@ impl Removed {
     }
 }
 
-/// Leaves the device to others for twice as long as each step has taken.
+/// Truncates a file in steps, and pauses twice as long as each step took.
 fn shrink(file: &File) -> io::Result<()> {
     let about = file.metadata()?;
     let mut len = if about.nlink() == 0 { about.len() } else { 0 };
@@ -146,7 +141,7 @@ fn shrink(file: &File) -> io::Result<()> {
 }
 
 fn open_files() -> MutexGuard<'static, BTreeMap<Inode, Users>> {
-    // Counting is all that is done under it.
+    // The lock guards only counters, so poisoning is harmless.
     OPEN.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -158,7 +153,7 @@ mod tests {
 
     const LEN: u64 = 3 * STEP_BYTES;
 
-    /// A large file, and a look at it that does not count as a use.
+    /// Creates a large file, and returns a descriptor that does not count as a [`Handle`].
     fn large(path: &Path) -> File {
         let file = File::create_new(path).unwrap();
         file.set_len(LEN).unwrap();
@@ -177,7 +172,8 @@ mod tests {
         }
     }
 
-    /// Files are freed in turn: when a later one is, the thread has done what it would do to those before.
+    /// Files are freed in order, so once a new one is empty, the thread has handled all earlier
+    /// ones.
     fn wait_for_the_thread(dir: &Path) {
         let later = large(&dir.join("later"));
         remove(&dir.join("later")).unwrap().unwrap().reclaim();
@@ -185,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_removed_file_is_whole_while_anybody_reads_it_and_freed_then() {
+    fn a_removed_file_is_freed_only_after_its_last_reader() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("volume");
         let look = large(&path);

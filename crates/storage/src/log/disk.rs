@@ -1,12 +1,12 @@
-//! The disk as the log sees it: one flat directory of files.
+//! The log's disk interface: one flat directory of files.
 //!
-//! *Everything* the log does to a disk passes through these two traits, so a simulated disk can
-//! stop the world at each single operation, and what is tested there is the code that runs.
+//! *All* of the log's IO passes through these two traits. A simulated disk can therefore crash at
+//! every single operation, with the production code on top.
 //!
-//! **Invariant:** what a disk promises is only this: after `sync` returns, the bytes written to
-//! that file before are durable, if the file's name is; after `sync_dir` returns, the names are.
-//! Before that anything may be lost, in any order, in parts. Bytes already durable are not harmed
-//! by a later write beside them.
+//! **Invariant:** the log assumes only the following. After `sync` returns, the bytes written to
+//! that file are durable, provided that its name is. After `sync_dir` returns, the names are
+//! durable. Before that, any part of any write may be lost. A write never damages durable bytes
+//! next to it.
 
 use std::{
     io,
@@ -17,86 +17,55 @@ use super::error::{Action, Damage, LogError};
 
 /// A directory of files.
 pub trait Disk: Send + Sync + 'static {
-    /// Makes an empty file. Fails when the name is taken.
-    ///
-    /// # Errors
-    /// What the disk says.
+    /// Creates an empty file. Fails if the name exists.
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Opens a file that exists.
-    ///
-    /// # Errors
-    /// What the disk says.
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Removes a name. Whoever has the file open can go on reading it.
-    ///
-    /// # Errors
-    /// What the disk says.
+    /// Removes a name. Open handles can still read the file.
     fn remove(&self, name: &str) -> io::Result<()>;
 
     /// All names, in no particular order.
-    ///
-    /// # Errors
-    /// What the disk says.
     fn list(&self) -> io::Result<Vec<String>>;
 
-    /// Makes all changes of names durable.
-    ///
-    /// # Errors
-    /// What the disk says. Nobody then knows which names are durable.
+    /// Makes all creations and removals durable. After an error, it is unknown which of them are.
     fn sync_dir(&self) -> io::Result<()>;
 }
 
 /// An open file.
-#[expect(clippy::len_without_is_empty, reason = "a file is not a collection, and nobody asks it")]
+#[expect(clippy::len_without_is_empty, reason = "a file is not a collection")]
 pub trait DiskFile: Send + Sync + 'static {
-    /// Writes all the bytes, growing the file when they reach beyond its end.
-    ///
-    /// # Errors
-    /// What the disk says. Any part of the bytes may have been written.
+    /// Writes all the bytes, and extends the file if needed. After an error, any part of them may
+    /// have been written.
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Fills the buffer.
-    ///
-    /// # Errors
-    /// What the disk says; `UnexpectedEof` when the file ends before the buffer is full.
+    /// Fills the buffer. Fails with `UnexpectedEof` if the file ends first.
     fn read_at(&self, offset: u64, into: &mut [u8]) -> io::Result<()>;
 
-    /// Makes the bytes and the length durable (`fdatasync`).
-    ///
-    /// # Errors
-    /// What the disk says. Nobody then knows which bytes are durable, and asking again does not
-    /// tell.
+    /// Makes the bytes and the length durable (`fdatasync`). After an error, it is unknown which
+    /// bytes are durable, and a retry does not tell.
     fn sync(&self) -> io::Result<()>;
 
-    /// The length in bytes.
-    ///
-    /// # Errors
-    /// What the disk says.
     fn len(&self) -> io::Result<u64>;
 
-    /// Asks whoever caches the disk to read these bytes from it the next time. Nothing hangs on it but how soon rot is
-    /// found.
+    /// Evicts these bytes from the page cache, so that the next read goes to the disk. This is only
+    /// a hint, which helps the scrub find bit rot sooner.
     fn forget(&self, _offset: u64, _len: u64) {}
 
-    /// As [`Self::write_at`], for bytes that will be overwritten in small pieces.
-    ///
-    /// # Errors
-    /// What the disk says.
+    /// Like [`Self::write_at`], for bytes that will be overwritten in small pieces.
     fn fill_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         self.write_at(offset, bytes)
     }
 }
 
-/// Zeros are written and synced in steps of this size: a helper that floods the device would make
-/// the writer's syncs wait.
+/// Zeros are written and synced in steps of this size, so that preallocation does not delay the
+/// writer's syncs.
 pub(super) const ZERO_STEP: u64 = 4 << 20;
 
 static ZEROS: LazyLock<Vec<u8>> =
     LazyLock::new(|| vec![0; usize::try_from(ZERO_STEP).expect("4 MiB fit")]);
 
-/// A file with its name, so that an error can say where.
+/// A file with its name, for error messages.
 #[derive(Clone)]
 pub(crate) struct NamedFile {
     pub(crate) name: Arc<str>,
@@ -130,9 +99,8 @@ impl NamedFile {
         self.file.sync().map_err(|e| refused(&self.name, 0, Action::Sync, e))
     }
 
-    /// Overwrites `from..to` with zeros, and syncs them. A file that is zeroed beforehand syncs a
-    /// third faster than one whose space is only reserved, because no sync has to change the file's
-    /// metadata.
+    /// Overwrites `from..to` with zeros, and syncs them. A pre-zeroed file syncs a third faster
+    /// than one whose space is only reserved, because no sync has to update its metadata.
     pub(crate) fn zero(&self, from: u64, to: u64) -> Result<(), LogError> {
         let mut at = from;
         while at < to {
@@ -155,7 +123,7 @@ impl NamedFile {
         let len = self.len()?;
         let too_large =
             || LogError::Corrupt { file: self.name.to_string(), offset: 0, damage: Damage::Size };
-        // Places in the index are 32 bits wide, and no segment is made larger than that.
+        // Offsets in the index have 32 bits, and no segment is larger than that.
         let len = u32::try_from(len).map_err(|_| too_large())?;
         buffer.clear();
         buffer.resize(usize::try_from(len).map_err(|_| too_large())?, 0);
@@ -163,19 +131,18 @@ impl NamedFile {
     }
 }
 
-/// Syncs the directory.
 pub(crate) fn sync_dir(disk: &impl Disk) -> Result<(), LogError> {
     disk.sync_dir().map_err(|e| refused(".", 0, Action::Sync, e))
 }
 
-/// Removes one file and syncs the directory before anything else may happen: were two names removed
-/// under one sync, a power cut could bring the earlier one back without the later.
+/// Removes one file, and syncs the directory at once. If two removals shared a sync, a power cut
+/// could undo the earlier one but not the later.
 pub(crate) fn unlink(disk: &impl Disk, name: &str) -> Result<(), LogError> {
     disk.remove(name).map_err(|e| refused(name, 0, Action::Remove, e))?;
     sync_dir(disk)
 }
 
-/// Names the place where the disk said no.
+/// Wraps an IO error with its file, offset and action.
 pub(crate) fn refused(name: &str, offset: u64, action: Action, source: io::Error) -> LogError {
     LogError::Disk { file: name.to_owned(), offset, action, source: Arc::new(source) }
 }

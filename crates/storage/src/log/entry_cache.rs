@@ -1,14 +1,14 @@
-//! The entries of one group as readers see them: where each lies on disk, and the bodies of the
-//! latest.
+//! One group's entries as readers see them: the disk position of each, and the bodies of the
+//! newest.
 //!
-//! A request changes the entry cache when it is *made*, before it is written: openraft reads an entry as
-//! soon as it has appended it. Until the entry is synced its body stays in memory, so no reader
-//! ever looks for it on disk.
+//! A request updates the cache when it is *submitted*, before it is written, because openraft reads
+//! an entry as soon as it has appended it. An entry's body stays in memory until it is synced, so
+//! no reader looks for it on disk too early.
 //!
-//! **Invariant:** there is one place for each entry of the standing; the cached bodies are those of
-//! the last entries, without a hole; an entry whose own place is not known yet has a cached body,
-//! and a body wins over a place. Stamps grow from entry to entry and are never reused, so that
-//! forgetting the bodies up to some entry never forgets those of successors under the same indexes.
+//! **Invariant:** every entry in the group's [`Standing`] has one position. The cached bodies are
+//! those of the last entries, without gaps. An entry without a final position has a cached body,
+//! and a body takes precedence over a position. Stamps increase and are never reused, so evicting
+//! up to an entry never evicts a later entry that reuses its index.
 
 use std::{
     collections::VecDeque,
@@ -20,18 +20,18 @@ use bytes::Bytes;
 
 use super::{error::Misuse, format::RECORD_LEN, standing::Standing};
 
-/// Where a record lies: 12 bytes an entry.
+/// A record's position on disk. It takes 12 bytes per entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     /// 0 until the entry is synced.
     pub(crate) segment: u32,
-    /// Where the record begins in the segment's file.
+    /// The record's offset in the segment's file.
     pub(crate) offset: u32,
     /// The length of the body.
     pub(crate) len: u32,
 }
 
-/// A request that the entry cache has admitted, on its way to the log.
+/// A request that the entry cache has accepted, and that is queued for the log.
 #[derive(Debug)]
 pub(crate) enum Change {
     Append { entries: Vec<(u64, Bytes)>, begins: bool, stamp: u64 },
@@ -41,8 +41,8 @@ pub(crate) enum Change {
     Committed(Bytes),
 }
 
-/// One request may be this large: with a frame's other requests it stays far below the 4 GiB that
-/// 32-bit places can name.
+/// The maximum size of one request. Together with a frame's other requests, it stays far below the
+/// 4 GiB that 32-bit offsets can address.
 pub const REQUEST_BYTES_MAX: u64 = 256 << 20;
 
 /// One group's entry cache.
@@ -55,13 +55,13 @@ impl EntryCache {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Held> {
-        self.0.lock().expect("nothing panics while it holds a shelf")
+        self.0.lock().expect("the entry cache's lock is not poisoned")
     }
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Held {
-    /// As the requests made so far will leave it; only the vote waits until it is durable.
+    /// The state after all submitted requests. Only the vote is not updated until it is durable.
     pub(crate) standing: Standing,
     places: VecDeque<Place>,
     bodies: VecDeque<Cached>,
@@ -75,7 +75,7 @@ struct Cached {
     body: Bytes,
 }
 
-/// What a read will return: places on disk first, then bodies from memory.
+/// The parts of a read: positions on disk first, then bodies from memory.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     pub(crate) first: u64,
@@ -118,8 +118,8 @@ impl Held {
     pub(crate) fn truncate_after(&mut self, last: Option<u64>) -> Result<Change, Misuse> {
         let from = last.map_or(0, |last| last.saturating_add(1)).min(self.standing.next);
         let first = self.standing.first;
-        // Without a purge point nothing lies below the first entry, and "everything" means from
-        // there.
+        // Without a purge point there is nothing before the first entry, so truncating everything
+        // starts there.
         let from = if self.standing.purge.is_none() { from.max(first) } else { from };
         if !self.standing.truncate(from) {
             return Err(Misuse::BelowPurge { from, first });
@@ -131,7 +131,7 @@ impl Held {
         Ok(Change::Truncate { from })
     }
 
-    /// `None` when an equal or later purge point is known: then there is nothing to do.
+    /// Returns `None`, and does nothing, if an equal or later purge point is known.
     pub(crate) fn purge(&mut self, index: u64, point: Bytes) -> Option<Change> {
         let first = self.standing.first;
         if !self.standing.purge(index, point.clone()) {
@@ -144,9 +144,9 @@ impl Held {
         Some(Change::Purge { index, point })
     }
 
-    /// Notes where the entries from `first` on now lie. Those purged meanwhile are passed over. The
-    /// place of one that was truncated meanwhile falls to its successor, which does no harm: its
-    /// body is cached until it has been given its own.
+    /// Records the positions of the entries from `first` on, skipping those that were purged
+    /// meanwhile. The position of a truncated entry goes to its replacement. That is harmless,
+    /// because the replacement's body stays cached until it has its own position.
     pub(crate) fn settle(&mut self, first: u64, places: &[Place]) {
         for (index, place) in (first..).zip(places) {
             let at = index.checked_sub(self.standing.first).map(usize_of);
@@ -156,14 +156,14 @@ impl Held {
         }
     }
 
-    /// Forgets the bodies of entries that were stamped before `stamp`; all of them are synced.
+    /// Evicts the bodies of entries stamped before `stamp`. All of them must be synced.
     pub(crate) fn evict(&mut self, stamp: u64) {
         let old = self.bodies.partition_point(|cached| cached.stamp < stamp);
         self.bodies.drain(..old);
     }
 
-    /// What a read of `range` returns: at least one entry of it that is held, and no more than
-    /// `bytes_max` allow.
+    /// Plans a read of `range`: at least one entry if the log has any of it, and otherwise at most
+    /// `bytes_max`.
     pub(crate) fn plan(&self, range: Range<u64>, bytes_max: u64) -> Plan {
         let first = range.start.max(self.standing.first);
         let end = range.end.min(self.standing.next);
@@ -184,18 +184,18 @@ impl Held {
         plan
     }
 
-    /// The place of the oldest entry.
+    /// The position of the oldest entry.
     pub(crate) fn oldest(&self) -> Option<Place> {
         self.places.front().copied()
     }
 
-    /// Which of the places is the first whose body is cached.
+    /// The index in `places` of the first entry whose body is cached.
     fn cached_from(&self) -> Option<usize> {
         self.places.len().checked_sub(self.bodies.len())
     }
 }
 
-/// Differences of indexes are lengths of the queues above, so they fit.
+/// Converts a difference of indexes. It is bounded by a queue's length, so it fits.
 fn usize_of(len: u64) -> usize {
     usize::try_from(len).unwrap_or(usize::MAX)
 }

@@ -1,8 +1,7 @@
-//! The first thing that went wrong, for ever.
+//! Records the log's first failure, which is permanent.
 //!
-//! After a failed write or sync nobody knows what the disk holds. Trying again would be guessing:
-//! the system may have dropped the very pages that failed, and would report the next sync as a
-//! success. So the first failure is the last word.
+//! After a failed write or sync, the disk's content is unknown. A retry is not safe: the kernel may
+//! have dropped the pages that failed, and would report the next sync as a success.
 
 use std::sync::{Mutex, OnceLock};
 
@@ -22,23 +21,23 @@ impl Failure {
         self.first.get()
     }
 
-    /// Keeps the error if it is the first, and tells everybody who watches.
+    /// Keeps the error if it is the first, and notifies the watchers.
     pub(crate) fn set(&self, error: LogError) {
         if self.first.set(error).is_ok() {
             self.tell();
         }
     }
 
-    /// Calls back at the first failure, at once when there was one.
+    /// Calls `watcher` at the first failure, or at once if there already was one.
     pub(crate) fn watch(&self, watcher: Watcher) {
-        self.watchers.lock().expect("nothing panics while it holds the watchers").push(watcher);
+        self.watchers.lock().expect("the watchers' lock is not poisoned").push(watcher);
         self.tell();
     }
 
     fn tell(&self) {
         if let Some(error) = self.get() {
             let watchers = std::mem::take(
-                &mut *self.watchers.lock().expect("nothing panics while it holds the watchers"),
+                &mut *self.watchers.lock().expect("the watchers' lock is not poisoned"),
             );
             watchers.into_iter().for_each(|watcher| watcher(error));
         }

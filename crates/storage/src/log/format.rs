@@ -1,17 +1,15 @@
-//! The bytes of the log: identity, segment heads, frames, records. The drawing is in the module
-//! above.
+//! The log's binary format: identity, segment heads, frames and records. The parent module has the
+//! layout.
 //!
-//! All numbers are little-endian. Nothing here reads or writes a disk, and nothing panics on any
-//! input: whatever does not decode is `None`, and the caller, who knows what lies before and after
-//! it, judges what that means.
+//! All numbers are little-endian. Nothing here does IO, and decoding never panics. Invalid input
+//! gives `None`, and the caller decides from the context whether it is torn or corrupt.
 
 use crc32fast::Hasher;
 
-/// The version in the identity and in each head. It says how frames and records are read; the
-/// layout of identity and head never changes.
+/// The format version in the identity and in each head. It covers frames and records. The layout of
+/// the identity and the head never changes.
 pub(crate) const VERSION: u32 = 1;
 
-/// The name of the identity file.
 pub(crate) const IDENTITY: &str = "identity";
 pub(crate) const IDENTITY_LEN: usize = 32;
 pub(crate) const HEAD_LEN: usize = 40;
@@ -20,38 +18,38 @@ pub(crate) const RECORD_LEN: usize = 24;
 
 const IDENTITY_MAGIC: [u8; 8] = *b"PAYC-ID\n";
 const HEAD_MAGIC: [u8; 8] = *b"PAYC-LOG";
-/// Not text, not zero, and no small number, so that bodies seldom contain it.
+/// Not text, not zero and not a small number, so that bodies seldom contain it.
 const FRAME_MAGIC: [u8; 4] = [0xF7, 0xA3, 0x5C, 0x9E];
 
-/// The file of a segment.
+/// A segment's file name.
 pub(crate) fn segment_name(number: u32) -> String {
     format!("{number:010}.log")
 }
 
-/// The segment of a file.
+/// The segment number in a file name.
 pub(crate) fn segment_number(name: &str) -> Option<u32> {
     let number = name.strip_suffix(".log")?.parse().ok()?;
     (number > 0 && segment_name(number) == name).then_some(number)
 }
 
-/// What a magic-and-version block at the front of a file turns out to be.
+/// The result of decoding a file's header.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Front<T> {
-    /// As it was written.
+    /// Intact.
     Sound(T),
-    /// Sound, but of a version this program does not know.
+    /// Intact, but with an unknown version.
     Version(u32),
-    /// Sound, but of another log.
+    /// Intact, but from another log.
     Foreign,
-    /// Torn, rotted, or never written.
+    /// Torn, corrupt, or never written.
     Bad,
 }
 
-/// Sixteen random bytes that a data directory is born with.
+/// Sixteen random bytes that identify a data directory. They are chosen when it is created.
 pub type DiskId = [u8; 16];
 
-/// Frames carry the salt of their log, so that bytes of an older log under the same disk blocks
-/// never pass for frames of this one.
+/// The salt in a log's frames. It keeps stale bytes of an older log in the same disk blocks from
+/// being accepted as frames.
 pub(crate) fn salt(disk_id: DiskId) -> u64 {
     let both = u128::from_le_bytes(disk_id);
     let (low, high) = (both & u128::from(u64::MAX), both >> 64);
@@ -87,13 +85,13 @@ pub(crate) fn decode_identity(bytes: &[u8]) -> Front<DiskId> {
     }
 }
 
-/// The front of a segment in use.
+/// The header of a segment in use.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Head<'a> {
     pub(crate) segment: u32,
     /// The number of the first frame in this segment.
     pub(crate) sequence: u64,
-    /// Records of every group's standing when the segment began.
+    /// Records with every group's state at the start of the segment.
     pub(crate) state: &'a [u8],
 }
 
@@ -119,13 +117,13 @@ impl Head<'_> {
         out
     }
 
-    /// How long a head with this front says it is, unchecked.
+    /// The length of the head that starts with `front`, without verifying the checksum.
     pub(crate) fn len_of(front: &[u8]) -> Option<usize> {
         let len = Fields(front.get(32..)?).u32()?;
         HEAD_LEN.checked_add(usize::try_from(len).ok()?)
     }
 
-    /// The salt that a segment says it has, unchecked.
+    /// The salt in a segment's head, without verifying the checksum.
     pub(crate) fn claimed_salt(bytes: &[u8]) -> Option<u64> {
         Fields(bytes.get(24..)?).u64()
     }
@@ -154,21 +152,21 @@ impl Head<'_> {
     }
 }
 
-/// The front of a frame. It has a checksum of its own, so that its length can be trusted when its
-/// payload cannot.
+/// A frame's header. It has its own checksum, so that its length can be trusted even if the payload
+/// is damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FrameHead {
-    /// Bytes of records.
+    /// The payload's length in bytes.
     pub(crate) len: u32,
     pub(crate) sequence: u64,
     pub(crate) payload_crc: u32,
 }
 
 impl FrameHead {
-    /// A frame is built behind room for its head: this fills that room.
+    /// Fills in the header of a frame that was built with space reserved for it.
     ///
     /// # Panics
-    /// When `frame` has no such room, or is 4 GiB long.
+    /// If `frame` is shorter than a header, or is 4 GiB long.
     pub(crate) fn finish(frame: &mut [u8], sequence: u64, salt: u64) {
         let (head, payload) =
             frame.split_first_chunk_mut::<FRAME_LEN>().expect("a frame begins with its head");
@@ -197,14 +195,14 @@ impl FrameHead {
         (is_ours && crc == crc32fast::hash(checked)).then_some(Self { len, sequence, payload_crc })
     }
 
-    /// The payload, if it is as it was written. `rest` is what follows the head.
+    /// The payload, if its checksum matches. `rest` is what follows the header.
     pub(crate) fn payload<'a>(&self, rest: &'a [u8]) -> Option<&'a [u8]> {
         let payload = rest.get(..usize::try_from(self.len).ok()?)?;
         (crc32fast::hash(payload) == self.payload_crc).then_some(payload)
     }
 }
 
-/// The first place in `bytes`, at or after `from`, where a sound frame head stands.
+/// The offset of the first intact frame header at or after `from`.
 pub(crate) fn find_frame(bytes: &[u8], from: usize, salt: u64) -> Option<usize> {
     let [first, ..] = FRAME_MAGIC;
     let mut at = from;
@@ -218,20 +216,20 @@ pub(crate) fn find_frame(bytes: &[u8], from: usize, salt: u64) -> Option<usize> 
     }
 }
 
-/// What a record says.
+/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// `index` is an entry with this body.
+    /// Appends the entry `index` with this body.
     Append,
-    /// Entries from `index` on are no more.
+    /// Removes the entries from `index` on.
     Truncate,
-    /// Entries up to `index` are no more; the body is the purge point.
+    /// Removes the entries up to `index`. The body is the purge point.
     Purge,
     /// The body is the group's vote.
     Vote,
-    /// The body is what the group knows to be committed.
+    /// The body is the group's commit point.
     Committed,
-    /// The empty log of the group begins at `index`.
+    /// The group's empty log begins at `index`.
     Begin,
     /// The next entry is `index`. In heads only.
     Reach,
@@ -265,7 +263,7 @@ impl Kind {
     }
 }
 
-/// One thing said about one group.
+/// One change to one group's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Record<'a> {
     pub(crate) kind: Kind,
@@ -289,7 +287,7 @@ impl<'a> Record<'a> {
         out.extend_from_slice(self.body);
     }
 
-    /// The record at the front of `bytes`, and what follows it.
+    /// Decodes the record at the start of `bytes`, and returns the rest.
     pub(crate) fn decode(bytes: &'a [u8]) -> Option<(Self, &'a [u8])> {
         let mut fields = Fields(bytes);
         let [code, 0, 0, 0] = fields.take::<4>()? else { return None };
@@ -304,7 +302,8 @@ impl<'a> Record<'a> {
     }
 }
 
-/// The records of a frame or a head, until the end or the first that makes no sense.
+/// Iterates over the records of a frame or a head. An invalid record yields `None` and ends the
+/// iteration.
 pub(crate) struct Records<'a>(pub(crate) &'a [u8]);
 
 impl<'a> Iterator for Records<'a> {
@@ -327,7 +326,7 @@ fn crc_of(head: &[u8], body: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-/// Reads fixed-size fields off the front.
+/// Reads fixed-size fields from the start of a slice.
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {

@@ -1,8 +1,7 @@
-//! Making the next segment and removing old ones: slow work that no commit should wait for.
+//! Prepares the next segment and removes old ones, so that commits do not wait for that.
 //!
-//! Beside the writer thread a helper thread does it. Without threads, in the simulator and in
-//! tests, the log does it itself, right after the commit that made it necessary, so that it happens
-//! at the same operation on each run.
+//! With a writer thread, a helper thread does this work. In the simulator and in tests, the log
+//! does it inline right after the commit that requires it, so that runs are deterministic.
 
 use std::{
     sync::{
@@ -21,44 +20,45 @@ use super::{
     format::segment_name,
 };
 
-/// A segment that is zeroed, synced and named, and holds nothing yet.
+/// An unused segment that is zeroed and durable.
 pub(crate) struct Spare {
     pub(crate) number: u32,
     pub(crate) file: NamedFile,
     pub(crate) len: u64,
 }
 
-/// Who does the slow work.
+/// Prepares and removes segments, inline or on a thread.
 pub(crate) trait Housekeeping: Send {
-    /// Asks for a segment to be made.
+    /// Starts preparing a segment.
     fn prepare(&mut self, number: u32) -> Result<(), LogError>;
 
-    /// The segment asked for. Waits until it is made.
+    /// Waits until the requested segment is ready, and returns it.
     fn spare(&mut self, number: u32) -> Result<Spare, LogError>;
 
-    /// Removes a segment, after those it was asked to remove before.
+    /// Removes a segment. Removals happen in the order of the calls.
     fn unlink(&mut self, number: u32) -> Result<(), LogError>;
 
-    /// Lets the system's cache go of a segment of this length that is full, if there is a thread to do it: the next one then takes that
-    /// memory, and not more of it. The latest entries are in the log's own cache.
+    /// Evicts a full segment from the page cache, if there is a helper thread, so that the next
+    /// segment reuses that memory. The newest entries are in the log's own cache.
     fn forget(&mut self, _file: NamedFile, _len: u64) {}
 
-    /// Gives up the segment it has in hand, for its successor in the office.
+    /// Hands over the prepared segment, for the implementation that replaces this one.
     fn release(&mut self) -> Option<Spare>;
 }
 
-/// How long a log's first segment is; each of the next is twice as long as the one before, until
-/// they have their full length. So a new node starts at once, and a small log is small.
+/// The size of a log's first segment. Each further one is twice as large, up to the full size. So a
+/// new node starts quickly, and a small log stays small.
 const FIRST_SEGMENT_BYTES: u64 = 4 << 20;
 
-/// The helper spreads a segment's zeros over about half of the time that the last segment lasted. All replicas ask at the same moment,
-/// and a disk with a rate limit answers such a burst by holding up the log's syncs.
+/// The helper spreads the zeroing over about half of the time that the last segment lasted. All
+/// replicas rotate at the same moment, and a rate-limited disk would delay the log's syncs after
+/// such a burst.
 const RESTS_PER_SEGMENT: u32 = 32;
 
-/// After a quiet time, a segment is still ready within four seconds.
+/// Limits the pause, so that a segment is ready within four seconds even after a quiet period.
 const REST_MAX: Duration = Duration::from_millis(200);
 
-/// The work itself.
+/// Creates and removes segment files.
 pub(crate) struct SegmentFactory<D> {
     pub(crate) disk: Arc<D>,
     /// The full length of a segment.
@@ -66,7 +66,7 @@ pub(crate) struct SegmentFactory<D> {
 }
 
 impl<D: Disk> SegmentFactory<D> {
-    /// Makes a segment of zeros, durable in bytes and name before anybody may use it.
+    /// Creates a zeroed segment, and makes its content and name durable.
     pub(crate) fn prepare(&self, number: u32) -> Result<Spare, LogError> {
         self.prepare_in_steps(number, || {})
     }
@@ -87,7 +87,7 @@ impl<D: Disk> SegmentFactory<D> {
         Ok(Spare { number, file, len })
     }
 
-    /// How long a segment is made, unless a frame needs a longer one.
+    /// A segment's size, unless a frame needs a larger one.
     fn len_of(&self, number: u32) -> u64 {
         let doubled = 1_u64.checked_shl(number.saturating_sub(1)).unwrap_or(u64::MAX);
         FIRST_SEGMENT_BYTES.saturating_mul(doubled).min(self.segment_bytes)
@@ -98,7 +98,7 @@ impl<D: Disk> SegmentFactory<D> {
     }
 }
 
-/// Does the work on the spot.
+/// Does the work on the calling thread.
 pub(crate) struct InlineHousekeeping<D> {
     pub(crate) factory: SegmentFactory<D>,
     pub(crate) spare: Option<Spare>,
@@ -134,21 +134,21 @@ enum Job {
     Forget(NamedFile, u64),
 }
 
-/// Lets a thread do the work. At most one segment is being made; removals wait in order, and are as
-/// many as there are segments.
+/// Does the work on a helper thread. At most one segment is being prepared. Removals are queued in
+/// order, and are bounded by the number of segments.
 pub(crate) struct BackgroundHousekeeping {
     /// `None` only while the helper is being dropped.
     chores: Option<mpsc::Sender<Job>>,
     made: mpsc::Receiver<Result<Spare, LogError>>,
     spare: Option<Spare>,
     is_asked: bool,
-    /// The writer waits for the helper, which then does not rest.
+    /// The writer is waiting for the helper, which then skips its pauses.
     is_urgent: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl BackgroundHousekeeping {
-    /// Starts the thread. What fails there is set as the log's failure at once.
+    /// Starts the thread. An error there becomes the log's failure at once.
     pub(crate) fn start<D: Disk>(
         factory: SegmentFactory<D>,
         spare: Option<Spare>,
@@ -173,8 +173,7 @@ impl BackgroundHousekeeping {
                         let spare = factory
                             .prepare_in_steps(number, rest)
                             .inspect_err(|error| failure.set(error.clone()));
-                        // Nobody listens when the log is closed meanwhile; the next start finds the
-                        // segment.
+                        // The log may have been closed meanwhile. The next start finds the segment.
                         let _ = report.send(spare);
                     }
                     Job::Forget(file, len) => file.forget(0, len),
@@ -189,7 +188,7 @@ impl BackgroundHousekeeping {
             }
         };
         let thread = std::thread::Builder::new().name("log-helper".into()).spawn(work);
-        let thread = thread.expect("the system has a thread left when a node starts");
+        let thread = thread.expect("a thread can be spawned at startup");
         Self { chores: Some(chores), made, spare, is_asked: false, is_urgent, thread: Some(thread) }
     }
 
@@ -233,7 +232,7 @@ impl Housekeeping for BackgroundHousekeeping {
     }
 
     fn forget(&mut self, file: NamedFile, len: u64) {
-        // Only advice: a helper that has died is found out when it is asked for the next segment.
+        // This is only a hint. A dead helper is detected at the next request for a segment.
         let _ = self.ask(0, Job::Forget(file, len));
     }
 
@@ -247,7 +246,7 @@ impl Drop for BackgroundHousekeeping {
         self.chores = None;
         self.hurry();
         if let Some(thread) = self.thread.take() {
-            // A panic there was its own report; what it left undone, the next start finds.
+            // A panic there has already been printed, and the next start finishes its work.
             let _ = thread.join();
         }
     }

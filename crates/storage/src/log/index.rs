@@ -1,10 +1,10 @@
-//! What the one writer and the many readers share: the groups' entry caches, and the segments' open
+//! The state shared by the writer and the readers: the groups' entry caches, and the open segment
 //! files.
 //!
-//! **Invariant:** while an entry cache holds an entry, the segment in which it lies is open here: a purge
-//! takes the entry off its entry cache before it is recorded, and the segment is closed after that. So
-//! whoever looks the file up under the entry cache's lock finds it, and may go on reading when the file
-//! has lost its name.
+//! **Invariant:** while an entry cache holds an entry, its segment is open here. A purge removes
+//! the entry from the cache before it is written, and the segment is closed only after that. So a
+//! reader that looks the file up under the cache's lock finds it, and can keep reading after the
+//! file is unlinked.
 
 use std::{
     collections::BTreeMap,
@@ -28,7 +28,8 @@ use super::{
 #[derive(Clone)]
 pub(crate) struct OpenSegment {
     pub(crate) file: NamedFile,
-    /// Bytes of log in the segments before it, as far back as this process knows.
+    /// The segment's offset in the log stream, counted from the oldest segment that this process
+    /// has seen.
     pub(crate) start: u64,
 }
 
@@ -36,7 +37,7 @@ pub(crate) struct OpenSegment {
 pub(crate) struct Index {
     entry_caches: Mutex<BTreeMap<u32, Arc<EntryCache>>>,
     segments: RwLock<BTreeMap<u32, OpenSegment>>,
-    /// Where the stream ends, on the scale of [`OpenSegment::start`].
+    /// The end of the stream, on the scale of [`OpenSegment::start`].
     end: AtomicU64,
 }
 
@@ -46,7 +47,7 @@ impl Index {
         Arc::clone(
             self.entry_caches
                 .lock()
-                .expect("nothing panics while it holds the shelves")
+                .expect("the entry caches' lock is not poisoned")
                 .entry(group)
                 .or_default(),
         )
@@ -55,28 +56,25 @@ impl Index {
     pub(crate) fn put_entry_cache(&self, group: u32, entry_cache: EntryCache) {
         self.entry_caches
             .lock()
-            .expect("nothing panics while it holds the shelves")
+            .expect("the entry caches' lock is not poisoned")
             .insert(group, Arc::new(entry_cache));
     }
 
     pub(crate) fn groups(&self) -> Vec<u32> {
         self.entry_caches
             .lock()
-            .expect("nothing panics while it holds the shelves")
+            .expect("the entry caches' lock is not poisoned")
             .keys()
             .copied()
             .collect()
     }
 
     pub(crate) fn open_segment(&self, number: u32, segment: OpenSegment) {
-        self.segments
-            .write()
-            .expect("nothing panics while it holds the segments")
-            .insert(number, segment);
+        self.segments.write().expect("the segments' lock is not poisoned").insert(number, segment);
     }
 
     pub(crate) fn close_segment(&self, number: u32) {
-        self.segments.write().expect("nothing panics while it holds the segments").remove(&number);
+        self.segments.write().expect("the segments' lock is not poisoned").remove(&number);
     }
 
     pub(crate) fn set_end(&self, end: u64) {
@@ -89,20 +87,16 @@ impl Index {
 
     /// The segments in use, oldest first.
     pub(crate) fn segments(&self) -> Vec<OpenSegment> {
-        let segments = self.segments.read().expect("nothing panics while it holds the segments");
+        let segments = self.segments.read().expect("the segments' lock is not poisoned");
         segments.values().cloned().collect()
     }
 
     fn segment(&self, number: u32) -> Option<OpenSegment> {
-        self.segments
-            .read()
-            .expect("nothing panics while it holds the segments")
-            .get(&number)
-            .cloned()
+        self.segments.read().expect("the segments' lock is not poisoned").get(&number).cloned()
     }
 
-    /// How many bytes of log lie between a group's oldest entry and the end of the stream: what the
-    /// group keeps from being unlinked.
+    /// The bytes between a group's oldest entry and the end of the stream, which the group keeps
+    /// from being unlinked.
     pub(crate) fn bytes_held(&self, entry_cache: &EntryCache) -> u64 {
         let held = entry_cache.lock();
         let from = held.oldest().and_then(|place| {
@@ -112,8 +106,7 @@ impl Index {
         from.map_or(0, |from| self.end.load(Ordering::Relaxed).saturating_sub(from))
     }
 
-    /// The entries of `range` that are all in memory; `None` when the first of them is not. Never
-    /// touches the disk.
+    /// The entries of `range` from memory, without IO. `None` if the first of them is not cached.
     pub(crate) fn cached(
         &self,
         entry_cache: &EntryCache,
@@ -124,8 +117,8 @@ impl Index {
         places.is_empty().then(|| (first..).zip(bodies).collect())
     }
 
-    /// The entries of `range`, from disk where they are not in memory. Each record's checksum is
-    /// checked on each read.
+    /// The entries of `range`, from memory or from disk. Every disk read verifies the record's
+    /// checksum.
     pub(crate) fn read(
         &self,
         group: u32,
@@ -157,13 +150,13 @@ impl Index {
     }
 }
 
-/// Where the record after this one would lie.
+/// The segment and offset at which this record ends.
 fn end_of(place: &Place) -> (u32, u64) {
     let len = u64::from(place.len).saturating_add(RECORD_LEN as u64);
     (place.segment, u64::from(place.offset).saturating_add(len))
 }
 
-/// Reads records that lie side by side, at once.
+/// Reads adjacent records with one IO operation.
 fn read_run(
     file: &NamedFile,
     group: u32,

@@ -1,5 +1,5 @@
-//! An account of a log's directory, for a person. It reads everything, judges as recovery does,
-//! changes nothing, and goes on behind damage, where recovery refuses.
+//! Describes a log's directory for an operator. It reads everything, applies recovery's rules and
+//! changes nothing. Unlike recovery, it continues past damage.
 
 use std::fmt;
 
@@ -17,24 +17,54 @@ use super::{
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the fields are what the printed line says")]
 pub enum Finding {
-    /// The identity file.
-    Identity { disk_id: DiskId },
-    /// There is no sound identity. Frames are then judged by what each segment says of itself.
+    Identity {
+        disk_id: DiskId,
+    },
+    /// There is no intact identity. Frames are then checked with the salt in their segment's head.
     NoIdentity,
     /// A segment in use.
-    Segment { file: String, sequence: u64, bytes: u64 },
+    Segment {
+        file: String,
+        sequence: u64,
+        bytes: u64,
+    },
     /// A segment that was prepared and not used.
-    Spare { file: String, bytes: u64 },
-    /// A frame.
-    Frame { file: String, offset: u64, sequence: u64, bytes: u64 },
+    Spare {
+        file: String,
+        bytes: u64,
+    },
+    Frame {
+        file: String,
+        offset: u64,
+        sequence: u64,
+        bytes: u64,
+    },
     /// A record of a head or a frame.
-    Record { offset: u64, what: &'static str, group: u32, index: u64, bytes: u64 },
+    Record {
+        offset: u64,
+        what: &'static str,
+        group: u32,
+        index: u64,
+        bytes: u64,
+    },
     /// The zeros after the last frame.
-    End { file: String, offset: u64, free: u64 },
-    /// A torn write at the end: the next start will cut it.
-    Torn { file: String, offset: u64, bytes: u64 },
-    /// Bytes that are not what was written.
-    Damaged { file: String, offset: u64, what: &'static str },
+    End {
+        file: String,
+        offset: u64,
+        free: u64,
+    },
+    /// A torn write at the end, which the next start will truncate.
+    Torn {
+        file: String,
+        offset: u64,
+        bytes: u64,
+    },
+    /// Corrupt bytes.
+    Damaged {
+        file: String,
+        offset: u64,
+        what: &'static str,
+    },
 }
 
 impl fmt::Display for Finding {
@@ -67,10 +97,10 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Walks the directory and tells what it finds, in order.
+/// Walks the directory, and passes each finding to `tell` in order.
 ///
 /// # Errors
-/// Only what the disk says; damage is a finding.
+/// Only IO errors. Damage is reported as a finding.
 pub fn inspect<D: Disk>(disk: &D, tell: &mut dyn FnMut(Finding)) -> Result<(), LogError> {
     let names = disk.list().map_err(|error| refused(".", 0, Action::List, error))?;
     let mut bytes = Vec::new();
@@ -96,9 +126,6 @@ pub fn inspect<D: Disk>(disk: &D, tell: &mut dyn FnMut(Finding)) -> Result<(), L
 }
 
 /// Whether a directory has any file of a log.
-///
-/// # Errors
-/// When it cannot be listed.
 pub fn has_log<D: Disk>(disk: &D) -> std::io::Result<bool> {
     Ok(disk.list()?.iter().any(|name| name == IDENTITY || segment_number(name).is_some()))
 }

@@ -1,16 +1,15 @@
-//! The Raft log and votes of a node: segment files of our own, one stream for all groups.
+//! A node's Raft log and votes: segment files with one stream for all groups.
 //!
-//! Everything that was ever acknowledged hangs on this module, so it is small, knows nothing of
-//! Raft (entries, votes, committed and purge points are opaque bytes), and every operation it does
-//! on a disk is one at which a test has stopped the world.
+//! Every acknowledged write depends on this module. So it is small and independent of Raft
+//! (entries, votes, commit points and purge points are opaque bytes), and its tests crash it at
+//! every disk operation.
 //!
 //! # The idea
 //!
-//! The requests of all groups gather in one *frame*; one write and one sync make them durable
-//! together, whole or not at all. A frame is written only after the sync of the frame before it has
-//! returned. So a sound frame is a proof that all before it were synced, and a bad frame with
-//! anything after it is not a torn write but corruption. This is what lets the log tell the one
-//! from the other.
+//! The requests of all groups are collected in one *frame*. One write and one sync make them
+//! durable atomically. A frame is written only after the previous frame's sync has returned. So an
+//! intact frame proves that all earlier ones were synced, and a bad frame with anything after it is
+//! corruption, not a torn write.
 //!
 //! ```text
 //! identity              {magic, version, disk id, crc}
@@ -26,31 +25,33 @@
 //!          7 next is (in heads only)
 //! ```
 //!
-//! A segment is filled with zeros, synced and named before it is used; then no sync has to change
-//! metadata, and everything behind the last frame is known to be zero. Its head repeats every
-//! group's vote, committed and purge point and the range of its entries, so nothing old is kept for
-//! their sake, and it is checked against what the segments before it add up to. The salt comes from
-//! the disk id: a segment of another log is told apart. The checksum is CRC-32; that of a frame's
-//! head is apart, so that its length is known when its payload is bad. A vote is answered after a
-//! second, empty frame is synced behind it.
+//! A segment is zeroed and made durable before it is used. Later syncs then change no metadata, and
+//! everything after the last frame is known to be zero.
 //!
-//! # What is refused, and what is not
+//! A segment's head repeats every group's vote, commit point, purge point and range of entries, so
+//! old segments need not be kept for those. Recovery checks each head against the earlier segments.
+//! The salt is derived from the disk id, and identifies segments of another log.
 //!
-//! 1. A bad frame with anything written after it, or in any but the newest segment: corrupt.
-//!    Nothing is cut, ever.
-//! 2. A bad frame with nothing after it: torn. It is overwritten with zeros and synced, and
-//!    reported, for a last frame that rotted looks the same: the peers' memory decides whether the
-//!    node may vote.
-//! 3. A segment missing in the middle: refused. Missing at the front: accepted only if every entry
-//!    that was in it is purged.
-//! 4. An identity without segments, segments without an identity: refused. An empty directory is a
-//!    new node.
-//! 5. After the first failed write or sync nothing is written any more. A failed sync is never
-//!    tried again.
+//! Checksums are CRC-32. A frame's header has its own, so that the length is known even if the
+//! payload is bad. A vote is acknowledged only after a second, empty frame is synced after it, so
+//! that a corrupt vote never looks like a torn write.
 //!
-//! A tail that is gone without a trace no log can notice; the peers' memory must.
+//! # Recovery rules
 //!
-//! # Who does what
+//! 1. A bad frame with anything written after it, or in any but the newest segment, is corrupt. The
+//!    log is refused, and never truncated.
+//! 2. A bad frame with nothing after it is torn. It is zeroed, synced and reported. A corrupt last
+//!    frame looks the same, so the peers' record of the node's promises decides whether it may
+//!    vote.
+//! 3. A missing segment in the middle is refused. One at the front is accepted only if all its
+//!    entries were purged.
+//! 4. An identity without segments is refused, and so are segments without an identity. An empty
+//!    directory is a new node.
+//! 5. Nothing is written after the first failed write or sync. A failed sync is never retried.
+//!
+//! No log can detect a tail that has vanished completely. The peers must detect that.
+//!
+//! # Structure
 //!
 //! ```text
 //! GroupLog ─▶ entry cache (readable at once) ─▶ queue ─▶ writer: Wal::put … Wal::commit ─▶ Disk ─▶ done
@@ -58,9 +59,9 @@
 //!     └─ read: bodies in memory, else places on disk ◀─ index ─┘    helper: prepares, unlinks
 //! ```
 //!
-//! [`Wal`] is the whole log with one owner, without thread or clock; [`LogWriter`] gives it to a
-//! thread and hands out [`Log`] and [`GroupLog`]; [`InlineWriter`] is the same for a simulator.
-//! [`RealDisk`] and [`sim_disk::SimDisk`] are the disks.
+//! [`Wal`] is the whole log with a single owner, and uses no thread or clock. [`LogWriter`] moves
+//! it to a thread, and hands out [`Log`] and [`GroupLog`]. [`InlineWriter`] does the same without
+//! threads, for the simulator. [`RealDisk`] and [`sim_disk::SimDisk`] are the disks.
 
 mod disk;
 mod entry_cache;
@@ -85,7 +86,7 @@ mod writer;
 #[cfg(test)]
 mod tests;
 
-// The queue takes these from here, so that `make loom` can give it others.
+// The queue imports these from here, so that `make loom` can replace them.
 use std::{sync, thread};
 
 pub use disk::{Disk, DiskFile};

@@ -1,8 +1,8 @@
-//! Requests on their way from the groups to the writer.
+//! The queue of requests from the groups to the writer.
 //!
-//! **Invariant:** the bound is soft. A request that has changed its entry cache is always taken, for a
-//! entry cache that shows an entry which nobody will write would be a lie; whoever can wait asks for room
-//! first.
+//! **Invariant:** the bound is soft. A request that has changed its entry cache is always accepted,
+//! because the cache must not show an entry that will never be written. Callers that can wait
+//! should wait for room first.
 
 use std::{collections::BTreeMap, io, sync::Arc};
 
@@ -15,16 +15,16 @@ use super::{
     thread::{self, ThreadId},
 };
 
-/// Called on the writer's thread when what was asked for is durable, or has failed. It must be
-/// short: all groups wait for it.
+/// Called on the writer's thread when a request is durable or has failed. It must be short, because
+/// all groups wait for it.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 
-/// What a request costs in the queue beside its bodies.
+/// A request's size in the queue, apart from its bodies.
 const REQUEST_BYTES: u64 = 128;
 
 pub(crate) struct Request {
     pub(crate) group: u32,
-    /// `None` when there is nothing to do but to wait for the requests before it.
+    /// `None` if the request only waits for the earlier ones.
     pub(crate) change: Option<Change>,
     pub(crate) done: Done,
     pub(crate) bytes: u64,
@@ -51,9 +51,10 @@ pub(crate) type Room = Box<dyn FnOnce() + Send>;
 #[derive(Default)]
 struct Waiting {
     requests: Vec<Request>,
-    /// The latest for each group: it needs no sync of its own, and rides with the next request.
+    /// Each group's latest commit point. It needs no sync of its own, and is written with the next
+    /// request.
     committed: BTreeMap<u32, Bytes>,
-    /// Of the requests here, and of those the writer has in hand.
+    /// The size of the queued requests, and of those being written.
     bytes: u64,
     room: Vec<Room>,
     is_writer_idle: bool,
@@ -90,7 +91,7 @@ impl Queue {
         Self { waiting: Mutex::default(), arrived: Condvar::new(), bytes_max, on_work }
     }
 
-    /// Adds a request. Gives it back when the queue is closed.
+    /// Adds a request. Returns its callback if the queue is closed.
     pub(crate) fn push(
         self: &Arc<Self>,
         request: Request,
@@ -101,8 +102,9 @@ impl Queue {
         }
         waiting.bytes = waiting.bytes.saturating_add(request.bytes);
         waiting.requests.push(request);
-        // Waking a thread costs more than all the rest here, and a writer that is busy looks again
-        // by itself. A thread does not rely on another thread's wake-up, which may wait behind a long task.
+        // Waking a thread costs more than everything else here, and a busy writer checks again by
+        // itself. A thread does not rely on another thread's wakeup, which may be delayed by a long
+        // task.
         let wakes = waiting.is_writer_idle && {
             let own = thread::current().id();
             waiting.waker.replace(own) != Some(own)
@@ -118,7 +120,8 @@ impl Queue {
         self.lock().committed.insert(group, committed);
     }
 
-    /// Takes all that waits. `batch` and `committed` must be empty; their space is used again.
+    /// Takes everything that is queued. `batch` and `committed` must be empty, and their
+    /// allocations are reused.
     pub(crate) fn take(&self, batch: &mut Vec<Request>, committed: &mut BTreeMap<u32, Bytes>) {
         let mut waiting = self.lock();
         if waiting.has_work() {
@@ -127,7 +130,7 @@ impl Queue {
         }
     }
 
-    /// Waits for work. `false` when the queue is closed and all is done.
+    /// Waits for work. Returns `false` when the queue is closed and empty.
     pub(crate) fn wait(&self) -> bool {
         let mut waiting = self.lock();
         while !waiting.has_work() {
@@ -136,7 +139,7 @@ impl Queue {
                 return false;
             }
             (waiting.is_writer_idle, waiting.waker) = (true, None);
-            waiting = self.arrived.wait(waiting).expect("nothing panics while it holds the queue");
+            waiting = self.arrived.wait(waiting).expect("the queue's lock is not poisoned");
         }
         waiting.is_writer_idle = false;
         true
@@ -150,7 +153,7 @@ impl Queue {
         self.lock().bytes
     }
 
-    /// The writer is done with requests of so many bytes.
+    /// Records that the writer has finished requests of this size.
     pub(crate) fn release(&self, bytes: u64) {
         let mut waiting = self.lock();
         waiting.bytes = waiting.bytes.saturating_sub(bytes);
@@ -160,7 +163,7 @@ impl Queue {
         room.into_iter().for_each(|call| call());
     }
 
-    /// Calls when there is room, at once if there is.
+    /// Calls `call` when there is room, which may be at once.
     pub(crate) fn when_room(&self, call: Room) {
         let mut waiting = self.lock();
         if waiting.bytes <= self.bytes_max || waiting.is_closed {
@@ -171,14 +174,14 @@ impl Queue {
         }
     }
 
-    /// Takes no more requests. Those here are still written.
+    /// Refuses further requests. Queued ones are still written.
     pub(crate) fn close(&self) {
         self.lock().is_closing = true;
         self.arrived.notify_all();
     }
 
-    /// The writer is gone, and with it all hope for what waits: whoever waits for a call learns of
-    /// it by the call being dropped.
+    /// Drops all queued requests after the writer has ended. Waiters notice because their callbacks
+    /// are dropped.
     pub(crate) fn abandon(&self) {
         let mut waiting = self.lock();
         (waiting.is_closing, waiting.is_closed) = (true, true);
@@ -188,6 +191,6 @@ impl Queue {
     }
 
     fn lock(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().expect("nothing panics while it holds the queue")
+        self.waiting.lock().expect("the queue's lock is not poisoned")
     }
 }

@@ -15,28 +15,27 @@ use crate::reclaim::{self, Handle, Removed};
 
 /// A directory on a real disk.
 ///
-/// While it lives it holds a lock on the directory: two processes that append to one log would
-/// destroy it.
+/// It holds a lock on the directory, because two processes that append to one log would destroy it.
 pub struct RealDisk {
     path: PathBuf,
     dir: File,
     is_writable: bool,
-    /// Segments that were removed since the directory was synced: one that came back shorter would be taken for damaged.
+    /// Segments removed since the last directory sync. They are not shrunk before that, because one
+    /// that reappeared truncated would look damaged.
     removed: Mutex<Vec<Removed>>,
 }
 
 impl RealDisk {
-    /// Takes a directory, making it when it is missing.
+    /// Opens and locks a directory, and creates it if it is missing.
     ///
     /// # Errors
-    /// `ResourceBusy` when another process, or another log of this one, holds the directory;
-    /// otherwise what the system says.
+    /// `ResourceBusy` if another process, or another log of this one, holds the lock.
     pub fn new(path: impl Into<PathBuf>) -> io::Result<Self> {
         let path = path.into();
         let missing: Vec<&Path> = path.ancestors().take_while(|dir| !dir.exists()).collect();
         std::fs::create_dir_all(&path)?;
         for parent in missing.iter().filter_map(|dir| dir.parent()) {
-            // A directory whose own name is lost takes a synced log with it.
+            // Sync the new directory's name too, or a power cut could lose the whole log.
             let parent = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
             File::open(parent)?.sync_all()?;
         }
@@ -48,18 +47,13 @@ impl RealDisk {
         }
     }
 
-    /// Takes a directory that exists, without locking it and without leave to write, for a look at
-    /// it.
-    ///
-    /// # Errors
-    /// What the system says.
+    /// Opens an existing directory read-only and without the lock, for inspection.
     pub fn look(path: impl Into<PathBuf>) -> io::Result<Self> {
         let path = path.into();
         let dir = File::open(&path)?;
         Ok(Self { path, dir, is_writable: false, removed: Mutex::default() })
     }
 
-    /// The directory.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
@@ -102,8 +96,9 @@ impl Disk for RealDisk {
     }
 }
 
-/// Linux caches a file in folios as large as the writes that made it, up to 2 MiB, and every later write and sync goes through all
-/// blocks of the folio that it touches.
+/// The size of each write when zeroing. Linux caches a file in folios as large as the writes that
+/// created it, up to 2 MiB, and every later write and sync walks all blocks of the folio that it
+/// touches.
 const FILL_BYTES: usize = 64 << 10;
 
 struct RealFile(Handle);

@@ -1,14 +1,13 @@
-//! Opening a log: believing exactly what was synced, and nothing else.
+//! Opens a log, and recovers exactly what was synced.
 //!
-//! A log may be cut in one place only, its very end, and only if nothing shows that the bytes there
-//! were ever synced. Everything else that is not as it was written is refused, with file and
-//! offset, and *nothing is changed*: all judging comes before the first write. What no log can know
-//! alone, that its last synced frames are gone altogether, its peers must tell it; so a cut is
-//! reported.
+//! A log may be truncated only at its very end, and only if nothing shows that those bytes were
+//! ever synced. Any other damage is refused, with file and offset. A refused log is *not changed*,
+//! because all checks come before the first write. A log cannot know that its last synced frames
+//! have vanished, so a truncation is reported, and the node's peers must check it.
 //!
-//! **Invariant:** what recovery returns is durable. After a crash of the process alone, the
-//! system's cache may show a frame that no sync has covered, or one whose sync has failed. So the
-//! last frame, the only one without proof, is written once more and synced.
+//! **Invariant:** what recovery returns is durable. After a process crash, the page cache may show
+//! a frame that was never synced, or whose sync failed. So the last frame, the only one that no
+//! later frame proves, is rewritten and synced.
 
 use std::collections::BTreeMap;
 
@@ -31,18 +30,18 @@ use super::{
 /// What opening a log found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovered {
-    /// What the directory was born with: the given id only if `is_new`.
+    /// The directory's id. It is the given id only if `is_new`.
     pub disk_id: DiskId,
-    /// The directory was born just now.
+    /// The log was created by this call.
     pub is_new: bool,
-    /// A torn write that was cut off. As a rule it was never acknowledged, but a last frame that
-    /// rotted looks the same: the node must ask its peers what they remember before it votes.
+    /// A torn write that was truncated. Normally it was never acknowledged, but a corrupt last
+    /// frame looks the same. The node must therefore check with its peers before it votes.
     pub cut: Option<Cut>,
     /// How many segments are in use.
     pub segments: u32,
     /// How many frames they hold.
     pub frames: u64,
-    /// Their bytes.
+    /// The size of those frames.
     pub bytes: u64,
 }
 
@@ -55,11 +54,11 @@ pub struct Cut {
     pub offset: u64,
     /// How many bytes were overwritten.
     pub bytes: u64,
-    /// The number of the frame that was due there.
+    /// The sequence number of the frame that was expected there.
     pub sequence: u64,
 }
 
-/// Everything that [`super::wal::Wal`] goes on from.
+/// The state from which [`super::wal::Wal`] continues.
 pub(crate) struct Restored {
     pub(crate) salt: u64,
     pub(crate) groups: BTreeMap<u32, Standing>,
@@ -68,12 +67,12 @@ pub(crate) struct Restored {
     pub(crate) active: Active,
     pub(crate) sequence: u64,
     pub(crate) stream_end: u64,
-    /// The last frame says something, and nothing proves it.
+    /// The last frame has records, and no later frame proves that it was synced.
     pub(crate) needs_seal: bool,
     pub(crate) recovered: Recovered,
 }
 
-/// Opens or makes the log.
+/// Opens or creates the log.
 pub(crate) fn restore<D: Disk>(
     factory: &SegmentFactory<D>,
     new_id: DiskId,
@@ -130,7 +129,7 @@ fn survey<D: Disk>(disk: &D) -> Result<(Option<Front<DiskId>>, Vec<u32>), LogErr
     let mut numbers: Vec<u32> = names.iter().filter_map(|name| segment_number(name)).collect();
     numbers.sort_unstable();
     for name in names.iter().filter(|name| *name != IDENTITY && segment_number(name).is_none()) {
-        tracing::warn!(name, "a file in the log's directory is none of the log's");
+        tracing::warn!(name, "a file in the log's directory does not belong to the log");
     }
     if !names.iter().any(|name| name == IDENTITY) {
         return Ok((None, numbers));
@@ -140,8 +139,8 @@ fn survey<D: Disk>(disk: &D) -> Result<(Option<Front<DiskId>>, Vec<u32>), LogErr
     Ok((Some(decode_identity(&bytes)), numbers))
 }
 
-/// Whether the directory is empty, or holds what a birth that was cut short leaves: a first segment
-/// with no byte behind its head.
+/// Whether the directory is empty, or holds only what an interrupted creation leaves: a first
+/// segment with nothing after its head.
 fn is_uninitialized<D: Disk>(disk: &D, numbers: &[u32]) -> Result<bool, LogError> {
     let mut bytes = Vec::new();
     if let Some(oldest) = numbers.first() {
@@ -150,9 +149,8 @@ fn is_uninitialized<D: Disk>(disk: &D, numbers: &[u32]) -> Result<bool, LogError
     Ok(matches!(numbers, [] | [1]) && written(&bytes) <= HEAD_LEN)
 }
 
-/// Makes the first segment and the identity. The segment is whole and durable before the identity
-/// is made: so no crash leaves an identity without a log, and whoever finds an identity knows that
-/// there was one.
+/// Creates the first segment and then the identity. The segment is durable first, so no crash
+/// leaves an identity without a log, and an identity proves that there was a log.
 fn initialize<D: Disk>(
     factory: &SegmentFactory<D>,
     disk_id: DiskId,
@@ -165,7 +163,7 @@ fn initialize<D: Disk>(
     let first = factory.prepare(1)?;
     first.file.write(0, &Head { segment: 1, sequence: 1, state: &[] }.encode(salt(disk_id)))?;
     first.file.sync()?;
-    // It becomes durable with everything else that recovery has found, before any frame is written.
+    // Recovery syncs it later, before any frame is written.
     NamedFile::create(disk, IDENTITY)?.write(0, &encode_identity(disk_id))
 }
 
@@ -180,7 +178,7 @@ fn contiguous(numbers: &[u32]) -> Result<(), LogError> {
     Ok(())
 }
 
-/// All is judged: cuts what is torn, makes durable what is shown, and hands over.
+/// Runs after all checks: truncates a torn tail, makes the result durable, and returns it.
 fn finish<D: Disk>(replay: Replay<'_, D>, fresh: Option<Fresh>) -> Result<Restored, LogError> {
     let end = replay.end.as_ref();
     let end = end.expect("the newest segment is taken off the list only if there is another");
@@ -197,7 +195,8 @@ fn finish<D: Disk>(replay: Replay<'_, D>, fresh: Option<Fresh>) -> Result<Restor
             let sequence = replay.sequence;
             cut = Some(Cut { file: file.name.to_string(), offset: 0, bytes: dirty, sequence });
         }
-        // Whether its zeros are durable nobody can tell any more. What it could prove is proven and durable by now.
+        // The spare's zeros may not be durable, so remove it. The previous segment is synced by
+        // now, and no longer needs it as proof.
         unlink(replay.disk, &segment_name(number))?;
     }
     sync_dir(replay.disk)?;
@@ -228,10 +227,10 @@ fn finish<D: Disk>(replay: Replay<'_, D>, fresh: Option<Fresh>) -> Result<Restor
     })
 }
 
-/// Cuts what is torn, and makes durable what only a cache may hold.
+/// Truncates a torn tail, and syncs what may be only in the page cache.
 fn make_durable<D: Disk>(replay: &Replay<'_, D>, end: &End) -> Result<Option<Cut>, LogError> {
     if replay.frames == 0 {
-        // Then it was made just now, or by a process that died before it was durable.
+        // The identity was just created, or its creator died before it was durable.
         let identity = NamedFile::open(replay.disk, IDENTITY)?;
         let mut bytes = Vec::new();
         identity.read_all(&mut bytes)?;

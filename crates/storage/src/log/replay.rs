@@ -1,8 +1,7 @@
-//! Following a log's records from the oldest segment to the newest, and judging each byte on the
-//! way.
+//! Replays a log's records from the oldest segment to the newest, and verifies every byte.
 //!
-//! Nothing here writes. What each group's records add up to is checked at every head, and at the
-//! end against its purge point.
+//! Nothing here writes. Each group's state is checked against every segment's head, and at the end
+//! against its purge point.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -24,15 +23,15 @@ use crate::failpoint::Failpoint;
 pub(super) struct Fresh {
     pub(super) number: u32,
     pub(super) file: NamedFile,
-    /// How many bytes a torn write of its head left in it.
+    /// The number of bytes that a torn write of its head left in it.
     pub(super) dirty: u64,
 }
 
-/// A group while its records are followed.
+/// A group's state during the replay.
 #[derive(Default)]
 pub(super) struct Revived {
     pub(super) standing: Standing,
-    /// Entries below this lay in segments that are gone.
+    /// Entries below this index were in segments that no longer exist.
     pub(super) absent: u64,
     pub(super) places: VecDeque<Place>,
 }
@@ -49,13 +48,13 @@ pub(super) struct End {
     pub(super) needs_seal: bool,
 }
 
-/// What its neighbours say about a segment.
+/// What the other segments prove about a segment.
 #[derive(Clone, Copy)]
 pub(super) struct InLog {
-    /// The segment after it was begun, so this one was synced to its end.
+    /// The next segment was started, so this one was synced to its end.
     pub(super) is_succeeded: bool,
-    /// No other is in use. If it is not the first, its elders were unlinked, and that was after the
-    /// sync of a frame in it.
+    /// It is the only segment in use. Unless it is the first, older ones were unlinked, which
+    /// happens only after one of its frames was synced.
     pub(super) is_alone: bool,
 }
 
@@ -68,7 +67,7 @@ pub(super) struct Replay<'d, D> {
     pub(super) sequence: u64,
     pub(super) frames: u64,
     pub(super) stream_end: u64,
-    /// The segment that is being followed, and at last the newest.
+    /// The content of the segment being replayed, and finally of the newest.
     pub(super) bytes: Vec<u8>,
     pub(super) end: Option<End>,
 }
@@ -89,9 +88,9 @@ impl<'d, D: Disk> Replay<'d, D> {
         }
     }
 
-    /// Takes the newest segment off the list when it was prepared and not yet used. A head is
-    /// synced before a frame is written behind it: so without a sound head and without any frame it
-    /// is a torn beginning, and with a frame it is corrupt.
+    /// Takes the newest segment off the list if it was prepared but not used. A head is synced
+    /// before any frame follows it. So a bad head without a frame is a torn write, and a bad head
+    /// with a frame is corrupt.
     pub(super) fn classify_newest(
         &mut self,
         numbers: &mut Vec<u32>,
@@ -102,8 +101,8 @@ impl<'d, D: Disk> Replay<'d, D> {
         if Head::decode(&self.bytes, self.salt) != Front::Bad {
             return Ok(None);
         }
-        // The first segment had its head before the identity was made, and any other was in use
-        // before its elders were unlinked.
+        // The first segment had its head before the identity was created, and any other was in use
+        // before the older ones were unlinked.
         let was_used = numbers.len() == 1;
         if was_used || find_frame(&self.bytes, 0, self.salt).is_some() {
             return Err(corrupt(&file, 0, Damage::Head));
@@ -113,7 +112,7 @@ impl<'d, D: Disk> Replay<'d, D> {
         Ok(Some(Fresh { number, file, dirty }))
     }
 
-    /// Follows one segment in use.
+    /// Replays one segment.
     pub(super) fn segment(&mut self, number: u32, place: InLog) -> Result<(), LogError> {
         let file = NamedFile::open(self.disk, &segment_name(number))?;
         let mut bytes = std::mem::take(&mut self.bytes);
@@ -169,8 +168,8 @@ impl<'d, D: Disk> Replay<'d, D> {
         Ok(())
     }
 
-    /// The oldest segment's head is where the groups begin. Every other head must say what the
-    /// segments before it add up to.
+    /// The oldest segment's head gives the groups' initial state. Every other head must match the
+    /// state after the earlier segments.
     fn head(&mut self, file: &NamedFile, head: &Head<'_>) -> Result<(), LogError> {
         let is_oldest = self.end.is_none();
         if let Some(end) = &self.end {
@@ -232,7 +231,7 @@ impl<'d, D: Disk> Replay<'d, D> {
         Ok(())
     }
 
-    /// A log that begins in its middle is right only if what came before was purged.
+    /// Checks that all entries before the oldest segment were purged.
     pub(super) fn check_absent(&self, oldest: u32) -> Result<(), LogError> {
         for (group, Revived { standing, absent, .. }) in &self.groups {
             if *absent > standing.first {
@@ -252,7 +251,7 @@ impl<'d, D: Disk> Replay<'d, D> {
 }
 
 impl Revived {
-    /// Follows a record, and keeps one place for each entry that is here.
+    /// Applies a record, and keeps one position for each entry that is on disk.
     fn follow(&mut self, record: &Record<'_>, place: Place) -> bool {
         let held_from = self.standing.first.max(self.absent);
         if !self.standing.follow(record) {

@@ -1,8 +1,9 @@
-//! Reading what was synced long ago, to find what has rotted since while there are others who still have it.
+//! Rereads the synced log, to find bit rot while other nodes still have good copies.
 //!
-//! Recovery proves every byte of a log once, at the start; a node that runs for a year would learn of a bad segment when
-//! it starts again, perhaps together with others. So everything up to the last synced frame is read now and then, from
-//! the disk and not from the system's cache, and judged by the checksums that recovery goes by.
+//! Recovery verifies a log only at startup. A node that runs for a year would find a bad segment at
+//! its next restart, possibly together with other nodes. So the scrub periodically reads everything
+//! up to the last synced frame, bypassing the page cache, and verifies the same checksums as
+//! recovery.
 
 use super::{
     disk::NamedFile,
@@ -15,15 +16,13 @@ use super::{
 const READ_LEN: u64 = 256 << 10;
 
 impl Log {
-    /// Reads everything up to the last synced frame. `pace` is told after so many bytes and may wait; when it says no,
-    /// the rest is left. A finding is the log's failure, which stops it.
-    ///
-    /// Blocks for as long as that takes.
+    /// Verifies everything up to the last synced frame. Blocks. `pace` is called with the size of
+    /// each read and may sleep. If it returns false, the scrub ends early.
     ///
     /// # Errors
-    /// What is bad, by file and offset, or what the disk says.
+    /// Damage or an IO error, with file and offset. Either stops the log.
     pub fn scrub(&self, pace: &mut dyn FnMut(u64) -> bool) -> Result<(), LogError> {
-        // Read before the segments: a segment that is begun meanwhile lies behind it.
+        // Read the end first, so that a segment started meanwhile lies beyond it.
         let end = self.shared.index.end();
         let segments = self.shared.index.segments();
         let ends = segments.iter().skip(1).map(|segment| segment.start).chain([end]);
@@ -50,7 +49,8 @@ struct Scrubbing<'a> {
 }
 
 impl Scrubbing<'_> {
-    /// Reads the first `len` bytes, which are a head and whole frames. `false` when it is given up.
+    /// Verifies the first `len` bytes, which are a head and whole frames. Returns `false` if `pace`
+    /// ended the scrub.
     fn segment(&mut self, len: u64) -> Result<bool, LogError> {
         if len == 0 {
             return Ok(true);
@@ -71,7 +71,7 @@ impl Scrubbing<'_> {
         Ok(true)
     }
 
-    /// Reads the frame at an offset, and says where it ends; nothing, when it is given up.
+    /// Verifies the frame at `at`, and returns its end. `None` if `pace` ended the scrub.
     fn frame(&mut self, at: u64, len: u64) -> Result<Option<u64>, LogError> {
         let mut head = [0; FRAME_LEN];
         self.read(at, &mut head)?;

@@ -1,8 +1,7 @@
-//! The inside of a segment, and which segments are still needed.
+//! Walks a segment's frames, and tracks which segments are still needed.
 //!
-//! **Invariant:** behind its last frame a segment is zero: it is filled with zeros before it is
-//! used, and whatever is cut is zeroed. So every byte that is not zero was written for a reason,
-//! and can be judged.
+//! **Invariant:** a segment is zero after its last frame, because it is zeroed before use and
+//! truncation zeroes too. So every non-zero byte was written by the log or is damage.
 
 use std::collections::BTreeMap;
 
@@ -19,11 +18,11 @@ pub(crate) struct Walk<'a> {
 }
 
 pub(crate) enum Step<'a> {
-    /// A sound frame.
+    /// An intact frame.
     Frame { at: usize, sequence: u64, payload: &'a [u8] },
-    /// From here on all is zero.
+    /// Only zeros follow.
     End { at: usize },
-    /// Something stands here that is no sound frame.
+    /// Non-zero bytes that are not an intact frame.
     Bad { at: usize },
 }
 
@@ -46,7 +45,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// How many bytes there are up to the last that is not zero.
+/// The length of `bytes` without trailing zeros.
 pub(crate) fn written(bytes: &[u8]) -> usize {
     const BLOCK: usize = 4096;
     let mut end = bytes.len();
@@ -62,13 +61,12 @@ pub(crate) fn written(bytes: &[u8]) -> usize {
     0
 }
 
-/// Whether the bad frame at `at` may be a torn write: `None` when something was written behind it.
-/// Otherwise, where the torn bytes end.
+/// The end of the bad frame at `at`, if it may be a torn write. `None` if something was written
+/// after it.
 ///
-/// A frame is written only after the sync of the one before it has returned. So whatever stands
-/// behind a bad frame proves that it was synced, and has rotted. When the bad frame's head is sound
-/// its extent is known, and any byte behind that is such a proof; else only the head of a later
-/// frame is.
+/// A frame is written only after the previous sync has returned. So anything after a bad frame
+/// proves that it was synced and is corrupt. If its header is intact, its length is known, and any
+/// later byte is such a proof. Otherwise only a later frame's header is.
 pub(crate) fn torn(bytes: &[u8], at: usize, salt: u64) -> Option<usize> {
     let end = written(bytes);
     let rest = bytes.get(at..)?;
@@ -92,14 +90,14 @@ impl Retained {
         self.0.insert(number, BTreeMap::new());
     }
 
-    /// The newest segment now holds entries of the group up to `last`.
+    /// Records that the newest segment holds the group's entries up to `last`.
     pub(crate) fn append(&mut self, group: u32, last: u64) {
         if let Some(mut newest) = self.0.last_entry() {
             newest.get_mut().insert(group, last);
         }
     }
 
-    /// No segment holds entries of the group from `from` on that anybody needs.
+    /// Records that the group's entries from `from` on are no longer needed.
     pub(crate) fn truncate(&mut self, group: u32, from: u64) {
         for lasts in self.0.values_mut() {
             match (lasts.get_mut(&group), from.checked_sub(1)) {
@@ -110,8 +108,8 @@ impl Retained {
         }
     }
 
-    /// Takes off the oldest segment, if every entry in it is purged and it is not the newest. Only
-    /// ever the oldest: a log without a segment in the middle is refused.
+    /// Takes the oldest segment off the list, if all its entries are purged and it is not the
+    /// newest. Segments go strictly in order, because recovery refuses a gap.
     pub(crate) fn take_done(&mut self, groups: &BTreeMap<u32, Standing>) -> Option<u32> {
         let newest = self.0.last_key_value().map(|(number, _)| *number);
         let oldest = self.0.first_entry().filter(|oldest| Some(*oldest.key()) != newest)?;

@@ -1,13 +1,11 @@
-//! A disk in memory that keeps written and synced apart, and loses power on request.
+//! An in-memory disk that distinguishes written from synced data, and simulates power cuts.
 //!
-//! It does everything the contract of [`super::Disk`] allows a disk to do, and nothing at random
-//! that its seed does not decide: no clock, no threads. Operations that change something are
-//! counted, and each number is a point at which the power can go, or at which the operation can
-//! fail.
+//! It does everything that the contract of [`super::Disk`] allows. It uses no clock and no threads,
+//! and its seed decides all randomness. Mutating operations are numbered, and each can be made to
+//! fail or to lose power.
 //!
-//! A handle is a view of one shared disk; clone it to keep hold of the disk while a log owns
-//! another handle. Handles and files from before a loss of power, or a [`SimDisk::kill`], stay
-//! dead: what a process that is gone had open cannot write again.
+//! Clones share one disk, so a test can keep a handle while a log owns another. Handles and files
+//! from before a power cut or a [`SimDisk::kill`] stay unusable, as those of a dead process would.
 
 mod state;
 
@@ -20,16 +18,16 @@ use std::{
 use super::disk::{Disk, DiskFile};
 use state::{Contents, Fate, State, Unsynced};
 
-/// What is left of unsynced writes and names after the power has gone.
+/// Which unsynced writes and names survive a power cut.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keep {
     /// None of them.
     Nothing,
     /// All of them.
     All,
-    /// Those up to some moment, and a part of the one under way then.
+    /// Those up to some point, and a prefix of the next write.
     Torn,
-    /// Any of them, each in any of its sectors.
+    /// A random subset of their sectors.
     Reordered,
 }
 
@@ -38,32 +36,28 @@ impl Keep {
     pub const ALL: [Self; 4] = [Self::Nothing, Self::All, Self::Torn, Self::Reordered];
 }
 
-/// A simulated disk. See the module.
+/// A handle to a simulated disk.
 #[derive(Clone)]
 pub struct SimDisk {
     state: Arc<Mutex<State>>,
-    /// How many lives the disk had when this handle was made.
+    /// The disk's restart count when this handle was created.
     life: u64,
 }
 
-/// An operation that changes something, and can fail.
+/// A mutating operation that can be made to fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// Making a file.
     Create,
-    /// Removing a file.
     Remove,
-    /// Writing to a file. A write that fails has written a part.
+    /// A failed write leaves a prefix of its bytes.
     Write,
-    /// Syncing a file. A sync that fails makes some of the file's unsynced writes durable and gives
-    /// up on the others: they can still be read, and no later sync covers them. That is what
-    /// systems do.
+    /// A file's sync. A failed one makes some unsynced writes durable and abandons the others, as
+    /// real kernels do: they stay readable, but no later sync covers them.
     Sync,
-    /// Syncing the directory.
     SyncDir,
 }
 
-/// The sector of a new disk: writes are torn and reordered in pieces of this size.
+/// The default sector size. Writes are torn and reordered in pieces of this size.
 const SECTOR_BYTES: usize = 512;
 
 impl SimDisk {
@@ -74,10 +68,10 @@ impl SimDisk {
         Self { state: Arc::new(Mutex::new(state)), life: 0 }
     }
 
-    /// A disk with smaller sectors, so that the small frames of a test are torn too.
+    /// Sets the sector size, so that a test's small frames are torn too.
     ///
     /// # Panics
-    /// When `bytes` is 0.
+    /// If `bytes` is 0.
     #[must_use]
     pub fn with_sector(self, bytes: usize) -> Self {
         assert!(bytes > 0, "a sector has bytes");
@@ -94,55 +88,55 @@ impl SimDisk {
         self
     }
 
-    /// An independent copy, as it stands, whose later chances hang on another seed.
+    /// An independent copy of the current state, with a new seed.
     #[must_use]
     pub fn fork(&self, seed: u64) -> Self {
         let state = State { random: seed, ..self.lock().clone() };
         Self { state: Arc::new(Mutex::new(state)), life: self.life }
     }
 
-    /// A handle that works now, whatever became of this one.
+    /// A working handle, even if this one is dead.
     #[must_use]
     pub fn reopened(&self) -> Self {
         let life = self.lock().life;
         Self { state: Arc::clone(&self.state), life }
     }
 
-    /// How many operations there were that change something.
+    /// The number of mutating operations so far.
     #[must_use]
     pub fn operations(&self) -> u64 {
         self.lock().operations
     }
 
-    /// Lets the power go during the operation with this number, counted from 0: it may be done in
-    /// part, and its caller never hears.
+    /// Cuts the power during the operation with this number, counted from 0. It may take partial
+    /// effect, and returns an error.
     pub fn power_off_at(&self, operation: u64) {
         self.lock().power_off_at = Some(operation);
     }
 
-    /// Lets the operation with this number, counted from 0, fail.
+    /// Makes the operation with this number, counted from 0, fail.
     pub fn fail_at(&self, operation: u64) {
         self.lock().fail_at = Some(operation);
     }
 
-    /// Lets the next operation of this kind fail.
+    /// Makes the next operation of this kind fail.
     pub fn fail_next(&self, operation: Operation) {
         self.lock().fail_next = Some(operation);
     }
 
-    /// Whether an operation that is to fail has not come yet.
+    /// Whether the failure set by [`Self::fail_next`] is still pending.
     #[must_use]
     pub fn awaits_failure(&self) -> bool {
         self.lock().fail_next.is_some()
     }
 
-    /// Takes the power away now.
+    /// Cuts the power now.
     pub fn power_off(&self) {
         self.lock().is_on = false;
     }
 
-    /// Brings the power back. What was not synced is lost as `keep` says; returns a handle that
-    /// works.
+    /// Restores the power, and returns a working handle. `keep` decides which unsynced changes
+    /// survive.
     #[must_use]
     pub fn power_on(&self, keep: Keep) -> Self {
         let mut state = self.lock();
@@ -152,8 +146,8 @@ impl SimDisk {
         self.reopened()
     }
 
-    /// Ends the process that uses the disk, but not the machine: everything written can still be
-    /// read, and is as unsynced as it was. Returns a handle for the next process.
+    /// Kills the process but not the machine: unsynced writes stay readable and unsynced. Returns a
+    /// handle for the next process.
     #[must_use]
     pub fn kill(&self) -> Self {
         self.lock().revive();
@@ -169,7 +163,7 @@ impl SimDisk {
         state.names.iter().map(|(name, file)| (name.clone(), contents(file))).collect()
     }
 
-    /// Puts a file in the place of whatever had its name, durably: a restored copy, an older state.
+    /// Durably creates or replaces a file, for example with an older copy.
     pub fn put_file(&self, name: &str, bytes: &[u8]) {
         let mut state = self.lock();
         let file = state.next_file;
@@ -179,7 +173,7 @@ impl SimDisk {
         state.durable_names.insert(name.to_owned(), file);
     }
 
-    /// Makes a file disappear, durably, as no operation of the log would.
+    /// Durably removes a file, bypassing the log.
     pub fn lose_file(&self, name: &str) {
         let mut state = self.lock();
         state.names.remove(name);
@@ -202,10 +196,10 @@ impl SimDisk {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("nothing panics while it holds the disk")
+        self.state.lock().expect("the disk's lock is not poisoned")
     }
 
-    /// The disk, if this handle may still use it.
+    /// Locks the disk, unless this handle is dead.
     fn alive(&self) -> io::Result<MutexGuard<'_, State>> {
         let state = self.lock();
         let is_alive = state.is_on && state.life == self.life;
@@ -273,8 +267,8 @@ impl Disk for SimDisk {
                 Ok(())
             }
             Fate::Unheard => Err(unheard()),
-            // The names stay unsynced, and a later sync may cover them: a directory's journal is
-            // not given up in parts.
+            // The names stay unsynced, and a later sync may cover them. Unlike file data, a
+            // directory's journal is not abandoned in parts.
             Fate::Fails => Err(failed()),
         }
     }

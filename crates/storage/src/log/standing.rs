@@ -1,11 +1,10 @@
-//! Where one group stands: its vote, what it knows committed, its purge point, and which entries it
-//! has.
+//! One group's log state, its *standing*: vote, commit point, purge point and range of entries.
 //!
-//! The same few rules serve three times: what a caller may ask next (the entry cache), what is durable
-//! (the writer), and what a log's records add up to (recovery). So the three cannot disagree.
+//! The entry cache (submitted state), the writer (durable state) and recovery (replayed state) all
+//! use these rules, so they cannot disagree.
 //!
-//! **Invariant:** `first <= next`; the entries are `first..next`, without holes; a purge point
-//! never goes back, and `first` lies beyond it.
+//! **Invariant:** `first <= next`, and the entries are `first..next`, without gaps. The purge point
+//! never moves back, and `first` is after it.
 
 use bytes::Bytes;
 
@@ -26,8 +25,8 @@ impl Standing {
         self.first == self.next
     }
 
-    /// An empty log that was never purged may begin at any index: no entry can be missing before
-    /// its first. After a purge the next entry is due, and no other.
+    /// An empty log that was never purged may begin at any index, since no earlier entry can be
+    /// missing. After a purge, the log must continue right after the purge point.
     pub(crate) fn may_begin(&self) -> bool {
         self.is_empty() && self.purge.is_none()
     }
@@ -41,7 +40,7 @@ impl Standing {
         is_allowed
     }
 
-    /// Adds `count` entries from `index` on. `false` when they do not follow.
+    /// Adds `count` entries from `index` on. `false` if they do not follow the last entry.
     pub(crate) fn append(&mut self, index: u64, count: u64) -> bool {
         let next = index.checked_add(count).filter(|_| index == self.next);
         self.next = next.unwrap_or(self.next);
@@ -69,7 +68,7 @@ impl Standing {
         is_later
     }
 
-    /// Follows a record of a frame. `false` when it makes no sense here.
+    /// Applies a record of a frame. `false` if it is invalid in this state.
     pub(crate) fn follow(&mut self, record: &Record<'_>) -> bool {
         let body = || Bytes::copy_from_slice(record.body);
         match record.kind {
@@ -89,7 +88,7 @@ impl Standing {
         }
     }
 
-    /// Takes a record of a head. `false` when it makes no sense there.
+    /// Applies a record of a head. `false` if its kind is not allowed there.
     pub(crate) fn take(&mut self, record: &Record<'_>) -> bool {
         let body = || Bytes::copy_from_slice(record.body);
         match record.kind {

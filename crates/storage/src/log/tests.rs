@@ -1,8 +1,8 @@
-//! Tests of the whole log, through its doors, on a simulated disk and a real one.
+//! Tests of the whole log through its API, on a simulated disk and a real one.
 //!
-//! A [`Model`] is what a log should hold, in plain maps. A script is a list of steps, run against
-//! log and model at once; after a crash the log must be the model as of the last commit that was
-//! acknowledged, or as of the one under way, and nothing else.
+//! A [`Model`] holds the expected content in plain maps. A script is a list of steps that run
+//! against both the log and the model. After a crash, the log must equal the model either at the
+//! last acknowledged commit or at the commit in progress.
 
 #![allow(
     clippy::arithmetic_side_effects,
@@ -34,18 +34,18 @@ const SECTOR: usize = 16;
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Adds entries with bodies of a size.
+    /// Appends `count` entries with bodies of `size` bytes.
     Append {
         group: u32,
         count: u64,
         size: usize,
     },
-    /// Drops so many entries from the end.
+    /// Drops `count` entries from the end.
     Truncate {
         group: u32,
         count: u64,
     },
-    /// Purges so many entries from the front; more than there are means beyond the end.
+    /// Purges `count` entries from the front, which may reach beyond the last entry.
     Purge {
         group: u32,
         count: u64,
@@ -69,9 +69,9 @@ fn open(disk: &SimDisk) -> Result<(Wal<SimDisk>, Recovered), LogError> {
 struct Run {
     disk: SimDisk,
     wal: Option<Wal<SimDisk>>,
-    /// As of the last commit that returned.
+    /// The model at the last commit that returned.
     acknowledged: Model,
-    /// With what was put since.
+    /// The model including the uncommitted steps.
     attempted: Model,
     /// Makes each body different from all others.
     written: u64,
@@ -101,7 +101,7 @@ impl Run {
                 let entries: Vec<(u64, Bytes)> = (from..).zip(bodies).collect();
                 self.attempted.append(group, &entries);
                 let wal = self.wal.as_mut().expect("a log is open");
-                wal.append(group, entries).expect("the model knows what is due");
+                wal.append(group, entries).expect("the model has the next index");
             }
             Step::Truncate { group, count } => {
                 let last = self.attempted.group(group).last_after_dropping(count);
@@ -142,7 +142,7 @@ impl Run {
         Bytes::from(body)
     }
 
-    /// Goes on with what a disk turned out to hold.
+    /// Continues from a recovered log and its content.
     fn resume(disk: SimDisk, wal: Wal<SimDisk>, holds: &Model) -> Self {
         let (acknowledged, attempted) = (holds.clone(), holds.clone());
         Self { disk, wal: Some(wal), acknowledged, attempted, written: 1 << 32 }

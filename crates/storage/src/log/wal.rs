@@ -1,10 +1,10 @@
-//! The log itself: one stream for all groups of a node, with one owner.
+//! The write-ahead log: one stream for all groups of a node, with a single owner.
 //!
-//! Requests gather in a frame in memory; [`Wal::commit`] writes the frame with one write and one
-//! sync. It starts no thread, asks no clock, and holds no lock while it waits for the disk.
+//! Requests are collected in a frame in memory, and [`Wal::commit`] writes it with one write and
+//! one sync. This type reads no clock and holds no lock during IO.
 //!
-//! **Invariants.** A frame is written only after the sync of the one before has returned. After the
-//! first failed write or sync every commit fails. A segment is unlinked only when a frame in a
+//! **Invariants.** A frame is written only after the previous frame's sync has returned. After the
+//! first failed write or sync, every commit fails. A segment is unlinked only when a frame in a
 //! later one is synced.
 
 use std::{
@@ -31,12 +31,11 @@ use crate::failpoint::Failpoint;
 /// The sizes of a log.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// How long a segment is, once the log has grown. 64 MiB are zeroed in a fraction of a second,
-    /// and are the grain in which purged space comes back.
+    /// The full size of a segment, and the unit in which purged space is freed. The default of 64
+    /// MiB is zeroed in a fraction of a second.
     pub segment_bytes: u64,
-    /// How many bytes of the latest entries stay in memory, all groups together, so that
-    /// replication reads no disk unless a follower lags. Each entry counts for a little more than
-    /// its body.
+    /// The size of the cache of recent entries, for all groups together, so that replication reads
+    /// no disk unless a follower lags. Each entry counts as a little more than its body.
     pub cache_bytes: u64,
 }
 
@@ -46,20 +45,17 @@ impl Default for Options {
     }
 }
 
-/// Segments are at most this long, for places in the index are 32 bits wide. A larger frame still
-/// gets a segment of its own size.
+/// The maximum segment size, because offsets in the index have 32 bits. A larger frame still gets a
+/// segment of its own size.
 const SEGMENT_BYTES_MAX: u64 = 1 << 30;
 
-/// A frame that is larger takes no more entries. With one more request it still fits a 32-bit
-/// length.
+/// A larger frame accepts no more entries. With one more request it still fits a 32-bit length.
 const FRAME_BYTES_MAX: u64 = 1 << 30;
 
-/// What an entry costs in memory beside its body: the handle of the bytes, the stamp, and its
-/// place.
+/// An entry's memory overhead: the `Bytes` handle, the stamp and the position.
 const CACHED_ENTRY_BYTES: u64 = 64;
 
-/// The frame's buffer is given back when a frame was larger than this, so that one giant does not
-/// stay in memory for ever.
+/// The frame buffer shrinks to this size after a larger frame.
 const FRAME_BUFFER_BYTES_MAX: usize = 16 << 20;
 
 /// The segment that is being written.
@@ -72,7 +68,7 @@ pub(crate) struct Active {
     pub(crate) len: u64,
 }
 
-/// The log of a node. See the module.
+/// A node's write-ahead log.
 pub struct Wal<D: Disk> {
     disk: Arc<D>,
     options: Options,
@@ -80,7 +76,7 @@ pub struct Wal<D: Disk> {
     house: Box<dyn Housekeeping>,
     failure: Arc<Failure>,
     index: Arc<Index>,
-    /// Where each group stands by what is synced.
+    /// Each group's durable state.
     groups: BTreeMap<u32, Standing>,
     retained: Retained,
     active: Active,
@@ -89,25 +85,24 @@ pub struct Wal<D: Disk> {
     /// Bytes of log up to the end of the active segment's last frame, on the scale of
     /// [`OpenSegment::start`].
     stream_end: u64,
-    /// The frame being built, behind room for its head.
+    /// The frame being built, with space reserved for its header.
     frame: Vec<u8>,
-    /// What the frame will mean once it is synced.
+    /// The frame's changes, to apply once it is synced.
     pending: Vec<(u32, Change)>,
-    /// Where each appended entry lies, counted from the front of the frame.
+    /// The position of each appended entry, relative to the start of the frame.
     places: Vec<Place>,
-    /// Something may have become removable.
+    /// A segment may have become removable.
     is_untidy: bool,
     cached: VecDeque<CachedRun>,
     cached_bytes: u64,
     counts: Counts,
 }
 
-/// What a log has done since it was opened.
+/// The frames and bytes written and synced since the log was opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
     /// Frames written and synced.
     pub frames: u64,
-    /// Their bytes.
     pub bytes: u64,
 }
 
@@ -120,15 +115,14 @@ struct CachedRun {
 }
 
 impl<D: Disk> Wal<D> {
-    /// Opens the log in a directory, or makes one in an empty directory, which is then born with
-    /// `new_id`: sixteen random bytes.
+    /// Opens the log in a directory. In an empty directory it creates one with the id `new_id`,
+    /// which should be random.
     ///
-    /// What it returns is durable before it returns: recovery trusts nothing that only the system's
-    /// cache may hold.
+    /// The recovered content is durable when this returns, even if it was only in the page cache
+    /// before.
     ///
     /// # Errors
-    /// See [`LogError`]: a log that is not exactly what was synced, but for a torn end, is refused
-    /// and left as it is.
+    /// A log with any damage but a torn tail is refused and left unchanged.
     pub fn open(disk: D, options: Options, new_id: DiskId) -> Result<(Self, Recovered), LogError> {
         let segment_bytes = options.segment_bytes.min(SEGMENT_BYTES_MAX);
         let options = Options { segment_bytes, ..options };
@@ -157,17 +151,17 @@ impl<D: Disk> Wal<D> {
         };
         wal.index.set_end(wal.stream_end);
         if restored.needs_seal {
-            // What was recovered is relied on from now on, so it must not pass for a torn write if
-            // it rots.
+            // The recovered frame is relied on from now on. An empty frame after it keeps later
+            // corruption from looking like a torn write.
             wal.write_frame()?;
         }
         Ok((wal, restored.recovered))
     }
 
-    /// Puts entries in the frame. They can be read at once.
+    /// Adds entries to the frame. They can be read at once.
     ///
     /// # Errors
-    /// [`Misuse`] when they do not follow the last entry, or are too many. An empty log that was
+    /// [`Misuse`] if they do not follow the last entry, or are too large. An empty log that was
     /// never purged may begin at any index.
     pub fn append(&mut self, group: u32, entries: Vec<(u64, Bytes)>) -> Result<(), Misuse> {
         let bytes = self.bytes_pending();
@@ -189,9 +183,9 @@ impl<D: Disk> Wal<D> {
         Ok(())
     }
 
-    /// Drops the entries up to `index`, and keeps `point` as the group's purge point. An earlier
-    /// point than the known one changes nothing. The point may lie beyond the last entry: then the
-    /// log is empty, and the entry after the point is due.
+    /// Drops the entries up to `index`, and stores `point` as the group's purge point. If that is
+    /// beyond the last entry, the log becomes empty and continues after it. A point before the
+    /// known one has no effect.
     pub fn purge(&mut self, group: u32, index: u64, point: Bytes) {
         let change = self.index.entry_cache(group).lock().purge(index, point);
         if let Some(change) = change {
@@ -199,26 +193,24 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    /// Keeps the group's vote. The commit that writes it writes a second, empty frame behind it.
+    /// Stores the group's vote. Its commit writes a second, empty frame after it.
     pub fn vote(&mut self, group: u32, vote: Bytes) {
         self.put(group, Change::Vote(vote));
     }
 
-    /// Keeps what the group knows to be committed.
+    /// Stores the group's commit point.
     pub fn committed(&mut self, group: u32, committed: Bytes) {
         self.index.entry_cache(group).lock().standing.committed = Some(committed.clone());
         self.put(group, Change::Committed(committed));
     }
 
-    /// Writes what was put since the last commit: one write, one sync. Nothing put means nothing
-    /// written.
+    /// Writes the pending changes, if any, with one write and one sync.
     ///
-    /// A frame with a vote in it is followed by an empty frame with a sync of its own. Then a vote
-    /// that rots has a sound frame behind it, and is never taken for a torn write; the caller may
-    /// answer it.
+    /// A frame with a vote is followed by an empty frame with its own sync. A corrupt vote then has
+    /// an intact frame after it, and is never mistaken for a torn write.
     ///
     /// # Errors
-    /// The first failure of the log, now and on each later call.
+    /// The log's first failure, now and on every later call.
     pub fn commit(&mut self) -> Result<(), LogError> {
         if let Some(error) = self.failure.get() {
             return Err(error.clone());
@@ -253,7 +245,7 @@ impl<D: Disk> Wal<D> {
         &self.failure
     }
 
-    /// From now on a thread makes and removes segments.
+    /// Moves the preparation and removal of segments to a helper thread.
     pub(crate) fn hire_helper(&mut self) -> Result<(), LogError> {
         let factory = SegmentFactory {
             disk: Arc::clone(&self.disk),
@@ -265,7 +257,7 @@ impl<D: Disk> Wal<D> {
         self.house.prepare(self.active.number.saturating_add(1))
     }
 
-    /// Puts a change that its entry cache has admitted in the frame.
+    /// Adds a change that its entry cache has accepted to the frame.
     pub(crate) fn put(&mut self, group: u32, change: Change) {
         let mut record =
             |kind, index, body: &[u8]| Record { kind, group, index, body }.encode(&mut self.frame);
@@ -309,7 +301,7 @@ impl<D: Disk> Wal<D> {
         Ok(())
     }
 
-    /// Writes the frame as it stands and syncs it; tells where it begins. Leaves an empty frame.
+    /// Writes and syncs the frame, returns its offset, and starts an empty one.
     fn write_frame(&mut self) -> Result<u64, LogError> {
         let len = self.frame.len() as u64;
         if self.active.end.saturating_add(len) > self.active.len {
@@ -333,8 +325,8 @@ impl<D: Disk> Wal<D> {
         Ok(offset)
     }
 
-    /// Goes on in the next segment. Its head is synced before its first frame is written, so a
-    /// frame always stands behind a sound head.
+    /// Switches to the next segment. Its head is synced before its first frame is written, so a
+    /// frame always follows an intact head.
     fn rotate(&mut self, frame_len: u64) -> Result<(), LogError> {
         let number = self.active.number.saturating_add(1);
         let spare = self.house.spare(number)?;
@@ -360,7 +352,7 @@ impl<D: Disk> Wal<D> {
         self.house.prepare(number.saturating_add(1))
     }
 
-    /// Makes the pending changes the standing of their groups, now that they are synced at `offset`
+    /// Applies the pending changes to the groups' durable state, after they were synced at `offset`
     /// of the active segment.
     fn settle(&mut self, offset: u64) {
         let offset = u32::try_from(offset).expect("a segment is bounded far below 4 GiB");
@@ -420,8 +412,7 @@ impl<D: Disk> Wal<D> {
         self.places.clear();
     }
 
-    /// Forgets the bodies of the oldest entries beyond the bound. Only what is synced is ever
-    /// forgotten.
+    /// Evicts the oldest synced bodies until the cache is within its bound.
     fn evict(&mut self) {
         while self.cached_bytes > self.options.cache_bytes
             && let Some(run) = self.cached.pop_front()

@@ -1,12 +1,11 @@
-//! The node's log writer: drains the requests of all groups into one log, writes once, syncs once,
-//! and tells everybody.
+//! The node's log writer. It takes the queued requests of all groups, writes and syncs them once,
+//! and calls their callbacks.
 //!
-//! While the disk is busy with one frame the requests for the next gather, so the batch grows with
-//! the load by itself. There is no timer: a request that finds the writer idle is written at once.
+//! Requests for the next frame accumulate while the disk is busy, so the batch size grows with the
+//! load. There is no timer: an idle writer writes a request at once.
 //!
-//! **Invariant:** requests are written in the order in which they were made, votes and entries
-//! alike, and each is told only after the sync. After a failure each is told of it, and nothing is
-//! written.
+//! **Invariant:** votes and entries are written in the order of submission, and each callback runs
+//! only after the sync. After a failure, every request gets the error and nothing is written.
 
 use std::{
     collections::BTreeMap,
@@ -31,23 +30,22 @@ use super::{
     wal::Wal,
 };
 
-/// A frame is closed once it has this many bytes, and the rest of what was drained goes into the
-/// next: a sync of more is not cheaper by the byte, and those who asked first are told first.
+/// A frame is closed at this size, and the rest goes into the next. A larger sync is no cheaper per
+/// byte, and would delay the earliest requests.
 const FRAME_BYTES_AIM: u64 = 8 << 20;
 
-/// Requests beyond this many bytes are taken, but there is no room for more. It is a quarter of a
-/// second at 250 MB/s: who waits longer is better refused.
+/// The default soft bound of the queue: a quarter of a second at 250 MB/s. It is better to refuse
+/// clients than to queue for longer.
 const QUEUE_BYTES_MAX: u64 = 64 << 20;
 
-/// How a writer behaves.
 pub struct WriterOptions {
-    /// Where the soft bound of the queue lies.
+    /// The queue's soft bound.
     pub queue_bytes_max: u64,
-    /// Told how long each commit took, write and sync together. Without it the writer asks no
+    /// Called with the duration of each commit, including the sync. Without it the writer reads no
     /// clock.
     pub on_commit: Option<Box<dyn Fn(Duration) + Send>>,
-    /// Called after each request, from where it was made. A simulator learns by it that there is
-    /// something to drain.
+    /// Called after each request, on the submitter's thread. The simulator uses it to schedule a
+    /// drain.
     pub on_work: Option<Box<dyn Fn() + Send + Sync>>,
 }
 
@@ -61,10 +59,10 @@ impl Default for WriterOptions {
 pub struct LogWriter;
 
 impl LogWriter {
-    /// Gives the log to a thread of its own, with a second one for making and removing segments.
+    /// Moves the log to its own thread, with a second thread for preparing and removing segments.
     ///
     /// # Panics
-    /// When the system has no thread left.
+    /// If a thread cannot be spawned.
     #[must_use]
     pub fn start<D: Disk>(mut wal: Wal<D>, options: WriterOptions) -> Log {
         if let Err(error) = wal.hire_helper() {
@@ -80,12 +78,12 @@ impl LogWriter {
             drop(alarm);
         };
         let thread = std::thread::Builder::new().name("log-writer".into()).spawn(run);
-        let thread = thread.expect("the system has a thread left when a node starts");
-        *log.shared.thread.lock().expect("nothing panics while it holds the thread") = Some(thread);
+        let thread = thread.expect("a thread can be spawned at startup");
+        *log.shared.thread.lock().expect("the thread handle's lock is not poisoned") = Some(thread);
         log
     }
 
-    /// The same writer without threads: whoever holds the [`InlineWriter`] decides when it writes.
+    /// A writer without threads. The owner of the [`InlineWriter`] decides when it writes.
     #[must_use]
     pub fn inline<D: Disk>(wal: Wal<D>, options: WriterOptions) -> (Log, InlineWriter<D>) {
         let (log, core) = assemble(wal, options);
@@ -93,25 +91,25 @@ impl LogWriter {
     }
 }
 
-/// A writer that is called instead of running.
+/// A writer that runs only when [`Self::drain`] is called.
 pub struct InlineWriter<D: Disk>(Core<D>);
 
 impl<D: Disk> InlineWriter<D> {
-    /// Whether requests wait.
+    /// Whether requests are queued.
     #[must_use]
     pub fn has_work(&self) -> bool {
         self.0.queue.has_work()
     }
 
-    /// Writes all that waits, and tells everybody. What they ask for in answer waits for the next
-    /// call.
+    /// Writes all queued requests, and calls their callbacks. Requests that the callbacks submit
+    /// wait for the next call.
     pub fn drain(&mut self) {
         self.0.turn();
     }
 }
 
-/// The log of a node, for all its groups. Cheap to clone. When the last clone and the last
-/// [`GroupLog`] are dropped, what waits is written, and the threads end.
+/// A node's log, for all its groups. Cheap to clone. When the last clone and the last [`GroupLog`]
+/// are dropped, queued requests are written and the threads end.
 #[derive(Clone)]
 pub struct Log {
     pub(crate) shared: Arc<Shared>,
@@ -139,7 +137,7 @@ impl Log {
         GroupLog::new(self.clone(), group, self.shared.index.entry_cache(group))
     }
 
-    /// All groups that have asked for something, now or before the log was opened.
+    /// All groups that are in the log, or that were accessed since it was opened.
     #[must_use]
     pub fn groups(&self) -> Vec<u32> {
         self.shared.index.groups()
@@ -151,7 +149,8 @@ impl Log {
         self.shared.failure.get().cloned()
     }
 
-    /// Calls once when the log fails, at once if it has. The node must stop then.
+    /// Calls `watcher` once when the log fails, or at once if it already has. The node must then
+    /// stop.
     pub fn on_failure(&self, watcher: Watcher) {
         self.shared.failure.watch(watcher);
     }
@@ -162,9 +161,9 @@ impl Log {
         self.shared.queue.bytes()
     }
 
-    /// Calls when the queue is within its bound, at once if it is. No request ever waits or is
-    /// refused for want of room, so that nothing blocks a thread of an async runtime: whoever can
-    /// wait, waits for this call before he asks.
+    /// Calls `call` when the queue is within its bound, which may be at once. Requests never block
+    /// or fail for lack of room, so that no async thread is blocked. Callers apply backpressure by
+    /// waiting for this first.
     pub fn when_room(&self, call: Box<dyn FnOnce() + Send>) {
         self.shared.queue.when_room(call);
     }
@@ -175,7 +174,7 @@ impl Log {
         self.shared.written.frames.load(Ordering::Relaxed)
     }
 
-    /// Their bytes.
+    /// The size of the frames synced since the log was opened.
     #[must_use]
     pub fn bytes_total(&self) -> u64 {
         self.shared.written.bytes.load(Ordering::Relaxed)
@@ -193,8 +192,8 @@ impl Log {
             .collect()
     }
 
-    /// Takes no more requests, writes those that wait, and ends the threads. With an
-    /// [`InlineWriter`] the next drain writes them.
+    /// Refuses further requests, writes the queued ones, and ends the threads. With an
+    /// [`InlineWriter`], the next drain writes them.
     pub fn close(&self) {
         self.shared.close();
     }
@@ -203,13 +202,13 @@ impl Log {
 impl Shared {
     fn close(&self) {
         self.queue.close();
-        let thread = self.thread.lock().expect("nothing panics while it holds the thread").take();
+        let thread = self.thread.lock().expect("the thread handle's lock is not poisoned").take();
         // The last handle may be dropped by a callback, on the writer's own thread, which ends
         // right after.
         if let Some(thread) =
             thread.filter(|thread| thread.thread().id() != std::thread::current().id())
         {
-            // A panic there has been set as the log's failure.
+            // A panic there is already recorded as the log's failure.
             let _ = thread.join();
         }
     }
@@ -221,7 +220,7 @@ impl Drop for Shared {
     }
 }
 
-/// Speaks when the writer's thread ends by a panic: no request may wait for ever.
+/// A guard that fails the log if the writer's thread panics, so that no request waits for ever.
 struct Alarm {
     queue: Arc<Queue>,
     failure: Arc<Failure>,
@@ -236,7 +235,7 @@ impl Drop for Alarm {
     }
 }
 
-/// What drains, with or without a thread around it.
+/// The writer's logic, shared by the threaded and the inline writer.
 struct Core<D: Disk> {
     wal: Wal<D>,
     queue: Arc<Queue>,
@@ -271,7 +270,7 @@ fn assemble<D: Disk>(wal: Wal<D>, options: WriterOptions) -> (Log, Core<D>) {
 }
 
 impl<D: Disk> Core<D> {
-    /// Writes all that waits.
+    /// Writes all queued requests.
     fn turn(&mut self) {
         let mut batch = std::mem::take(&mut self.batch);
         self.queue.take(&mut batch, &mut self.committed);
@@ -287,7 +286,7 @@ impl<D: Disk> Core<D> {
                 self.finish(std::mem::take(&mut bytes));
             }
         }
-        // What is committed was appended before: so it goes last.
+        // Commit points go last, because they refer to entries appended before them.
         for (group, committed) in std::mem::take(&mut self.committed) {
             if is_healthy {
                 self.wal.put(group, Change::Committed(committed));

@@ -1,27 +1,27 @@
-//! Files that turned out bad, kept for study beside what is good.
+//! Quarantines damaged files for analysis.
 //!
 //! ```text
 //! shard-03/bad/000001-vol-000000000001-000000000930-000004
 //! shard-03/bad/000002-CURRENT
 //! ```
 //!
-//! Nothing in here is ever read again. The number in front is the order in which things were found bad; the last two
-//! are kept, and whoever wants to keep more takes them away.
+//! These files are never read again. The prefix is the order in which they were found. Only the
+//! last two are kept, so move them elsewhere to keep more.
 
 use std::path::{Component, Path};
 
 use super::{Files, Parts, StoreError, files};
 
-/// Under this name they lie in the shard's directory.
+/// The quarantine's name in the shard's directory.
 pub(super) const DIR_NAME: &str = "bad";
 
-/// How many are kept: each may be as large as the whole state.
+/// The number of files kept. Each may be as large as the whole state.
 const KEPT_MAX: usize = 2;
 
-/// Moves what `bad` lies in, a file or a generation's directory, out of a shard's directory. Says whether it was there.
+/// Quarantines the file or generation directory that contains `bad`. Returns whether it existed.
 ///
-/// Names are synced, so that a crash does not bring it back once something else has taken its place. A crash before that
-/// leaves it, or a part of it, where it was: then it is found bad again.
+/// The directories are synced, so that a crash cannot bring it back after it was replaced. An
+/// earlier crash leaves all or part of it in place, and the damage is then found again.
 pub(super) fn set_aside(parts: &Parts, dir: &Path, bad: &Path) -> Result<bool, StoreError> {
     let files = &*parts.files;
     let inside = bad.strip_prefix(dir).ok().and_then(|rest| rest.components().next());
@@ -42,11 +42,11 @@ pub(super) fn set_aside(parts: &Parts, dir: &Path, bad: &Path) -> Result<bool, S
     }
     files.sync_dir(&aside)?;
     files.sync_dir(dir)?;
-    tracing::error!(file = %from.display(), to = %to.display(), "set aside, for it is bad");
+    tracing::error!(file = %from.display(), to = %to.display(), "a damaged file was set aside");
     Ok(true)
 }
 
-/// Lets the oldest go until one more may come, and gives its number.
+/// Removes the oldest files to make room for one more, and returns its number.
 fn make_room(files: &dyn Files, aside: &Path) -> Result<u64, StoreError> {
     let mut kept: Vec<_> = files.list(aside)?;
     kept.sort();

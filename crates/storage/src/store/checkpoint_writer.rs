@@ -1,4 +1,5 @@
-//! Writes a checkpoint: pages first, their names and those of its volumes synced, then `CURRENT`.
+//! Writes a checkpoint: first the pages, then a directory sync for them and the volumes, then
+//! `CURRENT`.
 
 use super::{
     Checkpoint, Checkpoints, LogIndex, META_LEN_MAX, Published, StoreError,
@@ -7,7 +8,7 @@ use super::{
     pages::{self, PagesWriter},
 };
 
-/// A checkpoint being written. Dropped before it is published, it leaves nothing.
+/// A checkpoint being written. If it is dropped before it is published, its files are removed.
 pub struct CheckpointWriter<'a> {
     checkpoints: &'a Checkpoints,
     _turn: Turn<'a>,
@@ -17,23 +18,24 @@ pub struct CheckpointWriter<'a> {
     is_published: bool,
 }
 
-/// What the caller knows at the end of a checkpoint.
+/// The caller's description of a finished checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Summary {
     /// Last log entry whose effect is in the image.
     pub log_index: LogIndex,
-    /// Kept beside the checkpoint, unread.
+    /// Opaque bytes stored with the checkpoint.
     pub meta: Vec<u8>,
     /// Number of logical records in the pages.
     pub records: u64,
-    /// Digest over them.
+    /// The digest of those records.
     pub digest: u128,
-    /// The feature level by which the pages are written.
+    /// The feature level of the pages' encoding.
     pub level: u32,
 }
 
 impl Checkpoints {
-    /// Begins a checkpoint, one at a time. All history up to its image must have been [spilled](Self::spill); later history may be meanwhile.
+    /// Starts a checkpoint. Only one can be in progress. All history up to its image must already
+    /// be [spilled](Self::spill), and later history may be spilled meanwhile.
     pub fn begin(&self) -> Result<CheckpointWriter<'_>, StoreError> {
         let turn = self.turn("checkpoint")?;
         let (number, installs) = {
@@ -53,12 +55,14 @@ impl Checkpoints {
 }
 
 impl CheckpointWriter<'_> {
-    /// Adds a page of the image, some tens of KiB, in any order, each key once.
+    /// Adds a page of the image, typically tens of KiB. Keys may come in any order, but must be
+    /// unique.
     pub fn page(&mut self, key: Vec<u8>, value: Vec<u8>) -> Result<(), StoreError> {
         self.pages.as_mut().ok_or(StoreError::Stopped)?.put(key, value)
     }
 
-    /// Makes the checkpoint last and names it, with the volumes up to its log index. It must not lie behind the newest one.
+    /// Syncs the checkpoint and publishes it, with the volumes up to its log index. It must not be
+    /// older than the newest checkpoint.
     pub fn finish(mut self, summary: Summary) -> Result<Published, StoreError> {
         let Summary { log_index, meta, records, digest, level } = summary;
         let len = meta.len();

@@ -1,25 +1,27 @@
-//! The checkpoints of one shard: a directory that always holds a point to restart from.
+//! One shard's checkpoints: a directory that always holds a state to restart from.
 //!
 //! ```text
-//! CURRENT                 names the last two checkpoints, see `current.rs`
-//! gen-000017/             the whole state, sealed by the state store
-//! vol-<first>-<last>-<n>  what left memory between two log indexes; the newest may not be named yet, see `spill.rs`
-//! incoming/               a snapshot on its way in, see `install.rs`
-//! bad/                    what turned out bad, kept for study, see `aside.rs`
+//! CURRENT                 the manifest: names the last two checkpoints, see `current.rs`
+//! gen-000017/             a generation: one checkpoint's pages, in the state store
+//! vol-<first>-<last>-<n>  history between two log indexes; the newest may not be named yet, see `spill.rs`
+//! incoming/               a snapshot being received, see `install.rs`
+//! bad/                    damaged files, kept for analysis, see `aside.rs`
 //! ```
 //!
-//! - **Invariant:** what `CURRENT` names is complete and lasts: it was synced before it was named.
-//! - **Invariant:** what `CURRENT` names is never written, and is removed only after it is no longer
-//!   named. Numbers are never used twice, so a new file never takes the place of an open one.
-//! - **Invariant:** the log may be purged up to the older of two named checkpoints, no further: if the
-//!   newer turns out bad, the older and the log still make the whole state.
+//! A file is *named* if `CURRENT` refers to it. To *publish* is to replace `CURRENT`.
 //!
-//! Writing ([`Checkpoints::spill`], [`Checkpoints::begin`]), merging ([`Checkpoints::merge_once`]) and installing block for
-//! seconds: each belongs on a thread of the caller's. They exclude each other only while they publish.
-//! A failed publication is final: from then on this directory is only read.
+//! - **Invariant:** a file is complete and synced before it is named.
+//! - **Invariant:** a named file is never modified, and is removed only after it is no longer
+//!   named. Numbers are never reused, so a new file never replaces an open one.
+//! - **Invariant:** the log may be purged only up to the older of the two checkpoints. If the newer
+//!   one is damaged, the older one and the log still give the whole state.
 //!
-//! Whoever opens the directory anew, in the same process, [`Checkpoints::close`]s it first: two who do not know of each other
-//! would draw the same numbers, and each remove what the other has written and not named yet.
+//! Writing ([`Checkpoints::spill`], [`Checkpoints::begin`]), merging ([`Checkpoints::merge_once`])
+//! and installing block for seconds, so the caller should run each on its own thread. They exclude
+//! each other only while they publish. After a failed publication the directory is read-only.
+//!
+//! Call [`Checkpoints::close`] before opening the directory again in the same process. Two
+//! instances would pick the same numbers, and remove each other's unpublished files.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -38,14 +40,13 @@ use super::{
     sweep::{sweep, sweep_below},
 };
 
-/// What the store is built on.
+/// The store's dependencies.
 #[derive(Clone, Debug)]
 pub struct Parts {
-    /// The disk.
     pub files: Arc<dyn Files>,
     /// The backend for generations.
     pub store: Arc<dyn StateStore>,
-    /// What records in volumes are looked for by.
+    /// Maps a volume's record to its filter item.
     pub filter_of: FilterOf,
     /// How packed records are read.
     pub runs: Runs,
@@ -58,11 +59,11 @@ pub struct Checkpoints {
     pub(super) parts: Parts,
     pub(super) cold: Arc<Cold>,
     state: Mutex<State>,
-    /// Told whenever a turn ends.
+    /// Notified whenever a [`Turn`] ends.
     turn_ended: Condvar,
-    /// The generation that was opened last, while somebody reads it.
+    /// The last generation opened, for as long as it has a reader.
     open: Mutex<Option<(u64, Weak<Generation>)>>,
-    /// What an earlier life had spilled, in the order of the log.
+    /// The volumes spilled before the last restart, in log order.
     pub(super) left: Mutex<VecDeque<Left>>,
 }
 
@@ -70,60 +71,63 @@ pub struct Checkpoints {
 pub(super) struct State {
     pub(super) manifest: Manifest,
     next_number: u64,
-    /// Counts installed snapshots: a checkpoint begun before one is of another history of files.
+    /// Counts installed snapshots. A checkpoint that began before an installation is obsolete.
     pub(super) installs: u64,
-    /// What a snapshot on its way counts on is not merged away.
+    /// The volumes that an incoming snapshot relies on, which must not be merged away.
     pub(super) awaited: Option<Awaited>,
     under_way: Vec<&'static str>,
     has_failed: bool,
-    /// Nobody takes a turn any more.
+    /// No new work may start.
     is_closed: bool,
-    /// Files with numbers below this lie here that no checkpoint names and that nobody has looked at; the next one to be named replaces them.
+    /// Unnamed files with lower numbers were left by [`Checkpoints::open_anew`]. They are removed
+    /// at the next publication.
     leftovers_below: Option<u64>,
 }
 
-/// The volumes that a snapshot on its way need not bring.
+/// The local volumes that an incoming snapshot reuses.
 #[derive(Debug)]
 pub(super) struct Awaited {
-    /// The last log entry that the snapshot covers. A checkpoint that goes as far makes it useless; an earlier one does not.
+    /// The last log entry that the snapshot covers. A checkpoint at or after it makes the snapshot
+    /// unnecessary.
     pub(super) upto: LogIndex,
     pub(super) volumes: BTreeSet<u64>,
 }
 
-/// What opening found.
+/// The result of opening a shard's directory.
 #[derive(Debug)]
 pub struct Opened<T> {
-    /// The newest checkpoint that is whole, and what the caller made of it. `None`: a new directory.
+    /// The newest intact checkpoint, and what the caller loaded from it. `None` for a new
+    /// directory.
     pub image: Option<(Checkpoint, T)>,
-    /// Newer checkpoints that were not. What was bad of them is set aside; an alarm is in order.
+    /// Newer checkpoints that were damaged. Their bad files are set aside, and the caller should
+    /// raise an alarm.
     pub passed_over: Vec<PassedOver>,
 }
 
 /// A checkpoint that could not be used.
 #[derive(Debug)]
 pub struct PassedOver {
-    /// Its log index.
     pub log_index: LogIndex,
-    /// What is wrong with it.
     pub why: StoreError,
 }
 
-/// A checkpoint that is now the newest.
+/// A checkpoint that was just published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Published {
     /// As `CURRENT` names it.
     pub checkpoint: Checkpoint,
-    /// The log may be purged up to here, this entry included.
+    /// The log may be purged up to and including this entry.
     pub purge_upto: Option<LogIndex>,
 }
 
 impl Checkpoints {
-    /// Opens a shard's directory, or makes it in one that is there for good, and loads the newest checkpoint that is whole.
+    /// Opens or creates a shard's directory, whose parent must be durable, and loads the newest
+    /// intact checkpoint.
     ///
-    /// `attempt` reads the pages into an image and checks its record count and digest; what it refuses
-    /// (or what cannot be read) is passed over, and it is called again for the checkpoint before. If
-    /// none is left the error is [`StoreError::Rebuild`], and nothing was changed. The caller must see
-    /// to it that its log reaches back to the checkpoint it gets.
+    /// `attempt` reads the pages into an image, and checks its record count and digest. If it fails
+    /// or the files are unreadable, it is called again for the previous checkpoint. If none is
+    /// left, the error is [`StoreError::Rebuild`] and nothing is changed. The caller must check
+    /// that its log reaches back to the checkpoint that it gets.
     pub fn open<T>(
         dir: &Path,
         parts: Parts,
@@ -174,12 +178,9 @@ impl Checkpoints {
         Ok((checkpoints, Opened { image, passed_over }))
     }
 
-    /// Opens a directory whose checkpoints cannot be used as if it were a new one. What `why` names is set aside; whatever
-    /// else lies there stays until a checkpoint is named, a received one or the caller's own, and goes then: it may be the
-    /// last of its kind.
-    ///
-    /// # Errors
-    /// What the disk says.
+    /// Opens a directory with unusable checkpoints as if it were empty. The file in `why` is set
+    /// aside. The other files may be the last copies, so they stay until a new or received
+    /// checkpoint is published.
     pub fn open_anew(dir: &Path, parts: Parts, why: &StoreError) -> Result<Self, StoreError> {
         let files = &*parts.files;
         files.create_dir(dir)?;
@@ -196,8 +197,8 @@ impl Checkpoints {
         Ok(checkpoints)
     }
 
-    /// Sets aside what an error says is corrupt, so that the next start does not believe it. What cannot be moved stays,
-    /// and is found bad again.
+    /// Sets aside the file that a corruption error names, so that the next start does not use it.
+    /// If it cannot be moved, the damage is found again.
     pub fn disown(&self, error: &StoreError) {
         let StoreError::Corrupt { path, .. } = error else { return };
         let is_known = |name: &str| current::number_of(name).is_some() || name == current::NAME;
@@ -206,7 +207,7 @@ impl Checkpoints {
             return;
         }
         if let Err(error) = aside::set_aside(&self.parts, &self.dir, path) {
-            tracing::warn!(%error, "what is bad cannot be set aside");
+            tracing::warn!(%error, "cannot set a damaged file aside");
         }
     }
 
@@ -226,8 +227,8 @@ impl Checkpoints {
         Self { dir, parts, cold, state, turn_ended: Condvar::new(), open, left }
     }
 
-    /// Waits until whatever is being written or received has come to its end, and has nothing more begun; a merge is given
-    /// up. What is open stays readable. Blocks for seconds.
+    /// Refuses new work, aborts a merge, and waits for running writes and installations. Open files
+    /// stay readable. May block for seconds.
     pub fn close(&self) {
         let mut state = self.state();
         state.is_closed = true;
@@ -240,7 +241,7 @@ impl Checkpoints {
         self.state().is_closed
     }
 
-    /// The cold part of the state, as far as it is spilled; it follows what comes later.
+    /// A live view of the shard's volumes.
     #[must_use]
     pub fn cold(&self) -> Arc<Cold> {
         self.cold.clone()
@@ -252,20 +253,20 @@ impl Checkpoints {
         self.state().manifest.newest().cloned()
     }
 
-    /// The log may be purged up to here, this entry included: the older of two checkpoints. With one
-    /// alone there would be nothing to fall back to, so nothing may go.
+    /// The last entry that the log may purge: that of the older of two checkpoints. `None` with
+    /// only one, since there would be no fallback.
     #[must_use]
     pub fn purge_upto(&self) -> Option<LogIndex> {
         purge_upto(&self.state().manifest)
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {
-        // A panic while the lock was held ends the process in production; in tests the state is whole,
-        // because it is changed only after `CURRENT` was.
+        // A panic ends the process in production. In tests the state is still valid, because it
+        // changes only after `CURRENT` has.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Makes a manifest the current one, shows its newest volumes to readers, and then removes what is
+    /// Writes a new manifest, switches readers to its volumes, and then removes the files that are
     /// no longer named.
     pub(super) fn publish(
         &self,
@@ -292,12 +293,13 @@ impl Checkpoints {
         if let Some(below) = leftovers_below
             && let Err(error) = sweep_below(&self.parts, &self.dir, &next, below)
         {
-            tracing::warn!(%error, "what was there before stays until the next start");
+            tracing::warn!(%error, "old files stay until the next start");
         }
         Ok(())
     }
 
-    /// Removes what was named before and is not now. What fails to go takes room until the next start.
+    /// Removes the files that only `before` names. A file that cannot be removed stays until the
+    /// next start.
     fn retire(&self, before: &Manifest, now: &Manifest) {
         let named = now.volume_names();
         for name in before.volume_names().iter().filter(|name| !named.contains(name)) {
@@ -314,17 +316,17 @@ impl Checkpoints {
         }
     }
 
-    /// Removes a volume that nothing names.
+    /// Removes an unnamed volume.
     pub(super) fn discard(&self, name: &str) {
         if let Err(error) = self.parts.files.remove(&self.dir.join(name)) {
             tracing::warn!(%error, "an old volume stays until the next start");
         }
     }
 
-    /// The newest checkpoint with its volumes and its generation open, shared with who has them already.
+    /// Opens the newest checkpoint's volumes and generation, sharing them with existing readers.
     pub(super) fn open_newest(&self) -> Result<Option<OpenCheckpoint>, StoreError> {
-        // Opening takes a while, and nothing but removing a generation waits for it. Until this lock is
-        // free, what was the newest when it was asked for is not removed.
+        // Opening is slow, but only the removal of a generation waits for this lock. While it is
+        // held, the newest generation cannot be removed.
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         let (newest, volumes) = {
             let state = self.state();
@@ -344,7 +346,7 @@ impl Checkpoints {
         Ok(Some((checkpoint, generation, volumes)))
     }
 
-    /// Takes a turn at a kind of work that is done by one at a time, until the turn is dropped.
+    /// Takes the exclusive right to one kind of work, until the result is dropped.
     pub(super) fn turn(&self, what: &'static str) -> Result<Turn<'_>, StoreError> {
         let mut state = self.state();
         if state.has_failed || state.is_closed {
@@ -375,22 +377,22 @@ impl Drop for Turn<'_> {
 }
 
 impl State {
-    /// A number that no file has, and none will have again once it was named.
+    /// A fresh file number. A number that was ever named is never reused.
     pub(super) fn take_number(&mut self) -> u64 {
         let number = self.next_number;
         self.next_number = number.saturating_add(1);
         number
     }
 
-    /// After a failed publication nobody knows what `CURRENT` names, so nothing may be removed.
+    /// After a failed publication the content of `CURRENT` is unknown, so nothing may be removed.
     pub(super) fn has_failed(&self) -> bool {
         self.has_failed
     }
 }
 
 impl StoreError {
-    /// Whether this tells of a bad checkpoint. Anything else (a program too old, a second process) would
-    /// be the same for every checkpoint, and must not cost a good one.
+    /// Whether the error means that this checkpoint is bad. Other errors, such as an old release or
+    /// a second process, would affect every checkpoint, and must not discard a good one.
     fn is_about_content(&self) -> bool {
         match self {
             Self::Io { .. }
@@ -454,7 +456,8 @@ pub(super) fn read_image<T>(
     Ok(image)
 }
 
-/// Drops an older checkpoint of which something is not there: it was set aside when it was found bad. Says whether one was.
+/// Drops an older checkpoint with a missing file, which was set aside as damaged. Returns whether
+/// it dropped one.
 fn drop_absent(parts: &Parts, dir: &Path, manifest: &mut Manifest) -> Result<bool, StoreError> {
     let generations = parts.store.list(dir)?;
     let files: Vec<String> = parts.files.list(dir)?.into_iter().map(|entry| entry.name).collect();

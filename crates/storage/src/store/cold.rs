@@ -1,11 +1,12 @@
-//! What left memory, for fetch and for statements: the volumes of the newest checkpoint, and those spilled since.
+//! Reads a shard's *cold* records, which have left memory: the volumes of the newest checkpoint,
+//! and those spilled since.
 //!
-//! One view per shard, shared by every thread. A reader takes the list of volumes under a lock held for
-//! two instructions, then reads without any; a checkpoint or a merge swaps the list. A list that is
-//! being read keeps its files readable after their names are gone.
+//! All threads share one view per shard. A reader clones the list of volumes under a brief lock,
+//! and then reads without one. A checkpoint or a merge swaps the list. A reader's list keeps its
+//! files readable after they are unlinked.
 //!
-//! A key is asked of the newest volume first. It lies in one volume only, so the order decides speed,
-//! not the answer.
+//! Lookups try the newest volume first. A key is in only one volume, so the order affects speed but
+//! not the result.
 
 use std::sync::{Arc, PoisonError, RwLock};
 
@@ -28,9 +29,7 @@ struct List {
 }
 
 impl Cold {
-    /// The value of a key.
-    ///
-    /// An error stops the node: no answer is not "absent".
+    /// The value of a key. An error must stop the node, and must never be treated as an absent key.
     pub fn get(&self, key: &[u8], sought: Sought) -> Result<Option<Vec<u8>>, StoreError> {
         for volume in candidates(&self.volumes(), sought) {
             if let Some(value) = volume.get(key)? {
@@ -51,24 +50,26 @@ impl Cold {
         Ok(last.transpose()?.map(|(_, value)| value))
     }
 
-    /// Whether [`Cold::get`] would have to read the disk. `false` is certain: the record is absent.
+    /// Whether [`Cold::get`] would have to read the disk. `false` means that the record is
+    /// certainly absent.
     #[must_use]
     pub fn maybe(&self, sought: Sought) -> bool {
         candidates(&self.volumes(), sought).next().is_some()
     }
 
-    /// When the youngest key in any volume was made, of those that tell: a younger one is absent.
+    /// The latest creation time among the volumes' timestamped keys. A newer key is certainly
+    /// absent.
     #[must_use]
     pub fn newest(&self) -> Option<MadeMs> {
         self.volumes().iter().filter_map(|volume| volume.facts().newest).max()
     }
 
-    /// Up to `limit` records below `upper` down to and with `lower`, downwards over all volumes; where all of them are `sought` by
-    /// the same, over those whose filters know it.
+    /// Up to `limit` records in `lower..upper`, in descending order. With `sought`, which all of
+    /// them must share, volumes are skipped by their filters.
     ///
-    /// Keys of the range must rise from volume to volume, as an account's do, which hold the log index
-    /// behind the account: then the newest volume's come first and nothing needs merging. Keys that do
-    /// not are a bug of the caller, and refused.
+    /// The range's keys must increase from volume to volume. An account's keys do, because the log
+    /// index follows the account id. The results then need no merging. Keys that violate this are a
+    /// bug of the caller, and give an error.
     pub fn scan_rev(
         &self,
         (upper, lower): (&[u8], &[u8]),
@@ -93,10 +94,10 @@ impl Cold {
         Ok(found)
     }
 
-    /// What [`Self::scan_rev`] finds of each of many stretches, for which no block is read twice.
+    /// Like [`Self::scan_rev`] for many ranges, reading no block twice.
     ///
     /// # Panics
-    /// When the stretches do not rise, or overlap.
+    /// If the ranges are not ascending, or overlap.
     pub fn scan_rev_each(&self, stretches: &[Stretch]) -> Result<Vec<Vec<Page>>, StoreError> {
         assert!(stretches.is_sorted_by(|one, next| one.upper <= next.lower), "stretches rise");
         let mut found = vec![Vec::new(); stretches.len()];
@@ -109,8 +110,8 @@ impl Cold {
         Ok(found)
     }
 
-    /// Up to `limit` records from `lower` on and below `upper`, upwards over the volumes that have entries after a log index. Of such keys as
-    /// [`Self::scan_rev`] takes.
+    /// Up to `limit` records in `lower..upper`, in ascending order, from the volumes that end at or
+    /// after `after`. The keys must meet the condition of [`Self::scan_rev`].
     pub fn scan(
         &self,
         (lower, upper): (&[u8], &[u8]),
@@ -141,7 +142,7 @@ impl Cold {
         self.list.read().unwrap_or_else(PoisonError::into_inner).volumes.clone()
     }
 
-    /// Those of them that the newest checkpoint names, and those that were spilled since.
+    /// The volumes that the newest checkpoint names, and those spilled since.
     pub(super) fn named_and_spilled(&self) -> (Vec<Arc<Volume>>, Vec<Arc<Volume>>) {
         let List { volumes, named } =
             self.list.read().unwrap_or_else(PoisonError::into_inner).clone();
@@ -149,12 +150,12 @@ impl Cold {
         (named.to_vec(), spilled.to_vec())
     }
 
-    /// Those that the newest checkpoint names.
+    /// The volumes that the newest checkpoint names.
     pub(super) fn named(&self) -> Vec<Arc<Volume>> {
         self.named_and_spilled().0
     }
 
-    /// Shows these volumes, of which the newest checkpoint of `manifest` names the first ones.
+    /// Replaces the list. The newest checkpoint of `manifest` names a prefix of it.
     pub(super) fn set(&self, volumes: Vec<Arc<Volume>>, manifest: &Manifest) {
         let named = manifest.newest().map_or(0, |newest| newest.volumes.len());
         let list = List { volumes: volumes.into(), named };

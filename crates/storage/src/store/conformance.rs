@@ -1,4 +1,4 @@
-//! What every backend must do, asked of each of them.
+//! The conformance suite that every state store backend must pass.
 
 use std::{path::Path, sync::Arc};
 
@@ -45,7 +45,7 @@ fn the_store_of_the_crash_tests_conforms() {
     conformance(&FileStore(SimFiles::default()), Path::new("/node/shard"));
 }
 
-/// The suite. A new backend adds a test above, and nothing below.
+/// The suite. A new backend needs only a test above that calls it.
 pub(super) fn conformance(store: &dyn StateStore, dir: &Path) {
     an_empty_generation_is_a_generation(store, dir);
     pages_come_back_in_key_order(store, dir);
@@ -119,7 +119,7 @@ fn a_generation_is_removed(store: &dyn StateStore, dir: &Path) {
     let seal = write(store, &path, &sample_pages(30));
     assert!(store.list(dir).expect("a list").contains(&"gen-gone".to_owned()));
     store.remove(&path).expect("removable");
-    store.remove(&path).expect("removing nothing is nothing");
+    store.remove(&path).expect("removing a missing generation succeeds");
     assert!(!store.list(dir).expect("a list").contains(&"gen-gone".to_owned()));
     assert!(store.open(&path, seal).is_err());
 }
@@ -136,7 +136,7 @@ pub(super) fn scan(reader: &dyn GenerationReader, from: &[u8]) -> Vec<Page> {
     reader.scan(from).collect::<Result<_, _>>().expect("readable")
 }
 
-/// Pages out of order, of lengths from none to the usual, keys with every kind of byte.
+/// Unsorted pages, both empty and of typical size, with arbitrary bytes in their keys.
 pub(super) fn sample_pages(count: u32) -> Vec<Page> {
     let page = |n: u32| {
         let shuffled = n.wrapping_mul(0x9e37_79b1);

@@ -1,6 +1,9 @@
-//! The power goes at every operation of a script, and takes all, nothing, halves, or some of what was not
-//! synced. Whatever is left must open as exactly one step of the script, whole, and not an older one than
-//! was promised; what may be purged from the log must never be needed again; and life goes on.
+//! Cuts the power at every operation of a script, and loses all, none, half or some of the unsynced
+//! data.
+//!
+//! The directory must then open at exactly one step of the script, intact, and no older than the
+//! last acknowledged one. Purged log entries must never be needed again, and further checkpoints
+//! must work.
 
 use std::path::Path;
 
@@ -24,12 +27,12 @@ const LOSSES: [Lost; 8] = [
     Lost::Some(4),
 ];
 
-/// What the script was told before the power went.
+/// What the store had acknowledged before the power cut.
 #[derive(Clone, Copy, Debug, Default)]
 struct Promised {
     step: u64,
     purged_upto: u64,
-    /// The step that was under way.
+    /// The step that was in progress.
     begun: u64,
 }
 
@@ -62,7 +65,7 @@ fn spill_script(disk: &SimFiles, promised: &mut Promised) -> Result<(), StoreErr
     checkpoints.merge_once(&mut at_once).map(drop)
 }
 
-/// A replica three steps old gets a snapshot of twelve.
+/// A replica at step 3 gets a snapshot of step 12.
 fn install_script(disk: &SimFiles, promised: &mut Promised) -> Result<(), StoreError> {
     let (checkpoints, _) = sample::open(sim_parts(disk), &dir())?;
     for step in 1..=3 {
@@ -78,10 +81,10 @@ fn install_script(disk: &SimFiles, promised: &mut Promised) -> Result<(), StoreE
 }
 
 fn sender(steps: u64) -> Checkpoints {
-    let sender = sample::open(sim_parts(&SimFiles::default()), &dir()).expect("a whole disk").0;
+    let sender = sample::open(sim_parts(&SimFiles::default()), &dir()).expect("the disk works").0;
     for step in 1..=steps {
-        sample::write(&sender, step).expect("a whole disk");
-        while sender.merge_once(&mut at_once).expect("a whole disk").is_some() {}
+        sample::write(&sender, step).expect("the disk works");
+        while sender.merge_once(&mut at_once).expect("the disk works").is_some() {}
     }
     sender
 }
@@ -97,29 +100,29 @@ fn receive(receiver: &Checkpoints, sender: &Checkpoints) -> Result<(), StoreErro
 
 #[test]
 fn a_power_cut_in_checkpoints_and_merges_loses_nothing_promised() {
-    assert!(enumerate(checkpoint_script) > 150, "the script is as long as it was meant");
+    assert!(enumerate(checkpoint_script) > 150, "the script has too few operations");
 }
 
 #[test]
 fn a_power_cut_among_spills_leaves_the_last_checkpoint() {
-    assert!(enumerate(spill_script) > 60, "the script is as long as it was meant");
+    assert!(enumerate(spill_script) > 60, "the script has too few operations");
 }
 
 #[test]
 fn a_power_cut_in_an_install_leaves_the_old_or_the_new() {
-    assert!(enumerate(install_script) > 60, "the script is as long as it was meant");
+    assert!(enumerate(install_script) > 60, "the script has too few operations");
 }
 
-/// A directory of which nothing can be believed any more is had from a peer, and the power goes meanwhile, at any
-/// operation: then it is had again.
+/// An unusable directory is rebuilt from a peer. After a power cut at any operation, the rebuild
+/// must succeed on the next attempt.
 #[test]
 fn a_power_cut_in_a_rebuild_leaves_what_can_be_rebuilt() {
     let sender = sender(12);
     let rotten = || {
         let disk = SimFiles::default();
-        let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+        let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
         for step in 1..=3 {
-            sample::write(&checkpoints, step).expect("a whole disk");
+            sample::write(&checkpoints, step).expect("the disk works");
         }
         drop(checkpoints);
         let disk = disk.after_power_cut(Lost::Nothing);
@@ -128,7 +131,7 @@ fn a_power_cut_in_a_rebuild_leaves_what_can_be_rebuilt() {
     };
     let whole = rotten();
     rebuild(&whole, &sender).expect("without a fault it ends");
-    assert!(whole.ops() > 30, "it is as long as it was meant: {}", whole.ops());
+    assert!(whole.ops() > 30, "too few operations: {}", whole.ops());
     for op in 0..whole.ops() {
         let disk = rotten();
         disk.set_fault(op, Fault::PowerCut);
@@ -136,7 +139,7 @@ fn a_power_cut_in_a_rebuild_leaves_what_can_be_rebuilt() {
         for lost in LOSSES {
             let (disk, case) = (disk.after_power_cut(lost), format!("operation {op}, {lost:?}"));
             match rebuild(&disk, &sender) {
-                // What had come before, and was never synced, is dropped, and comes again.
+                // Received data that was never synced is dropped, and fetched again.
                 Err(StoreError::Corrupt { path, .. })
                     if path.starts_with(dir().join("incoming")) =>
                 {
@@ -152,7 +155,7 @@ fn a_power_cut_in_a_rebuild_leaves_what_can_be_rebuilt() {
     eprintln!("rebuild: {} operations, {} crashes", whole.ops(), whole.ops() * LOSSES.len());
 }
 
-/// Has the state from a peer, if it is not here.
+/// Fetches the state from a peer, if the directory has none.
 fn rebuild(disk: &SimFiles, sender: &Checkpoints) -> Result<(), StoreError> {
     match sample::open(sim_parts(disk), &dir()) {
         Err(why @ StoreError::Rebuild { .. }) => {
@@ -173,7 +176,7 @@ fn enumerate(script: fn(&SimFiles, &mut Promised) -> Result<(), StoreError>) -> 
         let disk = SimFiles::default();
         disk.set_fault(op, Fault::PowerCut);
         let mut promised = Promised::default();
-        // It may end all the same: what fails to be removed at the end is left to the next start.
+        // The script may still succeed, because a failed removal is left to the next start.
         drop(script(&disk, &mut promised));
         for lost in LOSSES {
             if cut_twice.contains(&op) && matches!(lost, Lost::Nothing | Lost::Some(1)) {
@@ -201,13 +204,13 @@ fn check(disk: &SimFiles, promised: Promised, case: &str) {
     drop(checkpoints);
     assert_eq!(reopen(disk, Promised { step: next, begun: next, ..promised }, case), next);
 
-    // The newest checkpoint rots: the older one is whole, and reaches back to what was purged.
+    // If the newest checkpoint is damaged, the older one must be intact and reach the purge point.
     if reopen_without_newest(disk, promised, case) < promised.purged_upto {
         panic!("{case}: the log was purged past the checkpoint to fall back to");
     }
 }
 
-/// Opens, and asserts that what is there is what may be there.
+/// Opens the directory, asserts that it is at an allowed step, and returns that step.
 fn reopen(disk: &SimFiles, promised: Promised, case: &str) -> u64 {
     let (checkpoints, opened) =
         sample::open(sim_parts(disk), &dir()).unwrap_or_else(|error| panic!("{case}: {error}"));
@@ -257,7 +260,7 @@ fn check_second_power_cut(disk: &SimFiles, promised: Promised, case: &str) {
     }
 }
 
-/// After opening, nothing is there that is not named, but for a transfer that can be taken up again.
+/// Asserts that opening left no unnamed files, apart from a resumable transfer and the quarantine.
 fn check_no_rubbish(disk: &SimFiles, checkpoints: &Checkpoints, case: &str) {
     let state = checkpoints.state();
     let named = [state.manifest.volume_names(), state.manifest.dir_names()].concat();
@@ -267,22 +270,22 @@ fn check_no_rubbish(disk: &SimFiles, checkpoints: &Checkpoints, case: &str) {
         let Some(first) = first else { continue };
         let is_known =
             named.contains(&first) || ["CURRENT", "incoming", "bad"].contains(&first.as_str());
-        assert!(is_known, "{case}: {first} is rubbish");
+        assert!(is_known, "{case}: {first} is a leftover");
     }
 }
 
 #[test]
 fn after_a_failed_publication_nothing_is_removed_and_nothing_published() {
     let whole = SimFiles::default();
-    let (checkpoints, _) = sample::open(sim_parts(&whole), &dir()).expect("a whole disk");
-    sample::write(&checkpoints, 1).expect("a whole disk");
+    let (checkpoints, _) = sample::open(sim_parts(&whole), &dir()).expect("the disk works");
+    sample::write(&checkpoints, 1).expect("the disk works");
     let begin = whole.ops();
-    sample::write(&checkpoints, 2).expect("a whole disk");
+    sample::write(&checkpoints, 2).expect("the disk works");
     let faults = (begin..whole.ops()).flat_map(|op| [(op, Fault::Once), (op, Fault::OnceLate)]);
     for (op, fault) in faults {
         let disk = SimFiles::default();
-        let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
-        sample::write(&checkpoints, 1).expect("a whole disk");
+        let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
+        sample::write(&checkpoints, 1).expect("the disk works");
         disk.set_fault(op, fault);
         let failed = sample::write(&checkpoints, 2);
         assert!(matches!(failed, Err(StoreError::Io { .. })), "operation {op}");

@@ -1,11 +1,11 @@
-//! `CURRENT`: the one file that says which checkpoints exist.
+//! `CURRENT`, the manifest that lists a shard's checkpoints.
 //!
-//! It is replaced whole: written beside itself, synced, renamed, the directory synced. A crash leaves
-//! the old one or the new one. Everything it names was made to last before, and everything it no longer
-//! names is removed after, so what a crash leaves besides is rubbish that opening sweeps away.
+//! It is replaced atomically: write a new file, sync, rename, and sync the directory. The files
+//! that it names are durable before that, and those that it no longer names are removed afterwards.
+//! So a crash can leave only unnamed files, which opening removes.
 //!
-//! An empty `CURRENT` is written when the directory is made. So a directory with checkpoints and no
-//! `CURRENT` is never a new one: it has lost a file, and is refused.
+//! An empty `CURRENT` is written when the directory is created. A directory with checkpoints and no
+//! `CURRENT` has therefore lost it, and is refused.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -23,46 +23,47 @@ pub(super) const NAME: &str = "CURRENT";
 const NAME_NEW: &str = "CURRENT.new";
 const MAGIC: Magic = *b"PAYCURR";
 
-/// What every generation's directory name begins with.
+/// The prefix of a generation's directory name.
 pub(super) const GENERATION_PREFIX: &str = "gen-";
 
-/// How many checkpoints are named: the last one, and one to fall back to.
+/// The number of checkpoints kept: the newest, and a fallback.
 pub(super) const GENERATIONS_MAX: usize = 2;
 
-/// Longest opaque part of a checkpoint: a log id and a membership are a few hundred bytes.
+/// The maximum size of [`Checkpoint::meta`]. A log id and a membership take a few hundred bytes.
 pub const META_LEN_MAX: usize = 1 << 20;
 
-/// A durable point that a restart begins at.
+/// A durable state from which a shard can restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
-    /// Part of its directory's name: no other directory here has it.
+    /// The unique number in its directory's name.
     pub number: u64,
     /// The shard's last step whose effect is in the image.
     pub log_index: LogIndex,
-    /// What the caller keeps beside it, unread here.
+    /// The caller's opaque label.
     pub meta: Vec<u8>,
     /// Number of logical records in the image, counted by the caller.
     pub records: u64,
-    /// The caller's digest over them.
+    /// The caller's digest of those records.
     pub digest: u128,
     /// The image as the state store has it.
     pub pages: PagesFacts,
-    /// What left memory up to here, oldest first.
+    /// The volumes with all history up to this checkpoint, oldest first.
     pub volumes: Vec<VolumeFacts>,
-    /// The feature level by which the image was written: whoever does not know it cannot read the pages.
+    /// The feature level of the image's encoding. A release that does not know it cannot read the
+    /// pages.
     pub level: u32,
 }
 
-/// What is known of a generation's pages without opening it.
+/// A summary of a generation's pages, available without opening it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PagesFacts {
     /// Number of pages.
     pub count: u64,
     /// Length of all pages as a snapshot streams them.
     pub stream_len: u64,
-    /// Our own sum over them.
+    /// The store's checksum of all pages, independent of the backend.
     pub sum: u128,
-    /// The seal of the generation, as its backend made it. It says nothing about another replica's.
+    /// The backend's digest of the generation's files. It differs between replicas.
     pub seal: u128,
 }
 
@@ -74,12 +75,11 @@ impl Checkpoint {
     }
 }
 
-/// The name of a generation's directory.
 pub(super) fn dir_name(number: u64) -> String {
     format!("{GENERATION_PREFIX}{number:06}")
 }
 
-/// What `CURRENT` holds.
+/// The content of `CURRENT`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Manifest {
     /// Numbers from here on were never named.
@@ -93,7 +93,7 @@ impl Manifest {
         self.checkpoints.last()
     }
 
-    /// The files of all volumes that are named.
+    /// The file names of all named volumes.
     pub(super) fn volume_names(&self) -> Vec<String> {
         let volumes = self.checkpoints.iter().flat_map(|checkpoint| &checkpoint.volumes);
         // Two checkpoints have most of their volumes in common.
@@ -101,32 +101,27 @@ impl Manifest {
         names.into_iter().collect()
     }
 
-    /// The directories of all generations that are named.
+    /// The directory names of all named generations.
     pub(super) fn dir_names(&self) -> Vec<String> {
         self.checkpoints.iter().map(Checkpoint::dir_name).collect()
     }
 }
 
-/// The checkpoints that a shard's directory names, oldest first: for whoever looks at it from outside. Changes nothing.
+/// The checkpoints in a shard's `CURRENT`, oldest first. It changes nothing, and does not need the
+/// directory to be open.
 ///
 /// # Errors
-/// When there is no `CURRENT`, or it is not what was written.
+/// If `CURRENT` is missing or damaged.
 pub fn named(dir: &Path) -> Result<Vec<Checkpoint>, StoreError> {
     named_in(&RealFiles, dir)
 }
 
-/// As [`named`], on any disk.
-///
-/// # Errors
-/// As [`named`].
+/// Like [`named`], on any disk.
 pub fn named_in(files: &dyn Files, dir: &Path) -> Result<Vec<Checkpoint>, StoreError> {
     Ok(read(files, &dir.join(NAME))?.checkpoints)
 }
 
-/// Forgets the newest checkpoint of a directory that is not open. Opening it then removes the files.
-///
-/// # Errors
-/// When `CURRENT` cannot be read or replaced.
+/// Drops the newest checkpoint of a directory that is not open. Opening it then removes the files.
 pub fn roll_back(files: &dyn Files, dir: &Path) -> Result<(), StoreError> {
     let mut manifest = read(files, &dir.join(NAME))?;
     manifest.checkpoints.pop();
@@ -134,7 +129,7 @@ pub fn roll_back(files: &dyn Files, dir: &Path) -> Result<(), StoreError> {
     write(files, dir, &manifest)
 }
 
-/// Reads `CURRENT`, or makes the directory and an empty one.
+/// Reads `CURRENT`, or creates the directory with an empty one.
 pub(super) fn read_or_create(files: &dyn Files, dir: &Path) -> Result<Manifest, StoreError> {
     let entries = files.list(dir)?;
     if entries.iter().any(|entry| entry.name == NAME) {
@@ -155,7 +150,7 @@ pub(super) fn read_or_create(files: &dyn Files, dir: &Path) -> Result<Manifest, 
     Ok(manifest)
 }
 
-/// Replaces `CURRENT`. When this returns the new one lasts; when it fails nobody knows which one does.
+/// Replaces `CURRENT` durably. After an error, it is unknown which version is on disk.
 pub(super) fn write(files: &dyn Files, dir: &Path, manifest: &Manifest) -> Result<(), StoreError> {
     let (path, path_new) = (dir.join(NAME), dir.join(NAME_NEW));
     let mut file = files.create(&path_new)?;
@@ -165,7 +160,7 @@ pub(super) fn write(files: &dyn Files, dir: &Path, manifest: &Manifest) -> Resul
     files.sync_dir(dir)
 }
 
-/// Removes what a crash left of a new `CURRENT` that has not got its name yet.
+/// Removes a `CURRENT.new` that a crash left before its rename.
 pub(super) fn remove_half_written(files: &dyn Files, dir: &Path) -> Result<(), StoreError> {
     if files.list(dir)?.iter().any(|entry| entry.name == NAME_NEW) {
         files.remove(&dir.join(NAME_NEW))?;
@@ -179,13 +174,13 @@ pub(super) fn number_of(name: &str) -> Option<u64> {
     name.rsplit('-').next().filter(|_| is_ours)?.parse().ok()
 }
 
-/// Removes a volume or another file that `CURRENT` does not name (any more).
+/// Whether a file is a leftover: a volume that `CURRENT` does not name, or `CURRENT.new`.
 pub(super) fn is_leftover_file(manifest: &Manifest, name: &str) -> bool {
     let is_volume = name.starts_with(PREFIX) && !manifest.volume_names().iter().any(|n| n == name);
     is_volume || name == NAME_NEW
 }
 
-/// Refuses a `CURRENT` that does not say what was written last.
+/// Checks that `CURRENT` on disk equals the manifest that was written last.
 pub(super) fn check(files: &dyn Files, dir: &Path, manifest: &Manifest) -> Result<(), StoreError> {
     let path = dir.join(NAME);
     if read(files, &path)? == *manifest {

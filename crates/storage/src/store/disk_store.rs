@@ -1,5 +1,5 @@
-//! The state stores of production as one: new generations are written by the one that was chosen, and each is read by the
-//! one that wrote it. So a node may change its store with any start.
+//! The production state store. New generations use the configured backend, and each generation is
+//! read by the backend that wrote it. So a node can change its backend at any restart.
 
 use std::{path::Path, sync::Arc};
 
@@ -8,16 +8,14 @@ use super::{
     redb, sums,
 };
 
-/// Who writes generations on a real disk.
+/// The backend that writes new generations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Backend {
-    /// sled.
     Sled,
-    /// redb.
     Redb,
 }
 
-/// Generations on a real disk, whoever wrote them.
+/// Generations on a real disk, in either backend.
 #[derive(Clone, Debug)]
 pub struct DiskStore {
     files: Arc<dyn Files>,
@@ -27,7 +25,6 @@ pub struct DiskStore {
 }
 
 impl DiskStore {
-    /// A store whose new generations this backend writes.
     #[must_use]
     pub fn new(files: Arc<dyn Files>, writes: Backend) -> Self {
         let (sled, redb) = (SledStore::new(files.clone()), RedbStore::new(files.clone()));

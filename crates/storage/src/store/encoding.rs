@@ -1,7 +1,7 @@
-//! Bytes of our own: sealed values, variable-length numbers, and the sum that proves a set of records.
+//! The store's encodings: sealed values, varints, and the checksum of a set of records.
 //!
-//! A sealed value carries a magic word, a version byte, its length and a checksum, so that a torn,
-//! foreign or rotted one is refused before it is read.
+//! A *sealed* value has a magic word, a version byte, its length and a checksum, so that a torn,
+//! foreign or corrupt one is refused before it is decoded.
 
 use std::path::Path;
 
@@ -10,19 +10,19 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
 
 use super::StoreError;
 
-/// Seven letters in front of a sealed value, the version byte behind them.
+/// The seven bytes that start a sealed value. The version byte follows.
 pub(crate) type Magic = [u8; 7];
 
 /// The version of every sealed value and of the volume's body.
 pub(super) const VERSION: u8 = 2;
 
-/// Longest sealed value: two checkpoints that name a hundred thousand volumes each.
+/// The maximum size of a sealed value: two checkpoints with a hundred thousand volumes each.
 const SEALED_LEN_MAX: usize = 64 << 20;
 
 const HEAD_LEN: usize = 12;
 const SUM_LEN: usize = 8;
 
-/// Encodes a value between a head {magic, version, length} and a checksum over all before it.
+/// Encodes a value with a header (magic, version, length) and a trailing checksum of both.
 pub fn seal<T: Serialize>(magic: Magic, value: &T) -> Vec<u8> {
     let body = bincode::serde::encode_to_vec(value, config())
         .expect("plain structs of numbers and bytes always encode");
@@ -36,7 +36,7 @@ pub fn seal<T: Serialize>(magic: Magic, value: &T) -> Vec<u8> {
     sealed
 }
 
-/// Decodes what [`seal`] made, and nothing else: not a byte may differ, lack or be left over.
+/// Decodes the output of [`seal`]. Any changed, missing or extra byte is an error.
 pub fn unseal<T: DeserializeOwned>(
     magic: Magic,
     sealed: &[u8],
@@ -69,13 +69,13 @@ fn config() -> impl bincode::config::Config {
     bincode::config::standard().with_fixed_int_encoding().with_limit::<SEALED_LEN_MAX>()
 }
 
-/// What one record adds to the sum of a set. The sum wraps and knows no order, so the sums of two sets
-/// add up to that of their union.
+/// One record's contribution to the checksum of a set. These are added with wrapping, so the order
+/// does not matter, and the sums of disjoint sets add up to that of their union.
 pub(super) fn record_sum(key: &[u8], value: &[u8]) -> u128 {
     xxh3_128_with_seed(value, xxh3_64(key))
 }
 
-/// Appends a number, seven bits to a byte, the low ones first.
+/// Appends a varint: seven bits per byte, least significant first.
 pub(super) fn put_varint(bytes: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         bytes.push(number.to_le_bytes()[0] | 0x80);
@@ -84,7 +84,7 @@ pub(super) fn put_varint(bytes: &mut Vec<u8>, mut number: u64) {
     bytes.push(number.to_le_bytes()[0]);
 }
 
-/// Takes a number from the front. `None`: the bytes end within it, or it is longer than a `usize`.
+/// Takes a varint from the front. `None` if it is truncated or does not fit a `usize`.
 pub(super) fn take_varint(bytes: &mut &[u8]) -> Option<usize> {
     let mut number = 0_u64;
     for shift in (0..63).step_by(7) {
@@ -108,7 +108,7 @@ pub(super) fn take<'a>(bytes: &mut &'a [u8], len: usize) -> Option<&'a [u8]> {
 /// How many leading bytes two keys share.
 #[inline]
 pub(super) fn shared_len(one: &[u8], other: &[u8]) -> usize {
-    // Eight at a time: names share most of theirs.
+    // Compare eight bytes at a time, since neighbouring keys share long prefixes.
     let mut shared = 0_usize;
     for (a, b) in one.as_chunks().0.iter().zip(other.as_chunks().0) {
         let differing = u64::from_be_bytes(*a) ^ u64::from_be_bytes(*b);

@@ -1,135 +1,105 @@
-//! What can go wrong in the store.
+//! The store's errors, with advice for the operator.
 //!
-//! Nothing here is ever an outcome of a request: a read error on a running node stops the node, and at
-//! start a bad checkpoint falls back to the one before it. Each variant says what to do.
+//! None of them ever becomes a request's outcome. A read error stops a running node. At startup, a
+//! damaged checkpoint falls back to the previous one.
 
 use std::{
     io,
     path::{Path, PathBuf},
 };
 
-/// What to do about bytes of a newer release.
+/// The advice for data written by a newer release.
 pub const ADVICE_NEWER: &str = "start the release that wrote it, or a newer one";
 
-/// Why the store could not do what it was asked.
+/// Why a store operation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// The disk refused. The node stops: a failed write or sync is never tried again, because nobody
-    /// knows what the disk kept of it. Look at the disk, then start the node again.
+    /// An IO error. The node stops, and never retries a failed write or sync, because its effect is
+    /// unknown. Check the disk, then restart the node.
     #[error("cannot {doing} {path}: {source}")]
     Io {
         /// The operation, as a verb.
         doing: &'static str,
         /// The file or directory.
         path: PathBuf,
-        /// What the system said.
         source: io::Error,
     },
-    /// Bytes are not those that were written. At start the checkpoint that needs them is passed over;
-    /// a running node stops. Replace the disk, or move the replica, when this comes again.
+    /// Damaged data. At startup the affected checkpoint is skipped, and a running node stops. If it
+    /// happens again, replace the disk or move the replica.
     #[error("{path} is corrupt at byte {offset}: {what}")]
     Corrupt {
         /// The file, or the directory of a generation.
         path: PathBuf,
-        /// Where in the file.
         offset: u64,
-        /// What does not hold.
         what: &'static str,
     },
-    /// A file of a format that this program does not know. Run the program that wrote it.
+    /// A file has an unknown format version. Run the release that wrote it.
     #[error("{path} has the unknown format version {version}")]
-    Version {
-        /// The file.
-        path: PathBuf,
-        /// The version byte that was found.
-        version: u8,
-    },
-    /// The state was written by a newer release, and by rules that this one does not have. Run the newer one.
+    Version { path: PathBuf, version: u8 },
+    /// The state has a feature level that this release does not know. Run the newer release.
     #[error("the state is of feature level {level}, and this release knows up to {level_max}")]
-    Newer {
-        /// The level by which it was written.
-        level: u32,
-        /// The greatest one that is known here.
-        level_max: u32,
-    },
-    /// The state store refused. As [`StoreError::Io`].
+    Newer { level: u32, level_max: u32 },
+    /// The backend failed. Handle it like [`StoreError::Io`].
     #[error("the state store failed at {path}: {source}")]
     Backend {
         /// The generation's directory.
         path: PathBuf,
-        /// What the backend said.
         source: Box<dyn std::error::Error + Send + Sync>,
     },
-    /// A generation is held open by somebody else. Two processes must not share a data directory.
+    /// A generation is open elsewhere. Two processes must not share a data directory.
     #[error("{path} is still open elsewhere")]
     StillOpen {
         /// The generation's directory.
         path: PathBuf,
     },
-    /// A key, value, batch or chunk is longer than its bound, which is a bug of the caller.
+    /// A key, value, batch or chunk exceeds its limit, which is a bug of the caller.
     #[error("{what} of {len} bytes, at most {len_max} are allowed")]
-    TooLong {
-        /// What is too long.
-        what: &'static str,
-        /// How long it is.
-        len: usize,
-        /// How long it may be.
-        len_max: usize,
-    },
-    /// Keys do not rise strictly, which is a bug of the caller: within a file, or between volumes that
-    /// hold the same key.
+    TooLong { what: &'static str, len: usize, len_max: usize },
+    /// Keys are not strictly increasing within a file, or two volumes have the same key. This is a
+    /// bug of the caller.
     #[error("keys do not rise strictly in {path}")]
-    Unsorted {
-        /// The file.
-        path: PathBuf,
-    },
-    /// The caller read a whole image and found it wrong: its count, its digest, a record.
+    Unsorted { path: PathBuf },
+    /// The caller rejected an image because of its count, its digest or a record.
     #[error("the image was refused: {what}")]
-    Refused {
-        /// What does not hold.
-        what: &'static str,
-    },
-    /// A checkpoint or a snapshot that is older than what the directory names by now. Let it go.
+    Refused { what: &'static str },
+    /// The checkpoint or snapshot is older than the current one. Discard it.
     #[error("a newer checkpoint is already named")]
     Superseded,
-    /// Somebody else is at the same work. Try again when that is over.
+    /// The same kind of work is already running. Retry when it has finished.
     #[error("a {what} is already under way")]
-    Busy {
-        /// The work.
-        what: &'static str,
-    },
-    /// An earlier write of `CURRENT` failed, so nothing more is published; or the shard ends here. Start the node again, if it
-    /// has stopped.
-    #[error("the store has stopped, after a failed write or for good")]
+    Busy { what: &'static str },
+    /// An earlier write of `CURRENT` failed, or the directory is closed. Restart the node if it has
+    /// stopped.
+    #[error("the store has stopped: a write failed, or it was closed")]
     Stopped,
-    /// Whoever had something read wants no more of it.
-    #[error("the reading was given up")]
+    /// The caller's [`Pace`](super::Pace) cancelled the read.
+    #[error("the read was cancelled")]
     GivenUp,
-    /// No checkpoint of this directory can be trusted. The node has the state from its log, where that reaches back to the
-    /// beginning, else from its peers ([`super::Checkpoints::open_anew`]).
+    /// The directory has no usable checkpoint. The node rebuilds the state from its log if that is
+    /// complete, and otherwise from a peer ([`super::Checkpoints::open_anew`]).
     #[error("no usable checkpoint in {dir}: {why}")]
     Rebuild {
         /// The shard's directory.
         dir: PathBuf,
-        /// What was wrong with the oldest one.
+        /// The error of the oldest checkpoint.
         #[source]
         why: Box<StoreError>,
     },
-    /// The newest checkpoint ends before the log begins: it is an old copy, or files are gone. As
-    /// [`StoreError::Rebuild`].
-    #[error("{dir} ends with entry {}, and the log begins behind entry {purged}", checkpoint.unwrap_or(0))]
+    /// The newest checkpoint ends before the log begins: it is an old copy, or files are missing.
+    /// Handle it like [`StoreError::Rebuild`].
+    #[error("{dir} ends with entry {}, and the log begins after entry {purged}", checkpoint.unwrap_or(0))]
     Behind {
         /// The shard's directory.
         dir: PathBuf,
         /// The last entry that the newest checkpoint covers, if there is one.
         checkpoint: Option<u64>,
-        /// The last entry that the log has let go.
+        /// The last purged entry.
         purged: u64,
     },
 }
 
 impl StoreError {
-    /// The file or directory that this is about, where it is about one.
+    /// The affected file or directory, if any.
     #[must_use]
     pub fn path(&self) -> Option<&Path> {
         match self {
@@ -144,7 +114,7 @@ impl StoreError {
         }
     }
 
-    /// What an operator does about it.
+    /// What the operator should do.
     #[must_use]
     pub fn advice(&self) -> &'static str {
         match self {
@@ -159,8 +129,8 @@ impl StoreError {
             | Self::Refused { .. }
             | Self::Rebuild { .. }
             | Self::Behind { .. } => {
-                "start the node again: it sets the bad file aside and has the state from its log or its peers; when this \
-                 comes again, replace the disk"
+                "start the node again: it sets the bad file aside and recovers the state from its log or its peers; if this \
+                 happens again, replace the disk"
             }
             Self::Version { .. } => "start the release that wrote it",
             Self::Newer { .. } => ADVICE_NEWER,

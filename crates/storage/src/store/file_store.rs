@@ -1,7 +1,7 @@
 //! Generations in simulated files, for the simulator and for tests.
 //!
-//! One file holds a generation's pages, and every byte and name of it passes through [`SimFiles`]: so a power cut, a failing
-//! disk and a flipped bit reach generations as they reach everything else of a checkpoint.
+//! One file holds a generation's pages, and all its IO passes through [`SimFiles`]. So power cuts,
+//! disk errors and bit flips affect generations like every other part of a checkpoint.
 
 use std::{
     collections::BTreeMap,
@@ -13,7 +13,7 @@ use super::{
     files, sim_files::SimFiles, state_store,
 };
 
-/// A state store of simulated files: clones share them.
+/// A state store on simulated files. Clones share them.
 #[derive(Clone, Debug)]
 pub struct FileStore(pub SimFiles);
 

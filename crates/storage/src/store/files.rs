@@ -1,9 +1,10 @@
-//! The disk, as far as the store's safety hangs on it.
+//! The store's file system interface.
 //!
-//! Every create, write, sync, rename and unlink passes through [`Files`], so a test can stand in for
-//! the disk, cut the power between any two of them, and keep or lose whatever was not synced.
-//! Contract: bytes last after [`FileWriter::sync`], names after [`Files::sync_dir`] of their directory;
-//! a rename is seen whole or not at all.
+//! Every create, write, sync, rename and unlink passes through [`Files`], so a test can replace the
+//! disk, cut the power between any two operations, and keep or lose unsynced data.
+//!
+//! The contract: bytes are durable after [`FileWriter::sync`], and names after [`Files::sync_dir`]
+//! of their directory. A rename is atomic.
 
 use std::{
     fmt, fs, io,
@@ -18,48 +19,48 @@ use crate::reclaim::{self, Handle};
 
 /// A tree of files.
 pub trait Files: Send + Sync + fmt::Debug {
-    /// Makes a new file. It is an error if there is one.
+    /// Creates a file. Fails if it exists.
     fn create(&self, path: &Path) -> Result<Box<dyn FileWriter>, StoreError>;
-    /// Opens a file to write at its end.
+    /// Opens a file for appending.
     fn append(&self, path: &Path) -> Result<Box<dyn FileWriter>, StoreError>;
     /// Opens a file to read.
     fn open(&self, path: &Path) -> Result<Box<dyn FileReader>, StoreError>;
-    /// What lies in a directory, by name. A directory that does not exist is empty.
+    /// A directory's entries, sorted by name. A missing directory is empty.
     fn list(&self, dir: &Path) -> Result<Vec<Entry>, StoreError>;
-    /// Makes a directory and those above it, if they are not there.
+    /// Creates a directory and any missing parents.
     fn create_dir(&self, path: &Path) -> Result<(), StoreError>;
-    /// Gives a file another name, replacing the file of that name.
+    /// Renames a file, replacing any file at `to`.
     fn rename(&self, from: &Path, to: &Path) -> Result<(), StoreError>;
-    /// Removes a file. Until its directory is synced it may come back, whole or shorter.
+    /// Removes a file. Until its directory is synced, a power cut may bring it back, possibly
+    /// truncated.
     fn remove(&self, path: &Path) -> Result<(), StoreError>;
     /// Removes an empty directory.
     fn remove_dir(&self, path: &Path) -> Result<(), StoreError>;
-    /// Makes the names in a directory last.
+    /// Makes a directory's names durable.
     fn sync_dir(&self, path: &Path) -> Result<(), StoreError>;
 }
 
-/// A file being written, from its end onwards.
+/// An append-only file.
 pub trait FileWriter: Send {
-    /// Writes all bytes.
     fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError>;
-    /// Makes all bytes written so far last.
+    /// Makes all bytes written so far durable.
     fn sync(&mut self) -> Result<(), StoreError>;
-    /// Says that nobody is about to read what was synced. A cache that keeps gigabytes for nobody has none left for the log.
+    /// Evicts the synced bytes from the page cache, to leave the cache to the log.
     fn forget(&self) {}
 }
 
-/// A file being read. It stays readable after its name is gone.
+/// A file being read. It stays readable after it is unlinked.
 pub trait FileReader: Send + Sync {
-    /// Fills the buffer from an offset; a shorter file is an error.
+    /// Fills the buffer from an offset. Fails if the file ends first.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<(), StoreError>;
-    /// Length in bytes.
     fn file_len(&self) -> Result<u64, StoreError>;
-    /// Asks whoever caches the disk to read these bytes from it the next time. Nothing hangs on it but how soon rot is
-    /// found.
+    /// Evicts these bytes from the page cache, so that the next read goes to the disk. This is only
+    /// a hint, which helps the scrub find bit rot sooner.
     fn forget(&self, _offset: u64, _len: u64) {}
 }
 
-/// Told after so many bytes were read; it may wait. When it says no, the rest is not read.
+/// A throttle that is called with the size of each read, and may sleep. Returning false cancels the
+/// work.
 pub type Pace<'a> = dyn FnMut(u64) -> bool + 'a;
 
 /// One name in a directory.
@@ -67,13 +68,12 @@ pub type Pace<'a> = dyn FnMut(u64) -> bool + 'a;
 pub struct Entry {
     /// The name, without the directory.
     pub name: String,
-    /// Whether it is a directory.
     pub is_dir: bool,
     /// Length of a file in bytes.
     pub len: u64,
 }
 
-/// The machine's own disk.
+/// The real file system.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RealFiles;
 
@@ -82,7 +82,7 @@ struct RealFile {
     path: PathBuf,
 }
 
-/// Puts the operation and the path beside what the system said.
+/// Wraps an IO error with its operation and path.
 pub(super) fn io<'a>(
     doing: &'static str,
     path: &'a Path,
@@ -116,7 +116,7 @@ impl Files for RealFiles {
         let about = |entry: io::Result<fs::DirEntry>| {
             let entry = entry?;
             let about = match entry.metadata() {
-                // It was removed since it was named.
+                // The file was removed after it was listed.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
                 about => about?,
             };
@@ -184,15 +184,15 @@ impl FileReader for RealFile {
     }
 }
 
-/// How much of a file is read at once where a whole one is read: few calls, little memory.
+/// The buffer size for reading a whole file.
 const READ_LEN: usize = 1 << 20;
 
-/// Hands a whole file to `visit`, piece by piece.
+/// Passes a whole file to `visit` in pieces, and returns its length.
 pub fn read_through(file: &dyn FileReader, visit: impl FnMut(&[u8])) -> Result<u64, StoreError> {
     read_at_pace(file, None, visit)
 }
 
-/// The same; with a pace, from the disk and not from its cache.
+/// Like [`read_through`]. With a `pace`, it also bypasses the page cache.
 pub(super) fn read_at_pace(
     file: &dyn FileReader,
     mut pace: Option<&mut Pace<'_>>,
@@ -217,7 +217,7 @@ pub(super) fn read_at_pace(
     Ok(len)
 }
 
-/// Every file and directory under `root`: directories after what they hold, the root last.
+/// Every file and directory under `root`, with directories after their content and the root last.
 pub(super) fn walk(files: &dyn Files, root: &Path) -> Result<Vec<(PathBuf, bool)>, StoreError> {
     let mut found = Vec::new();
     let mut waiting = vec![root.to_path_buf()];
@@ -232,12 +232,13 @@ pub(super) fn walk(files: &dyn Files, root: &Path) -> Result<Vec<(PathBuf, bool)
         }
         found.push((dir, true));
     }
-    // A name is longer than the names above it, so this puts every directory behind its content.
+    // A path sorts after its ancestors, so the reverse order puts every directory after its
+    // content.
     found.sort_by_key(|(path, is_dir)| (*is_dir, std::cmp::Reverse(path.clone())));
     Ok(found)
 }
 
-/// Makes every file and every name under `root` last.
+/// Makes every file and every name under `root` durable.
 pub(super) fn sync_tree(files: &dyn Files, root: &Path) -> Result<(), StoreError> {
     for (path, is_dir) in walk(files, root)? {
         if is_dir {
@@ -249,7 +250,7 @@ pub(super) fn sync_tree(files: &dyn Files, root: &Path) -> Result<(), StoreError
     Ok(())
 }
 
-/// Gives everything under `from` a place under `to`, and removes `from`.
+/// Moves everything under `from` to `to`, and removes `from`.
 pub(super) fn move_tree(files: &dyn Files, from: &Path, to: &Path) -> Result<(), StoreError> {
     for (path, is_dir) in walk(files, from)? {
         let inside = path.strip_prefix(from).unwrap_or(&path);
@@ -265,13 +266,13 @@ pub(super) fn move_tree(files: &dyn Files, from: &Path, to: &Path) -> Result<(),
     Ok(())
 }
 
-/// The names of the directories that lie in `dir`.
+/// The names of the subdirectories of `dir`.
 pub(super) fn directories(files: &dyn Files, dir: &Path) -> Result<Vec<String>, StoreError> {
     let inside = files.list(dir)?.into_iter();
     Ok(inside.filter(|entry| entry.is_dir).map(|entry| entry.name).collect())
 }
 
-/// Removes `root` and everything under it, if it is there.
+/// Removes `root` and everything under it, if it exists.
 pub(super) fn remove_tree(files: &dyn Files, root: &Path) -> Result<(), StoreError> {
     let above = root.parent().unwrap_or(root);
     let name = root.file_name().unwrap_or_default().to_string_lossy();

@@ -1,9 +1,10 @@
-//! A snapshot on its way in: received in pieces, verified whole, then named by `CURRENT`.
+//! Installs a snapshot: receives it in chunks, verifies all of it, and then publishes it in
+//! `CURRENT`.
 //!
-//! Everything gathers in `incoming/`, beside the offer it belongs to. A transfer that is taken up again
-//! with the same offer, even by a restarted process, goes on where it stopped; another offer clears the
-//! directory. A volume that is here already is not sent again. Nothing of the shard's own state changes
-//! before the last step, and then it changes at once.
+//! The files are staged in `incoming/`, together with their offer. A transfer with the same offer
+//! resumes where it stopped, even after a restart. A different offer clears the directory. Volumes
+//! that the shard already has are not sent again. The shard's own state changes only in the last
+//! step, atomically.
 
 use std::{
     path::{Path, PathBuf},
@@ -26,7 +27,7 @@ use crate::failpoint::Failpoint;
 const DIR_NAME: &str = "incoming";
 const OFFER_NAME: &str = "OFFER";
 
-/// The receiving side. Dropped before it is finished, it keeps what it has received.
+/// The receiving side of a transfer. If it is dropped early, the received data stays on disk.
 pub struct Install<'a> {
     checkpoints: &'a Checkpoints,
     _turn: Turn<'a>,
@@ -41,29 +42,27 @@ struct Incoming {
     file: FileNumber,
     len: u64,
     received: u64,
-    /// The same volume, which was here before.
+    /// An identical volume that the shard already has.
     held: Option<Arc<Volume>>,
 }
 
-/// What to send next.
+/// The next range that the receiver needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Wanted {
-    /// Of which file.
     pub file: FileNumber,
-    /// From where on.
     pub offset: u64,
-    /// How much of it is left.
+    /// The number of bytes left in the file.
     pub len: u64,
 }
 
 impl Checkpoints {
-    /// Begins to receive a snapshot, or goes on with it. One at a time.
+    /// Starts or resumes receiving a snapshot. Only one can be in progress.
     pub fn install(&self, offer: Offer) -> Result<Install<'_>, StoreError> {
         let turn = self.turn("install")?;
         self.let_go_of_earlier();
         let (files, dir) = (&*self.parts.files, self.dir.join(DIR_NAME));
         prepare(files, &dir, &offer)?;
-        // No merge may end between the look at the volumes and the word that they are awaited.
+        // Hold the lock, so that no merge replaces these volumes before they are marked as awaited.
         let mut state = self.state();
         let volumes = self.cold.named();
         let held = |facts: &VolumeFacts| {
@@ -92,7 +91,7 @@ impl Checkpoints {
 }
 
 impl Install<'_> {
-    /// What is missing first. `None`: all is here.
+    /// The first missing range. `None` if everything has arrived.
     #[must_use]
     pub fn wanted(&self) -> Option<Wanted> {
         let mut missing = self.incoming.iter().filter(|incoming| incoming.held.is_none());
@@ -101,15 +100,15 @@ impl Install<'_> {
         Some(Wanted { file, offset: received, len: len.saturating_sub(received) })
     }
 
-    /// Keeps a chunk. One that is not wanted now (it came twice, or out of order) is passed over; one that
-    /// was damaged on the way is refused, and wanted again.
+    /// Stores a chunk. A duplicate or out-of-order chunk is ignored. A damaged one is refused, and
+    /// stays wanted.
     pub fn write(&mut self, chunk: &Chunk) -> Result<(), StoreError> {
         let Some(wanted) = self.wanted() else {
             return Ok(());
         };
         let (path, len) = (self.dir.join(file_name(chunk.file)), chunk.bytes.len() as u64);
         if !chunk.is_intact() {
-            let what = "a chunk was damaged on its way";
+            let what = "a chunk was damaged in transit";
             return Err(StoreError::Corrupt { path, offset: chunk.offset, what });
         }
         if (chunk.file, chunk.offset) != (wanted.file, wanted.offset) || len > wanted.len {
@@ -119,8 +118,8 @@ impl Install<'_> {
     }
 
     /// Verifies every file, lets the caller verify the image, and makes the snapshot the only
-    /// checkpoint. A file that is not what was offered is dropped; take the install up again, and that
-    /// one alone is wanted.
+    /// checkpoint. A file that does not match the offer is dropped, and resuming the install
+    /// fetches only that file.
     pub fn finish<T>(
         mut self,
         attempt: impl FnOnce(&Checkpoint, &mut Pages<'_>) -> Result<T, StoreError>,
@@ -162,7 +161,7 @@ impl Install<'_> {
         Ok((Published { checkpoint, purge_upto }, image))
     }
 
-    /// Opens what was received, beside what is open already.
+    /// Opens the received volumes, and reuses those that are already open.
     fn open_volumes(&self, checkpoint: &Checkpoint) -> Result<Vec<Arc<Volume>>, StoreError> {
         let Checkpoints { dir, parts, .. } = self.checkpoints;
         let volumes = self.incoming.iter().skip(1).zip(&checkpoint.volumes);
@@ -173,7 +172,7 @@ impl Install<'_> {
         volumes.map(open).collect()
     }
 
-    /// Removes what was about to be named.
+    /// Removes the files of a checkpoint that will not be published.
     fn discard(&self, checkpoint: &Checkpoint) {
         let Checkpoints { dir, parts, .. } = self.checkpoints;
         pages::remove(&*parts.store, &dir.join(checkpoint.dir_name()));
@@ -205,7 +204,7 @@ impl Install<'_> {
         Ok(())
     }
 
-    /// Compares each received volume, byte for byte, with what was offered.
+    /// Checks each received volume against its digest in the offer.
     fn check_volumes(&self) -> Result<(), StoreError> {
         let files = &*self.checkpoints.parts.files;
         for (incoming, facts) in self.received_volumes() {
@@ -224,7 +223,7 @@ impl Install<'_> {
         volumes.filter(|(incoming, _)| incoming.held.is_none())
     }
 
-    /// Removes a received file that is not what was offered, and tells so.
+    /// Removes a received file that does not match the offer, and returns the error to report.
     fn drop_file(&self, file: FileNumber) -> StoreError {
         let path = self.dir.join(file_name(file));
         match self.checkpoints.parts.files.remove(&path) {
@@ -236,8 +235,8 @@ impl Install<'_> {
         }
     }
 
-    /// Writes the received pages into a generation, has the caller read it, and puts the received volumes
-    /// in their places.
+    /// Writes the received pages into a generation, lets the caller read it, and moves the received
+    /// volumes into place.
     fn write_generation<T>(
         &self,
         path: &Path,
@@ -263,7 +262,8 @@ impl Install<'_> {
         Ok((checkpoint, image))
     }
 
-    /// Gives each volume the number it has here: its own if it was here before, else a new one.
+    /// Gives each volume its local number: the existing one if it was already here, or else a new
+    /// one.
     fn number_volumes(&self, volumes: &mut [VolumeFacts]) {
         let mut state = self.checkpoints.state();
         for (facts, incoming) in volumes.iter_mut().zip(self.incoming.iter().skip(1)) {
@@ -272,7 +272,7 @@ impl Install<'_> {
         }
     }
 
-    /// Copies the stream of pages into a generation, and refuses another set than was offered.
+    /// Copies the stream of pages into a generation, and checks that they match the offer.
     fn copy_pages(&self, path: &Path) -> Result<PagesFacts, StoreError> {
         let parts = &self.checkpoints.parts;
         let staged = self.dir.join(file_name(FileNumber(0)));
@@ -318,7 +318,7 @@ fn copy_page(
     Ok(offset.saturating_add(len as u64))
 }
 
-/// Makes the staging directory hold this offer, and nothing of another.
+/// Prepares the staging directory for this offer, and clears it if it held another.
 fn prepare(files: &dyn Files, dir: &Path, offer: &Offer) -> Result<(), StoreError> {
     let offer = offer.encode();
     let path = dir.join(OFFER_NAME);

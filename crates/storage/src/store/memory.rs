@@ -1,7 +1,7 @@
 //! Generations in memory, for throw-away nodes and for tests.
 //!
-//! Clones share one map from path to pages, so a "node" that is started again finds what an earlier
-//! one sealed. Sealed pages count as synced: this backend loses nothing in a power cut.
+//! Clones share one map from path to pages, so a restarted test node finds what its predecessor
+//! sealed. Sealed pages count as synced: this backend loses nothing in a simulated power cut.
 
 use std::{
     collections::BTreeMap,
@@ -15,10 +15,10 @@ use super::{
 
 type Pages = BTreeMap<Vec<u8>, Vec<u8>>;
 
-/// `None`: begun, but never finished.
+/// `None` is a generation that was started but never finished.
 type Generations = BTreeMap<PathBuf, Option<Arc<Pages>>>;
 
-/// A state store whose disk is a map.
+/// An in-memory state store.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryStore {
     generations: Arc<Mutex<Generations>>,
@@ -36,7 +36,7 @@ struct MemoryReader {
 
 impl MemoryStore {
     fn generations(&self) -> MutexGuard<'_, Generations> {
-        // Each use of the map is one call, so a panic elsewhere cannot leave it half changed.
+        // Each use of the map is one call, so a poisoned lock still guards a valid map.
         self.generations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -94,7 +94,7 @@ impl GenerationReader for MemoryReader {
     }
 }
 
-/// Starts at one, so that pages which are absent do not look like pages which are empty.
+/// Starts at one if there are pages, so that a missing generation does not match a non-empty one.
 fn seal_of(pages: &Pages) -> u128 {
     let sums = pages.iter().map(|(key, value)| encoding::record_sum(key, value));
     sums.fold(u128::from(!pages.is_empty()), u128::wrapping_add)

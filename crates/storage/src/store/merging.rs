@@ -1,17 +1,18 @@
-//! Keeps the number of volumes small: merges a run of neighbours when one is due. What no checkpoint names yet is left alone.
+//! Keeps the number of volumes small by merging runs of neighbours. Only volumes that a checkpoint
+//! names are merged.
 
 use std::{ops, sync::Arc};
 
 use super::{Checkpoints, Pace, StoreError, Volume, VolumeFacts, volume};
 
 impl Checkpoints {
-    /// The volumes that the next merge makes one of: none when none is due.
+    /// The inputs of the next merge. Empty if none is due.
     pub fn merge_due(&self) -> Vec<VolumeFacts> {
         let facts: Vec<_> = self.cold.named().iter().map(|volume| *volume.facts()).collect();
         volume::due(&facts).and_then(|run| facts.get(run)).unwrap_or_default().to_vec()
     }
 
-    /// How many volumes wait to be merged, in the next run and in those after it: how far merging is behind.
+    /// The number of volumes that wait to be merged, in all runs that are due.
     pub fn merge_backlog(&self) -> usize {
         let mut facts: Vec<_> = self.cold.named().iter().map(|volume| *volume.facts()).collect();
         let runs = std::iter::from_fn(|| {
@@ -22,12 +23,12 @@ impl Checkpoints {
         runs.sum()
     }
 
-    /// Merges the next run that is due, if any, and returns the new volume. Call it again until there is
-    /// none. Blocks for as long as the run takes to be read and written, step by step, at a `pace`. When it says no, or
-    /// the directory is closed, the run stays as it is.
+    /// Merges the next run that is due, if any, and returns the new volume. Call it until it
+    /// returns `None`. Blocks, and calls `pace` between steps. If `pace` returns false or the
+    /// directory is closed, the run stays unchanged.
     ///
-    /// The new volume takes the run's place in every checkpoint that names all of it; a checkpoint that
-    /// names a part keeps its own. An error about the run's bytes stops the node, like any other read.
+    /// The new volume replaces the run in every checkpoint that names all of it. A checkpoint that
+    /// names only a part keeps its volumes. A read error must stop the node, like any other.
     pub fn merge_once(&self, pace: &mut Pace<'_>) -> Result<Option<VolumeFacts>, StoreError> {
         let _turn = self.turn("merge")?;
         let volumes = self.cold.named();
@@ -38,7 +39,8 @@ impl Checkpoints {
         let merged = match self.merge_run(run, pace) {
             Err(StoreError::GivenUp) => return Ok(None),
             Err(StoreError::Unsorted { path }) => {
-                // A name that was forgotten and used anew: the newest volume is asked first, so they may stay as they are.
+                // A key was forgotten and then reused. Lookups try the newest volume first, so the
+                // volumes can stay unmerged.
                 tracing::error!(path = %path.display(), "volumes that share a name are not merged");
                 return Ok(None);
             }
@@ -59,7 +61,7 @@ impl Checkpoints {
         let mut awaited = state.awaited.iter().flat_map(|awaited| &awaited.volumes);
         let is_awaited = awaited.any(|number| run.iter().any(|volume| volume.number == *number));
         let Some(place) = place_of(&run, &shown).filter(|_| !is_awaited) else {
-            // A snapshot was installed meanwhile, or is on its way.
+            // A snapshot was installed meanwhile, or an incoming one needs these volumes.
             drop(state);
             self.discard(&facts.file_name());
             return Ok(None);
@@ -69,7 +71,7 @@ impl Checkpoints {
         Ok(Some(facts))
     }
 
-    /// Writes the union of a run, lasting but not named.
+    /// Writes the union of a run as a durable volume, without publishing it.
     fn merge_run(&self, run: &[Arc<Volume>], pace: &mut Pace<'_>) -> Result<Volume, StoreError> {
         let number = self.state().take_number();
         let files = &*self.parts.files;
@@ -80,7 +82,7 @@ impl Checkpoints {
     }
 }
 
-/// Where a run lies in a list. `None`: the list does not hold all of it.
+/// The position of a run in a list. `None` if the list does not have all of it.
 fn place_of(run: &[VolumeFacts], volumes: &[VolumeFacts]) -> Option<ops::Range<usize>> {
     let first = volumes.windows(run.len()).position(|window| window == run)?;
     Some(first..first.saturating_add(run.len()))

@@ -1,20 +1,21 @@
-//! The durable store below the ledger: checkpoints, what left memory, snapshots.
+//! The durable store below the ledger: checkpoints, volumes and snapshots.
 //!
-//! It knows nothing of consensus or of money. Keys and values are bytes, a digest is a number the caller
-//! computed, and what the caller keeps beside a checkpoint is opaque.
+//! It is independent of consensus and of the ledger. Keys and values are bytes, digests are
+//! computed by the caller, and a checkpoint's label is opaque.
 //!
 //! ```text
-//! Checkpoints ── CURRENT names ──▶ generations (the whole state, behind StateStore: sled, redb)
-//!      │                     └───▶ volumes     (what left memory, sorted, immutable; merged at leisure)
-//!      ├── Cold: look-ups and statements over all volumes, from any thread
+//! Checkpoints ── CURRENT names ──▶ generations (a ledger's image, in a StateStore: sled, redb)
+//!      │                     └───▶ volumes     (history: sorted, immutable, merged in the background)
+//!      ├── Cold: lookups and scans over all volumes, from any thread
 //!      └── Snapshot ─ chunks ─▶ Install: the same files, on another replica
 //! ```
 //!
-//! The idea: **nothing is ever changed in place.** A file is written once, synced, named by `CURRENT`,
-//! read, and one day no longer named and removed. So a crash can only leave rubbish beside a whole
-//! checkpoint, and every byte that is read is proven by a checksum that was named before it.
+//! **Nothing is ever changed in place.** A file is written once, synced, named in the manifest
+//! `CURRENT`, and read. Later it is dropped from `CURRENT` and removed. So a crash can leave only
+//! unnamed files beside an intact checkpoint, and every byte read is verified by a checksum that
+//! derives from `CURRENT`.
 //!
-//! All functions block, none starts a thread. Everything that can fail in a crash passes through
+//! All functions block, and the caller chooses the thread. All crash-sensitive IO passes through
 //! [`Files`], where tests cut the power.
 
 mod aside;

@@ -1,4 +1,4 @@
-//! The pages of one generation on their way in and out, counted and summed.
+//! Writes and reads a generation's pages, and counts and checksums them.
 
 use std::{
     path::{Path, PathBuf},
@@ -13,7 +13,7 @@ use super::{
     encoding,
 };
 
-/// Writes pages in batches, and knows what was written.
+/// Writes pages in batches, and tracks their [`PagesFacts`].
 pub(super) struct PagesWriter {
     writer: Box<dyn GenerationWriter>,
     batch: Vec<Page>,
@@ -38,7 +38,8 @@ impl PagesWriter {
         Ok(())
     }
 
-    /// Seals the generation. What it holds lasts; its directory's name is the caller's to sync.
+    /// Seals the generation. Its content is then durable, but the caller must sync its directory's
+    /// name.
     pub(super) fn finish(mut self) -> Result<PagesFacts, StoreError> {
         self.flush()?;
         let seal = self.writer.finish()?;
@@ -55,7 +56,7 @@ impl PagesWriter {
     }
 }
 
-/// Length of what stands before a page in a snapshot's stream.
+/// The length of a page's header in a snapshot's stream.
 pub const FRAME_HEAD_LEN: usize = 8;
 
 impl PagesFacts {
@@ -73,8 +74,8 @@ impl PagesFacts {
     }
 }
 
-/// An open generation, shared by everyone who reads it. When it is doomed, the last of them removes it:
-/// sled opens some of its files only when it reads them, so it must not go earlier.
+/// An open generation, shared by its readers. If it is marked for removal, the last reader removes
+/// it. It must not go earlier, because sled opens some of its files lazily.
 pub(super) struct Generation {
     reader: Option<Box<dyn GenerationReader>>,
     store: Arc<dyn StateStore>,
@@ -111,15 +112,15 @@ impl Drop for Generation {
     }
 }
 
-/// Removes a generation that nothing names. If that fails it only takes room until the next opening.
+/// Removes an unnamed generation. If that fails, it stays until the next opening.
 pub(super) fn remove(store: &dyn StateStore, path: &Path) {
     if let Err(error) = store.remove(path) {
         tracing::warn!(%error, "an old generation stays until the next start");
     }
 }
 
-/// The pages of an image, for the caller who reads it back. What was read is compared with what was
-/// written, so that no page can be missing, doubled or changed.
+/// Iterates over an image's pages for the caller that loads it. Their count and checksum are
+/// verified afterwards, so no page can be missing, duplicated or changed.
 pub struct Pages<'a> {
     pages: Box<dyn Iterator<Item = Result<Page, StoreError>> + 'a>,
     read: PagesFacts,
@@ -130,7 +131,7 @@ impl<'a> Pages<'a> {
         Self { pages: Box::new(generation.scan(&[])), read: PagesFacts::default() }
     }
 
-    /// Reads what the caller left, and refuses if it was not all that `facts` tell.
+    /// Reads the pages that the caller skipped, and checks all of them against `facts`.
     pub(super) fn check(mut self, path: &Path, facts: &PagesFacts) -> Result<(), StoreError> {
         for page in self.by_ref() {
             page?;

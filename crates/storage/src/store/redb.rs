@@ -15,15 +15,15 @@ use super::{
     state_store, sums,
 };
 
-/// The generation's only file beside its sums.
+/// The generation's only file apart from its checksums.
 pub(super) const NAME: &str = "pages.redb";
 
 const PAGES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("pages");
 
-/// Memory for one open generation, as for sled's.
+/// The cache size of one open generation.
 const CACHE_LEN: usize = 64 << 20;
 
-/// The other state store of production.
+/// The redb state store.
 #[derive(Clone, Debug)]
 pub struct RedbStore {
     files: Arc<dyn Files>,
@@ -44,7 +44,7 @@ struct RedbReader {
 }
 
 impl RedbStore {
-    /// `files` lists, syncs and removes; redb itself reads and writes the real disk.
+    /// `files` lists, syncs and removes files. redb itself reads and writes the real disk.
     #[must_use]
     pub fn new(files: Arc<dyn Files>) -> Self {
         Self { files }
@@ -57,7 +57,7 @@ impl StateStore for RedbStore {
         self.files.create_dir(path)?;
         let db = builder().create(path.join(NAME)).map_err(backend(path))?;
         let pages = db.begin_write().map_err(backend(path))?;
-        // A generation without pages has its table too.
+        // Create the table even if there are no pages.
         drop(pages.open_table(PAGES).map_err(backend(path))?);
         Ok(Box::new(RedbWriter { files: self.files.clone(), path: path.to_path_buf(), db, pages }))
     }

@@ -1,5 +1,5 @@
-//! A shard of tests: what each step's image and history are, how they are written, and the check that
-//! an opened directory holds exactly one step's.
+//! A sample shard for tests: each step's image and history, how to write them, and a check that a
+//! directory holds exactly one step.
 
 use std::{
     collections::BTreeMap,
@@ -28,7 +28,7 @@ pub(super) fn image(step: u64) -> Records {
     (0..3 + step % 3).map(page).map(|(key, value)| (key, value.into_bytes())).collect()
 }
 
-/// What left memory in a step: one posting per account and log entry.
+/// A step's history: one posting per account and log entry.
 pub(super) fn history(step: u64) -> Records {
     let entries = (step - 1) * STEP + 1..=step * STEP;
     let keys = entries.flat_map(|index| (0..ACCOUNTS).map(move |account| key(account, index)));
@@ -57,7 +57,7 @@ pub(super) fn digest(records: &Records) -> u128 {
     records.iter().fold(7, |sum, (key, value)| sum.wrapping_add(encoding::record_sum(key, value)))
 }
 
-/// Records are looked for by their whole key, which was made at its log index.
+/// The filter item is the whole key, and the key's log index serves as its creation time.
 pub(super) fn filter_of(key: &[u8], _: &[u8]) -> Option<Sought> {
     Some(item(key))
 }
@@ -99,10 +99,10 @@ pub(super) fn write(checkpoints: &Checkpoints, step: u64) -> Result<Published, S
     write_image(checkpoints, step)
 }
 
-/// Writes the image of a step, whatever has become of its history.
+/// Writes a step's image without spilling its history.
 pub(super) fn write_image(checkpoints: &Checkpoints, step: u64) -> Result<Published, StoreError> {
     let mut writer = checkpoints.begin()?;
-    // In the order in which copying on write would bring them: none.
+    // Pages may come in any order, so write them in reverse.
     for (key, value) in image(step).into_iter().rev() {
         writer.page(key, value)?;
     }
@@ -136,7 +136,7 @@ pub(super) fn summary(step: u64) -> Summary {
     }
 }
 
-/// Asserts that what was opened is one step, whole and unmixed, and returns which.
+/// Asserts that the opened state is exactly one step's, and returns that step.
 pub(super) fn step_of(checkpoints: &Checkpoints, opened: &Opened<Records>) -> u64 {
     let Some((checkpoint, found)) = &opened.image else {
         assert_eq!(all_of(&checkpoints.cold()), Records::new());
@@ -155,7 +155,7 @@ pub(super) fn all_of(cold: &Cold) -> Records {
     for volume in cold.volumes().iter() {
         for record in volume.range(&[], &[0xff; 20]) {
             let (key, value) = record.expect("volumes are readable");
-            assert!(all.insert(key, value).is_none(), "no key lies in two volumes");
+            assert!(all.insert(key, value).is_none(), "no key is in two volumes");
         }
     }
     all

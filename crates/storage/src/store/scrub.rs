@@ -1,18 +1,19 @@
-//! Reading what was written long ago, to find what has rotted since.
+//! Rereads checkpoints and volumes to find bit rot.
 //!
-//! A generation is read when a node starts or sends it, a volume's block when somebody asks for what is in it, which may
-//! be never. So all that `CURRENT` names is read now and then, from the disk and not from its cache.
+//! A generation is otherwise read only at startup or for a snapshot, and a volume's block may never
+//! be read at all. So the scrub periodically reads everything that `CURRENT` names, bypassing the
+//! page cache.
 
 use std::collections::BTreeSet;
 
 use super::{Checkpoint, Checkpoints, Pace, StoreError, Volume, VolumeFacts, current};
 
 impl Checkpoints {
-    /// Reads everything that `CURRENT` names, and `CURRENT` itself. `pace` is told how much was read, and may wait; when
-    /// it says no, the rest is left. Blocks for as long as that takes, and is in nobody's way.
+    /// Verifies `CURRENT` and everything that it names. Blocks the caller, but not other work on
+    /// the directory. If `pace` returns false, the scrub ends early.
     ///
     /// # Errors
-    /// What is bad, by file and offset, or what the disk says.
+    /// Damage or an IO error, with file and offset.
     pub fn scrub(&self, pace: &mut Pace<'_>) -> Result<(), StoreError> {
         match self.scrub_named(pace) {
             Err(StoreError::GivenUp) => Ok(()),
@@ -26,7 +27,7 @@ impl Checkpoints {
             if state.has_failed() || state.manifest.checkpoints.is_empty() {
                 return Ok(());
             }
-            // While it is compared nobody replaces it.
+            // The lock keeps `CURRENT` from being replaced during the comparison.
             current::check(&*self.parts.files, &self.dir, &state.manifest)?;
             state.manifest.checkpoints.clone()
         };
@@ -49,7 +50,7 @@ impl Checkpoints {
             let names = self.state().manifest.volume_names();
             names.contains(&facts.file_name())
         };
-        // What was merged meanwhile may be gone.
+        // The volume may have been merged away meanwhile.
         found.or_else(|error| if is_named() { Err(error) } else { Ok(()) })
     }
 

@@ -1,9 +1,10 @@
-//! A disk of tests and simulations that keeps apart what was written and what was synced, and whose power can be cut
-//! before any operation takes effect.
+//! A simulated file system that distinguishes written from synced data, and can lose power at any
+//! operation.
 //!
-//! Every change of the disk is numbered. At the chosen number the power goes: that operation and all
-//! after it fail, and [`SimFiles::after_power_cut`] says what the disk then holds. A name lasts once its
-//! directory was synced, bytes once their file was; of the rest, [`Lost`] chooses.
+//! Every mutating operation is numbered. At the chosen number the power is cut: that operation and
+//! all later ones fail, and [`SimFiles::after_power_cut`] returns the surviving disk. A name is
+//! durable once its directory is synced, and bytes once their file is. [`Lost`] decides about the
+//! rest.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,30 +17,28 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Entry, FileReader, FileWriter, Files, StoreError, files};
 
-/// What a power cut takes of what was not synced.
+/// Which unsynced changes a power cut loses.
 #[derive(Clone, Copy, Debug)]
 pub enum Lost {
-    /// All of it.
     All,
-    /// Nothing.
     Nothing,
     /// The second half of every file's last unsynced write.
     Halves,
     /// Everything but the last change of names, and of each file the last write.
     Older,
-    /// Names and writes at random, the later not less than the earlier; lost bytes in the middle read
-    /// as zeros.
+    /// Random names and writes from this seed, regardless of their order. Lost bytes in the middle
+    /// of a file read as zeros.
     Some(u64),
 }
 
 /// What happens at the numbered operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// It takes place but for a sync, fails, and so does everything after it.
+    /// It takes effect unless it is a sync, but fails. So do all later operations, without effect.
     PowerCut,
-    /// It fails, and nothing else does.
+    /// Only this operation fails.
     Once,
-    /// As `Once`, but it was done all the same.
+    /// Like `Once`, but the operation takes effect.
     OnceLate,
 }
 
@@ -58,7 +57,7 @@ struct Inode {
     unsynced: Vec<usize>,
 }
 
-/// Names that change together: what each becomes.
+/// An atomic change of names, with each name's new target.
 type NameChange = Vec<(PathBuf, Option<Node>)>;
 
 #[derive(Clone, Debug, Default)]
@@ -71,12 +70,12 @@ struct Disk {
     fault: Option<(usize, Fault)>,
 }
 
-/// A simulated disk. Clones are the same one.
+/// A simulated disk. Clones share it.
 #[derive(Clone, Debug)]
 pub struct SimFiles(Arc<Mutex<Disk>>);
 
 impl Default for SimFiles {
-    /// A disk with one directory, which the node's own start would have made.
+    /// A disk with only the node's data directory.
     fn default() -> Self {
         let names = BTreeMap::from([(PathBuf::from("/node"), Node::Dir)]);
         Self(Arc::new(Mutex::new(Disk { lasting: names.clone(), names, ..Disk::default() })))
@@ -99,12 +98,12 @@ impl SimFiles {
         self.disk().ops
     }
 
-    /// Lets the operation with this number, counted from 0, meet a fault.
+    /// Injects a fault at the operation with this number, counted from 0.
     pub fn set_fault(&self, op: usize, fault: Fault) {
         self.disk().fault = Some((op, fault));
     }
 
-    /// An independent copy, as it stands.
+    /// An independent copy of the current state.
     #[must_use]
     pub fn fork(&self) -> Self {
         let mut disk = self.disk().clone();
@@ -112,7 +111,7 @@ impl SimFiles {
         Self(Arc::new(Mutex::new(disk)))
     }
 
-    /// The disk as the next process finds it, when only the process has died: no fault is set any more.
+    /// The disk after a process kill: nothing is lost, and the fault is cleared.
     #[must_use]
     pub fn kill(&self) -> Self {
         let files = self.fork();
@@ -120,7 +119,7 @@ impl SimFiles {
         files
     }
 
-    /// The disk as it is found after the power came back.
+    /// The disk after a power cut.
     pub fn after_power_cut(&self, lost: Lost) -> Self {
         let disk = self.disk().clone();
         let mut random = Random(match lost {
@@ -151,7 +150,7 @@ impl SimFiles {
         Self(Arc::new(Mutex::new(disk)))
     }
 
-    /// Changes one bit of a file's lasting bytes.
+    /// Flips one bit of a file.
     pub fn flip(&self, path: &Path, offset: usize) {
         let mut disk = self.disk();
         let Some(Node::File(inode)) = disk.names.get(path).copied() else {
@@ -162,7 +161,7 @@ impl SimFiles {
         bytes[offset] ^= 0x10;
     }
 
-    /// Everything that is there, for comparison.
+    /// All paths with their content, for comparisons.
     pub fn content(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let disk = self.disk();
         let bytes = |node: &Node| match node {
@@ -172,7 +171,8 @@ impl SimFiles {
         disk.names.iter().map(|(path, node)| (path.clone(), bytes(node))).collect()
     }
 
-    /// Counts an operation. `Err`: it fails, and takes effect all the same if the second is `true`.
+    /// Counts an operation. An `Err` means that it fails, and its flag says whether it still takes
+    /// effect.
     fn begin(&self, doing: &'static str, path: &Path) -> Result<(), (StoreError, bool)> {
         let mut disk = self.disk();
         let op = disk.ops;
@@ -216,7 +216,7 @@ impl SimFiles {
 }
 
 impl Disk {
-    /// Lets go of the bytes of files that no name leads to any more, whatever becomes of the power.
+    /// Frees the files that no current, durable or pending name refers to.
     fn forget_unnamed(&mut self) {
         let changed = self.pending.iter().flatten().filter_map(|(_, node)| node.as_ref());
         let named = self.names.values().chain(self.lasting.values()).chain(changed);
@@ -366,9 +366,9 @@ impl Inode {
     }
 }
 
-/// What lies in a directory that was lost is lost.
+/// Drops the entries whose parent directory was lost.
 fn drop_unreachable(names: &mut BTreeMap<PathBuf, Node>) {
-    // A directory sorts before what it holds, so one pass is enough.
+    // A directory sorts before its content, so one pass is enough.
     let mut kept = BTreeMap::new();
     for (path, node) in std::mem::take(names) {
         let above = path.parent().expect("only the root has none");

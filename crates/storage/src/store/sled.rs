@@ -1,15 +1,19 @@
-//! Generations in sled, used only as it is safe: written once, in blocks, closed, then read.
+//! Generations in sled, used in the only safe way: written once in batches, closed, and then only
+//! read.
 //!
-//! What sled 0.34.7 does not do by itself, and is done here:
-//! * its flush never syncs the device, so every file and directory is synced after it is closed;
-//! * its files stay in use for a moment after the handle is dropped, so closing waits for their lock;
-//! * a reader that meets a leaf of too many or too few entries rewrites it, into space it may have just
-//!   freed, unsynced: a *read* could damage a sealed generation in a power cut. So the writer visits
-//!   each key again while its leaf is in memory, which settles the tree, and finishing opens the
-//!   generation once, which lets sled write its own snapshot. After that opening, reading and closing
-//!   change not a byte;
-//! * rotten bytes can make it panic or come back with less, so the seal is checked before it is opened;
-//! * a process killed while opening may leave `snap.*.generating`, which breaks every later open.
+//! This module works around these problems of sled 0.34.7:
+//!
+//! - Its flush never syncs the device. So every file and directory is synced after it is closed.
+//! - Its files stay in use briefly after the handle is dropped. So closing waits for their lock.
+//! - A read rewrites a leaf with too many or too few entries, unsynced and possibly into space that
+//!   was just freed. A *read* could thus damage a sealed generation in a power cut. So the writer
+//!   visits each key again while its leaf is in memory, which settles the tree. Finishing also
+//!   opens the generation once, so that sled writes its own snapshot. After that, opening, reading
+//!   and closing change no byte.
+//! - Corrupt bytes can make it panic or silently lose data. So the seal is checked before it is
+//!   opened.
+//! - A process killed while opening may leave `snap.*.generating`, which breaks every later open.
+//!   So that file is removed first.
 
 use std::{
     fs,
@@ -24,19 +28,20 @@ use super::{
     state_store, sums,
 };
 
-/// Memory for pages of one open generation. sled takes it as a wish: it lets go of a leaf only after 64 visits to one of 256 parts of its
-/// cache, so that writing or scanning 200 MB of pages took 170 to 270 MB, until the generation was closed.
+/// The cache size of one open generation. sled treats it as a hint: it evicts a leaf only after 64
+/// accesses to one of its 256 cache shards. Writing or scanning 200 MB of pages took 170 to 270 MB,
+/// until the generation was closed.
 const CACHE_LEN: u64 = 16 << 20;
 
-/// How long to wait for sled's threads to let go of a closed generation: it takes microseconds, or a
-/// flush of what they still hold.
+/// How long to wait for sled's threads to release a closed generation. That takes microseconds, or
+/// one flush of their remaining data.
 const CLOSE_TRIES_MAX: u32 = 10_000;
 const CLOSE_PAUSE: Duration = Duration::from_millis(1);
 
-/// One visit to each key settled every shape of tree that was tried; the second costs next to nothing.
+/// One visit to each key settled every tree that was tested. The second is a cheap safety margin.
 const SETTLING_VISITS: usize = 2;
 
-/// The usual state store of production.
+/// The default state store.
 #[derive(Clone, Debug)]
 pub struct SledStore {
     files: Arc<dyn Files>,
@@ -54,7 +59,7 @@ struct SledReader {
 }
 
 impl SledStore {
-    /// `files` lists, syncs and removes; sled itself reads and writes the real disk.
+    /// `files` lists, syncs and removes files. sled itself reads and writes the real disk.
     #[must_use]
     pub fn new(files: Arc<dyn Files>) -> Self {
         Self { files }
@@ -140,7 +145,7 @@ fn backend(path: &Path) -> impl FnOnce(sled::Error) -> StoreError + '_ {
     move |error| StoreError::Backend { path: path.to_path_buf(), source: Box::new(error) }
 }
 
-/// Returns when no handle, of this process or another, holds the generation's lock any more.
+/// Waits until no handle in any process holds the generation's lock.
 fn wait_until_closed(path: &Path) -> Result<(), StoreError> {
     let Ok(file) = fs::File::open(path.join("db")) else {
         return Ok(());

@@ -1,8 +1,8 @@
-//! A checkpoint on its way to another replica: what there is to send, and the pieces of it.
+//! The sending side of a snapshot: a checkpoint's offer, and its files in chunks.
 //!
-//! File 0 is the image as *logical pages*, so that the receiver may keep them in another backend; the
-//! others are the volumes, byte for byte. What is offered is what the checkpoint is: no copy is made.
-//! A snapshot holds what it sends, so a newer checkpoint does not disturb it.
+//! File 0 is the image as *logical pages*, so that the receiver may use another backend. The other
+//! files are the volumes, byte for byte. No copy is made: a snapshot keeps the checkpoint's files
+//! open, so a newer checkpoint does not affect it.
 
 use std::{
     path::Path,
@@ -17,15 +17,15 @@ use super::{
     pages::{FRAME_HEAD_LEN, Generation},
 };
 
-/// Longest chunk: large enough that its head costs nothing, small enough for a message.
+/// The maximum chunk size: large enough that the header is negligible, and small enough for one
+/// message.
 pub const CHUNK_LEN_MAX: usize = 1 << 20;
 
 const MAGIC: Magic = *b"PAYOFFR";
 
-/// What a snapshot consists of.
+/// The description of a snapshot, which the sender sends first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Offer {
-    /// The checkpoint that is offered.
     pub checkpoint: Checkpoint,
 }
 
@@ -33,27 +33,24 @@ pub struct Offer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileNumber(pub u32);
 
-/// What is offered of one file.
+/// One file of an offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OfferedFile {
-    /// Which one.
     pub file: FileNumber,
     /// Its length as it is sent.
     pub len: u64,
-    /// Pages: the sum over them. A volume: the digest of the file.
+    /// The checksum of the pages, or the digest of a volume's file.
     pub digest: u128,
 }
 
 /// A piece of a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Chunk {
-    /// Which file.
     pub file: FileNumber,
-    /// Where in it.
+    /// The offset in the file.
     pub offset: u64,
-    /// The bytes.
     pub bytes: Vec<u8>,
-    /// Over all of the above.
+    /// The CRC-32 of the other fields.
     pub crc: u32,
 }
 
@@ -67,35 +64,35 @@ impl Offer {
         numbered.map(|(file, (len, digest))| OfferedFile { file, len, digest })
     }
 
-    /// The offer as bytes, for the wire and the receiver's disk.
+    /// Encodes the offer for the wire and for the receiver's disk.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         encoding::seal(MAGIC, self)
     }
 
-    /// Reads an offer back; `path` is what an error names.
+    /// Decodes an offer. `path` is used in errors.
     pub fn decode(bytes: &[u8], path: &Path) -> Result<Self, StoreError> {
         encoding::unseal(MAGIC, bytes, path)
     }
 }
 
 impl Chunk {
-    /// Puts a checksum to a piece.
+    /// Creates a chunk with its checksum.
     #[must_use]
     pub fn new(file: FileNumber, offset: u64, bytes: Vec<u8>) -> Self {
         let crc = crc(file, offset, &bytes);
         Self { file, offset, bytes, crc }
     }
 
-    /// Whether this is what was sent.
+    /// Whether the checksum matches.
     #[must_use]
     pub fn is_intact(&self) -> bool {
         self.crc == crc(self.file, self.offset, &self.bytes)
     }
 }
 
-/// The sending side. It may be read by several threads, best by one receiver each. Dropping it may remove
-/// files, where a newer checkpoint has taken its place.
+/// A checkpoint opened for sending. Several threads may read it, but one per receiver is fastest.
+/// Dropping it may remove files, if a newer checkpoint has replaced it.
 pub struct Snapshot {
     offer: Offer,
     generation: Arc<Generation>,
@@ -103,7 +100,7 @@ pub struct Snapshot {
     place: Mutex<Place>,
 }
 
-/// Where a page begins in the stream of pages; reading on from there needs no search.
+/// The start of a page in the stream, from which a sequential read continues without a search.
 #[derive(Clone, Debug, Default)]
 struct Place {
     offset: u64,
@@ -111,7 +108,7 @@ struct Place {
 }
 
 impl Checkpoints {
-    /// The newest checkpoint, ready to be sent. `None`: there is none yet. Opening it reads it once.
+    /// Opens the newest checkpoint for sending, which reads it once. `None` if there is none yet.
     pub fn snapshot(&self) -> Result<Option<Snapshot>, StoreError> {
         let Some((checkpoint, generation, volumes)) = self.open_newest()? else {
             return Ok(None);
@@ -122,15 +119,15 @@ impl Checkpoints {
 }
 
 impl Snapshot {
-    /// What is sent.
     #[must_use]
     pub fn offer(&self) -> &Offer {
         &self.offer
     }
 
-    /// Up to `len_max` bytes of a file. Past its end, or of no file, there are none.
+    /// Up to `len_max` bytes of a file. The chunk is empty past the file's end, or for an unknown
+    /// file.
     ///
-    /// Pages are quick to read in order; going back in them reads them from the start once.
+    /// Pages are fast to read in order. Seeking backwards rereads them from the start.
     pub fn chunk(
         &self,
         file: FileNumber,
@@ -178,7 +175,7 @@ impl Snapshot {
     }
 }
 
-/// A page in the stream: length of key and value, then both.
+/// Encodes a page for the stream: the lengths of its key and value, then both.
 pub fn frame((key, value): &Page) -> Vec<u8> {
     let len = |bytes: &[u8]| u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes();
     [&len(key), &len(value), key.as_slice(), value].concat()

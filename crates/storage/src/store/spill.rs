@@ -1,10 +1,12 @@
-//! How a volume comes to be: it is read at once, named by the first checkpoint that reaches to its end, and rubbish if none comes.
+//! Writes new volumes. A spilled volume is readable at once, and is named by the first checkpoint
+//! that covers it.
 //!
-//! **Invariant:** nothing counts on a spilled volume but this process's look-ups. It is neither merged nor sent nor held against a snapshot,
-//! the log is not purged for it, and opening the directory removes it.
+//! **Invariant:** until then, only this process's lookups rely on it. It is not merged, sent or
+//! reused for a snapshot, the log is not purged for it, and opening the directory removes it.
 //!
-//! But it is opened before it is removed. Applying the log again makes the same history, and where that has the same digest over the same
-//! entries, the old bytes are checked and copied: nothing is sorted or encoded anew.
+//! Such a volume is opened before it is removed, because replaying the log regenerates the same
+//! history. If the digest and the interval match, the old bytes are verified and copied, which
+//! saves sorting and encoding them again.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -17,21 +19,22 @@ use super::{
     VolumeWriter,
 };
 
-/// Volumes of an earlier life that are kept open: twice as many as a log that is applied again may have.
+/// The maximum number of volumes from before a restart that are kept open: twice as many as a
+/// replay can produce.
 const LEFT_MAX: usize = 64;
 
-/// What an earlier life had spilled of a log entry.
+/// How the volumes spilled before a restart relate to a log entry.
 #[derive(Debug)]
 pub enum Earlier {
-    /// Nothing, nor of any later one.
+    /// No volume covers this or a later entry.
     Nothing,
-    /// A volume ends later.
+    /// A volume ends at a later entry.
     GoesOn,
-    /// This volume ends with it.
+    /// This volume ends at the entry.
     Ends(Box<Left>),
 }
 
-/// Opens what was spilled behind the newest checkpoint, as far as it is whole.
+/// Opens the complete volumes that were spilled after the newest checkpoint.
 pub(super) fn left(
     files: &dyn Files,
     dir: &Path,
@@ -48,18 +51,19 @@ pub(super) fn left(
 }
 
 impl Checkpoints {
-    /// The last log entry of which a checkpoint or a spilled volume has the history.
+    /// The last log entry whose history is in a checkpoint or a spilled volume.
     #[must_use]
     pub fn written_upto(&self) -> Option<LogIndex> {
         self.state().manifest.newest().map(|newest| newest.log_index).max(self.spilled_upto())
     }
 
-    /// Writes a volume, and shows it to readers. `fill` adds its records, whose keys rise strictly and of which at most `filter_items_max`
-    /// items are drawn, and returns their digest. One at a time.
+    /// Writes a volume, and makes it visible to readers. Only one spill can be in progress. `fill`
+    /// adds the records in strictly increasing key order, with at most `filter_items_max` filter
+    /// items, and returns their digest.
     ///
     /// # Errors
-    /// [`StoreError::Superseded`] when `interval` does not lie behind all that is written, or a snapshot was installed meanwhile; or what the
-    /// disk says. Nothing of it stays.
+    /// [`StoreError::Superseded`] if `interval` does not follow everything written, or a snapshot
+    /// was installed meanwhile. After any error the file is removed.
     pub fn spill(
         &self,
         interval: Interval,
@@ -77,7 +81,8 @@ impl Checkpoints {
         written.map(drop)
     }
 
-    /// What an earlier life had spilled of the entry that was applied last. What ends before it is let go.
+    /// Looks for a volume from before the restart that ends at `applied`, and drops those that end
+    /// earlier.
     #[must_use]
     pub fn spilled_earlier(&self, applied: LogIndex) -> Earlier {
         let mut left = self.left.lock().unwrap_or_else(PoisonError::into_inner);
@@ -89,16 +94,14 @@ impl Checkpoints {
         if left.is_empty() { Earlier::Nothing } else { Earlier::GoesOn }
     }
 
-    /// A snapshot has no use for what an earlier life had spilled, and may need its room.
+    /// Drops the volumes from before the restart. A snapshot makes them useless, and may need their
+    /// space.
     pub(super) fn let_go_of_earlier(&self) {
         self.left.lock().unwrap_or_else(PoisonError::into_inner).clear();
     }
 
-    /// As [`Self::spill`] of the records that have this digest, by a copy of an earlier life's volume. `false`: that has others, or bad bytes,
-    /// and nothing was done.
-    ///
-    /// # Errors
-    /// As [`Self::spill`].
+    /// Like [`Self::spill`], but copies a volume from before the restart. Returns `false`, and does
+    /// nothing, if that has another interval or digest, or is damaged.
     pub fn spill_again(
         &self,
         interval: Interval,
@@ -111,7 +114,8 @@ impl Checkpoints {
         self.spill_by(interval, |number| left.copy(&*self.parts.files, &self.dir, number))
     }
 
-    /// Shows what `write` makes under a number, unless it gives up. Its bytes last; its name does when the checkpoint syncs the directory.
+    /// Calls `write` with a new file number, and makes the volume visible unless it returns `None`.
+    /// Its bytes are durable, and its name becomes so when a checkpoint syncs the directory.
     fn spill_by(
         &self,
         interval: Interval,

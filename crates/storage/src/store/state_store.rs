@@ -1,9 +1,11 @@
-//! What a backend must do to hold the pages of a checkpoint.
+//! The interface of a backend that stores a checkpoint's pages.
 //!
-//! A *generation* is written once, sealed, and only read from then on. That is all that is asked, so
-//! that a backend's weak spots (rows, deletes, many writers, recovery of a half-written tree) are never
-//! touched. Its seal is a digest of what lies on the disk, taken after the last sync; a backend checks
-//! it before it reads anything, because no backend can be trusted to survive rotten bytes of its own.
+//! A *generation* is one checkpoint's pages. It is written once, sealed, and then only read. This
+//! avoids a backend's weak spots: small rows, deletes, concurrent writers, and recovery of a
+//! half-written tree.
+//!
+//! The *seal* is a digest of the files, taken after the last sync. A backend checks it before it
+//! reads anything, because no backend can be trusted to handle its own corruption.
 //!
 //! Every backend passes `conformance.rs`.
 
@@ -14,13 +16,14 @@ use super::{Pace, StoreError};
 /// One key and its value, some tens of KiB of records.
 pub type Page = (Vec<u8>, Vec<u8>);
 
-/// Longest batch in bytes: sled holds a batch in memory several times over.
+/// The maximum batch size in bytes. sled holds several copies of a batch in memory.
 pub const BATCH_LEN_MAX: usize = 1 << 20;
 
-/// Longest page in bytes. Aim at 16 to 64 KiB: pages of 128 KiB cost sled twice the disk.
+/// The maximum page size in bytes. Aim for 16 to 64 KiB: with pages of 128 KiB, sled needs twice
+/// the disk space.
 pub const PAGE_LEN_MAX: usize = 256 << 10;
 
-/// A backend. `path` is the generation's own directory; nothing else lies in it.
+/// A backend. `path` is the generation's own directory, which contains nothing else.
 pub trait StateStore: Send + Sync + fmt::Debug {
     /// Begins a generation. What an interrupted attempt left at `path` is removed first.
     fn create(&self, path: &Path) -> Result<Box<dyn GenerationWriter>, StoreError>;
@@ -29,25 +32,27 @@ pub trait StateStore: Send + Sync + fmt::Debug {
     /// At most one reader of a generation is open at a time; it may be shared between threads.
     fn open(&self, path: &Path, seal: u128) -> Result<Box<dyn GenerationReader>, StoreError>;
 
-    /// Reads a sealed generation from the disk, and refuses like [`StateStore::open`]. Others may have it open meanwhile.
+    /// Verifies a sealed generation on disk, like [`StateStore::open`]. It may be open elsewhere
+    /// meanwhile.
     fn check(&self, path: &Path, seal: u128, _pace: &mut Pace<'_>) -> Result<(), StoreError> {
         self.open(path, seal).map(drop)
     }
 
-    /// Removes a generation, sealed or not. Nobody has it open. If there is none, nothing happens.
+    /// Removes a generation, sealed or not, if it exists. It must not be open.
     fn remove(&self, path: &Path) -> Result<(), StoreError>;
 
-    /// The names of the generations, sealed or not, that lie in `dir`.
+    /// The names of the generations in `dir`, sealed or not.
     fn list(&self, dir: &Path) -> Result<Vec<String>, StoreError>;
 }
 
-/// A generation being written. Dropped before [`GenerationWriter::finish`], it is rubbish.
+/// A generation being written. It is unusable if it is dropped before [`GenerationWriter::finish`].
 pub trait GenerationWriter: Send {
-    /// Adds pages, in any order, each key once, at most [`BATCH_LEN_MAX`] bytes.
+    /// Adds at most [`BATCH_LEN_MAX`] bytes of pages. Keys may come in any order, but must be
+    /// unique.
     fn put(&mut self, batch: &[Page]) -> Result<(), StoreError>;
 
-    /// Closes the generation, makes every byte and name under its directory last, and returns its
-    /// seal. The name of the directory itself is for the caller to sync.
+    /// Closes the generation, makes everything in its directory durable, and returns its seal. The
+    /// caller must sync the directory's own name.
     fn finish(self: Box<Self>) -> Result<u128, StoreError>;
 }
 
@@ -60,7 +65,7 @@ pub trait GenerationReader: Send + Sync {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
 }
 
-/// Refuses a batch that is past the bounds. Every backend asks this first.
+/// Refuses a batch or a page that is too large. Every backend calls this first.
 pub(super) fn check_batch(batch: &[Page]) -> Result<(), StoreError> {
     let lens = batch.iter().map(|(key, value)| key.len().saturating_add(value.len()));
     let longest = lens.clone().max().unwrap_or(0);

@@ -1,7 +1,9 @@
-//! What every file of a generation held when it was sealed, piece by piece: so that a bad byte has a file and an offset.
+//! Checksums of every piece of a generation's files, so that damage can be located by file and
+//! offset.
 //!
-//! A seal is one number and tells only that something differs. Beside the files lie the sums of their pieces, and the seal
-//! is the digest of these. When it differs, the sums that are found are compared with the sums that were kept.
+//! A seal alone shows only that something differs. So the pieces' checksums are stored beside the
+//! files, and the seal is their digest. On a mismatch, the stored checksums are compared with fresh
+//! ones.
 
 use std::path::Path;
 
@@ -14,11 +16,11 @@ use super::{
     files,
 };
 
-/// The file in which they lie; the only one that they are not about.
+/// The file that stores the checksums. It is not covered by them.
 const NAME: &str = "SUMS";
 const MAGIC: Magic = *b"PAYSUMS";
 
-/// The grain in which damage is named.
+/// The size of a checksummed piece.
 const PIECE_LEN: usize = 64 << 10;
 
 /// The sums of all files and directories of a generation, in a fixed order.
@@ -32,7 +34,7 @@ struct FileSums {
     pieces: Vec<u64>,
 }
 
-/// Seals a generation whose files are closed: writes their sums, and makes every byte and name last.
+/// Seals a generation whose files are closed: writes their checksums, and makes everything durable.
 pub(super) fn seal(files: &dyn Files, root: &Path) -> Result<u128, StoreError> {
     let sums = Sums::of(files, root, None)?;
     files.create(&root.join(NAME))?.write(&sums.encode())?;
@@ -40,7 +42,7 @@ pub(super) fn seal(files: &dyn Files, root: &Path) -> Result<u128, StoreError> {
     Ok(sums.seal())
 }
 
-/// Refuses a generation that is not what was sealed, and says where.
+/// Checks a generation against its seal. The error locates the damage.
 pub(super) fn check(
     files: &dyn Files,
     root: &Path,
@@ -56,7 +58,7 @@ pub(super) fn check(
 }
 
 impl Sums {
-    /// Reads all files under `root`, the sums' own excepted.
+    /// Checksums all files under `root`, except the checksum file.
     fn of(
         files: &dyn Files,
         root: &Path,
@@ -90,7 +92,7 @@ impl Sums {
         xxh3_128(&self.encode())
     }
 
-    /// The sums that lie in a generation.
+    /// Reads a generation's checksum file.
     fn kept(files: &dyn Files, root: &Path) -> Result<Vec<u8>, StoreError> {
         let path = root.join(NAME);
         if !files.list(root)?.iter().any(|entry| entry.name == NAME) {
@@ -101,7 +103,7 @@ impl Sums {
         Ok(bytes)
     }
 
-    /// Says where what is found differs from what was kept.
+    /// Locates the first difference from the stored checksums.
     fn difference(&self, root: &Path, kept: &[u8]) -> StoreError {
         let kept: Self = match encoding::unseal(MAGIC, kept, &root.join(NAME)) {
             Ok(kept) => kept,

@@ -1,4 +1,4 @@
-//! Removes what lies in a shard's directory and that `CURRENT` does not name.
+//! Removes the files in a shard's directory that `CURRENT` does not name.
 
 use std::path::Path;
 
@@ -7,12 +7,13 @@ use super::{
     current::{self, Manifest},
 };
 
-/// Removes what a crash, or a bad checkpoint, left behind. Nobody may be writing.
+/// Removes the leftovers of a crash or a damaged checkpoint. No write may be in progress.
 pub(super) fn sweep(parts: &Parts, dir: &Path, manifest: &Manifest) -> Result<(), StoreError> {
     sweep_among(parts, dir, manifest, |_| true)
 }
 
-/// The same of what has a number below `first`. What came later may be in use without being named: spilled, or being written.
+/// Like [`sweep`], but only for numbers below `first`. Later files may be in use although unnamed,
+/// as spills or as files being written.
 pub(super) fn sweep_below(
     parts: &Parts,
     dir: &Path,

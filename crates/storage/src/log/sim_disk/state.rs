@@ -1,7 +1,7 @@
-//! What a simulated disk holds, and what of it is lost.
+//! The content of a simulated disk, and what a power cut loses.
 //!
-//! **Invariant:** what a file shows is what is durable of it with its unsynced writes on top, but for
-//! writes that a failed sync gave up on: they are shown, and no sync covers them.
+//! **Invariant:** a file's visible content is its durable content plus its unsynced writes. The
+//! exception is writes that a failed sync abandoned: they stay visible, but no sync covers them.
 
 use std::collections::BTreeMap;
 
@@ -17,9 +17,9 @@ pub(super) enum Unsynced {
 
 #[derive(Clone, Default)]
 pub(super) struct Contents {
-    /// As a running process reads it.
+    /// The content that a running process reads.
     pub(super) seen: Vec<u8>,
-    /// As it is after a loss of power that keeps nothing.
+    /// The content after a power cut that keeps no unsynced write.
     pub(super) durable: Vec<u8>,
 }
 
@@ -43,7 +43,7 @@ pub(super) struct State {
 /// How an operation ends.
 pub(super) enum Fate {
     Done,
-    /// It happens, but nobody hears: the power goes.
+    /// The operation happens, but the power fails before it returns.
     Unheard,
     Fails,
 }
@@ -150,7 +150,7 @@ impl State {
         }
     }
 
-    /// A part of a write, from its front. A name is there or not.
+    /// A random prefix of a write. `None` for a change of names, which cannot be partial.
     fn front_of(&mut self, change: Unsynced) -> Option<Unsynced> {
         match change {
             Unsynced::Write { file, offset, mut bytes } => {
@@ -161,7 +161,8 @@ impl State {
         }
     }
 
-    /// Makes some sectors of a write durable, or perhaps a name.
+    /// Makes random sectors of a write durable, or a change of names with a probability of one
+    /// half.
     pub(super) fn keep_some(&mut self, change: Unsynced) {
         match change {
             Unsynced::Write { file, mut offset, bytes } => {
@@ -184,7 +185,7 @@ impl State {
         }
     }
 
-    /// A number below `bound`; 0 when there is none. The generator is splitmix64.
+    /// A number below `bound`, or 0 if `bound` is 0. The generator is splitmix64.
     pub(super) fn below(&mut self, bound: usize) -> usize {
         self.random = self.random.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut mixed = self.random;

@@ -1,5 +1,4 @@
-//! Every operation on the disk as a moment for the power to go, the process to die, or the disk to
-//! fail.
+//! Injects a power cut, a process kill or an IO error at every disk operation.
 
 use super::{ID, Model, Run, SECTOR, SMALL, SimDisk, Step, Wal, open, script};
 use crate::log::{
@@ -9,14 +8,14 @@ use crate::log::{
     sim_disk::{Keep, Operation},
 };
 
-/// Other chances for the ways to lose power that have any.
+/// The number of seeds for each random kind of power loss.
 const SEEDS: u64 = 3;
 
 fn disk() -> SimDisk {
     SimDisk::new(7).with_sector(SECTOR)
 }
 
-/// Runs the script until the disk is gone; the run's log is dropped with it.
+/// Runs the script until the disk fails, and then drops the log.
 fn run_until_failure(disk: &SimDisk, steps: &[Step]) -> Run {
     let mut run = Run::new(disk.clone());
     let _ = run.steps(steps);
@@ -38,7 +37,7 @@ fn losses() -> impl Iterator<Item = (Keep, u64)> {
     })
 }
 
-/// The log must be what was acknowledged, or that with the commit under way.
+/// Asserts that the log holds the acknowledged state, with or without the commit in progress.
 fn check_holds(run: &Run, wal: &Wal<SimDisk>, story: &str) -> Model {
     let holds = Model::of(wal);
     let allowed = [run.acknowledged.trimmed(), run.attempted.trimmed()];
@@ -46,7 +45,7 @@ fn check_holds(run: &Run, wal: &Wal<SimDisk>, story: &str) -> Model {
     holds
 }
 
-/// A log that came back must go on like any other, and come back again.
+/// Asserts that a recovered log accepts more writes, and recovers again.
 fn check_goes_on(disk: SimDisk, wal: Wal<SimDisk>, holds: &Model, story: &str) {
     let mut run = Run::resume(disk, wal, holds);
     let more = [
@@ -71,7 +70,7 @@ fn check_goes_on(disk: SimDisk, wal: Wal<SimDisk>, holds: &Model, story: &str) {
 fn power_may_go_at_any_operation() {
     let script = script();
     let operations = operations_of(&script);
-    assert!(operations > 250, "the script does little: {operations}");
+    assert!(operations > 250, "the script has too few operations: {operations}");
     for at in 0..operations {
         let disk = disk();
         disk.power_off_at(at);
@@ -101,8 +100,8 @@ fn transfers() -> Vec<Step> {
     steps
 }
 
-/// Every write, sync, making, unlinking and syncing of the directory, each with everything kept that was not synced,
-/// nothing, halves, and some of it in another order.
+/// Cuts the power at every write, sync, creation, removal and directory sync, with every [`Keep`]
+/// mode.
 #[test]
 fn power_may_go_at_any_operation_of_two_hundred_transfers() {
     let script = transfers();
@@ -120,13 +119,14 @@ fn power_may_go_at_any_operation_of_two_hundred_transfers() {
         }
     }
     eprintln!("log: {operations} operations of 200 transfers, {points} crashes");
-    assert!(operations > 600, "the script does little: {operations}");
+    assert!(operations > 600, "the script has too few operations: {operations}");
 }
 
 #[test]
 fn power_may_go_again_at_any_operation_of_a_recovery() {
     let script = script();
-    // A recovery has few operations, and they depend on what the crash left: so few crashes do.
+    // Recovery has few operations, which depend on what the crash left, so a sample of crashes is
+    // enough.
     for at in (0..operations_of(&script)).step_by(7) {
         let disk = disk();
         disk.power_off_at(at);
@@ -135,7 +135,7 @@ fn power_may_go_again_at_any_operation_of_a_recovery() {
             let disk = disk.fork(at).power_on(keep);
             let whole = disk.fork(at);
             let before = whole.operations();
-            drop(open(&whole).expect("the first test has shown it"));
+            drop(open(&whole).expect("recovery succeeds"));
             for again in before..whole.operations() {
                 let disk = disk.fork(again);
                 disk.power_off_at(again);
@@ -151,8 +151,8 @@ fn power_may_go_again_at_any_operation_of_a_recovery() {
     }
 }
 
-/// After the process alone has died the next one sees what was never synced. What it believes must
-/// be durable by then: it may answer for it.
+/// After a process kill, the next process sees unsynced data. Recovery must make it durable,
+/// because the node may acknowledge it.
 #[test]
 fn what_a_recovery_returns_is_durable() {
     let script = script();
@@ -210,14 +210,15 @@ fn a_failed_helper_operation_stops_the_log_too() {
             Step::Commit,
         ];
         let failed_at = (0..20).position(|_| run.steps(&round).is_err());
-        assert!(failed_at.is_some(), "{operation:?}: nobody noticed");
+        assert!(failed_at.is_some(), "{operation:?}: no step failed");
         let before = run.disk.operations();
         assert!(run.steps(&round).is_err());
         assert_eq!(run.disk.operations(), before, "{operation:?}: went on");
     }
 }
 
-/// A vote whose seal the crash prevented is relied on after the restart: so the restart seals it.
+/// A crash may prevent the empty frame after a vote. The vote is relied on after the restart, so
+/// recovery writes that frame.
 #[test]
 fn a_recovered_vote_is_sealed() {
     let disk = disk();
@@ -225,14 +226,14 @@ fn a_recovered_vote_is_sealed() {
     run.steps(&[Step::Append { group: 1, count: 1, size: 8 }, Step::Commit]).expect("works");
     let whole = disk.files()["0000000001.log"].clone();
     disk.power_off_at(disk.operations() + 1);
-    run.steps(&[Step::Vote { group: 1 }, Step::Commit]).expect_err("the power goes");
+    run.steps(&[Step::Vote { group: 1 }, Step::Commit]).expect_err("the power is cut");
     let disk = disk.power_on(Keep::All);
     let (wal, recovered) = open(&disk).expect("the vote is whole");
     assert_eq!((recovered.cut, Model::of(&wal)), (None, run.attempted.trimmed()));
     let vote = written(&whole);
     let disk = disk.power_on(Keep::Nothing);
     assert!(disk.flip("0000000001.log", vote + 60, 1));
-    let error = open(&disk).map(|(_, recovered)| recovered).expect_err("the vote is rotten");
+    let error = open(&disk).map(|(_, recovered)| recovered).expect_err("the vote is corrupt");
     assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
 }
 

@@ -1,4 +1,5 @@
-//! Rotten bytes, missing files, files from elsewhere: refused by name, and left alone.
+//! Corrupt bytes, missing files and foreign files are refused with the file's name, and left
+//! unchanged.
 
 use std::collections::BTreeMap;
 
@@ -70,8 +71,8 @@ fn file_of(error: &LogError) -> (&str, u64) {
     }
 }
 
-/// Flips each byte that is in use, each alone. Only in the very last frame may a flip pass for a
-/// torn write, and then the cut is reported.
+/// Flips each used byte in turn. Only a flip in the very last frame may count as a torn write, and
+/// the truncation must then be reported.
 fn check_flips(last: &[Step], has_spare: bool, expect_cut: &dyn Fn(&Model, &Model) -> Model) {
     let (mut files, before, after) = small_log(last);
     if !has_spare {
@@ -110,14 +111,14 @@ fn a_flip_is_refused_anywhere_but_in_the_last_frame() {
     check_flips(&ONE_MORE, true, &|before, _| before.clone());
 }
 
-/// The last frame is the vote's seal: so no flip at all can make the log forget the vote.
+/// The last frame is the empty one after the vote, so no flip can make the log forget the vote.
 #[test]
 fn a_rotten_vote_never_passes_for_a_torn_one() {
     check_flips(&[Step::Vote { group: 2 }, Step::Commit], false, &|_, after| after.clone());
 }
 
 #[test]
-fn what_rots_behind_an_open_log_is_found_by_reading_it_again() {
+fn the_scrub_finds_corruption_in_an_open_log() {
     let (files, _, _) = small_log(&ONE_MORE);
     let mut found = 0;
     for (name, bytes) in files.iter().filter(|(name, _)| *name != IDENTITY) {
@@ -144,8 +145,8 @@ fn what_rots_behind_an_open_log_is_found_by_reading_it_again() {
     assert!(found > 300, "{found} flips");
 }
 
-/// A byte in the zeros: nothing is lost by cutting it off at the end of the log, and nothing but a
-/// fault can have put it anywhere else.
+/// A flipped byte among the zeros is safely truncated at the end of the log, and is corruption
+/// anywhere else.
 #[test]
 fn a_flip_in_the_zeros_is_cut_at_the_end_and_refused_before() {
     let (files, _, after) = small_log(&ONE_MORE);
@@ -202,7 +203,7 @@ fn a_segment_that_is_missing_is_noticed() {
     assert_eq!((Model::of(&wal), recovered.cut), (after, None));
 }
 
-/// What this log cannot know alone, written down: its newest segments gone without a trace.
+/// Documents a limit: the log cannot detect that its newest segments have vanished.
 #[test]
 fn a_lost_tail_is_for_the_peers_to_notice() {
     let (files, _, after) = small_log(&ONE_MORE);
@@ -245,7 +246,8 @@ fn a_segment_of_another_log_or_under_another_name_is_refused() {
     assert!(matches!(refusal(&disk), LogError::Corrupt { damage: Damage::HeadState, .. }));
 }
 
-/// A segment is begun only after the one before it is synced to its end: then no end is torn.
+/// A segment is started only after the previous one is fully synced, so that one's end cannot be
+/// torn.
 #[test]
 fn a_bad_end_before_a_segment_that_was_begun_is_refused() {
     let (files, ..) = small_log(&ONE_MORE);
@@ -258,8 +260,8 @@ fn a_bad_end_before_a_segment_that_was_begun_is_refused() {
     assert_eq!(file_of(&error), (newest.as_str(), last as u64));
 }
 
-/// Elders are unlinked only after a frame in a later segment is synced: so the first frame of a
-/// segment that is left alone is never torn, even if it is the last.
+/// Older segments are unlinked only after a frame in a later one is synced. So the first frame of
+/// the only remaining segment is never torn, even if it is the last.
 #[test]
 fn the_first_frame_of_a_segment_left_alone_is_never_torn() {
     let mut run = Run::new(SimDisk::new(3).with_sector(SECTOR));
@@ -291,12 +293,12 @@ fn the_first_frame_of_a_segment_left_alone_is_never_torn() {
             }
         }
     }
-    assert!(is_alone, "it never came to that");
+    assert!(is_alone, "the case never occurred");
 }
 
-/// Sound bytes of this very log, but not in their place.
+/// An intact frame of this log, at the wrong position.
 #[test]
-fn a_frame_that_stands_there_twice_is_refused() {
+fn a_duplicated_frame_is_refused() {
     let (files, ..) = small_log(&ONE_MORE);
     let (newest, last) = last_frame(&files);
     let mut bytes = files[&newest].clone();
@@ -310,7 +312,7 @@ fn a_frame_that_stands_there_twice_is_refused() {
     assert_eq!(file_of(&error), (newest.as_str(), end as u64));
 }
 
-/// Sound, but not what the segments before it add up to: a bug, or a file put together by hand.
+/// An intact head that does not match the earlier segments, as after a bug or manual editing.
 #[test]
 fn a_head_that_contradicts_the_segments_before_it_is_refused() {
     let (files, ..) = small_log(&ONE_MORE);
@@ -339,8 +341,8 @@ fn a_first_segment_that_is_wiped_is_no_new_node() {
     assert!(matches!(refusal(&disk), LogError::Corrupt { damage: Damage::Head, .. }));
 }
 
-/// An old segment goes when its last needed entry is purged, not before, and one group that lags
-/// keeps it for all.
+/// An old segment is removed only when its last needed entry is purged. One lagging group keeps it
+/// for all.
 #[test]
 fn purged_segments_are_unlinked_from_the_oldest_on() {
     let mut run = Run::new(SimDisk::new(3));

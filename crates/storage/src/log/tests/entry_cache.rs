@@ -1,4 +1,4 @@
-//! What may be asked of one group, and what its readers see.
+//! Tests of one group's valid requests, and of what its readers see.
 
 use bytes::Bytes;
 
@@ -37,7 +37,7 @@ fn holes_are_refused() {
     assert_eq!(read(&wal, 0..99, u64::MAX), [] as [u64; 0]);
 }
 
-/// A log that was never purged may begin anywhere: it is recorded, and survives.
+/// A log that was never purged may begin at any index, and that survives a restart.
 #[test]
 fn an_empty_log_may_begin_anywhere() {
     let disk = SimDisk::new(1);
@@ -56,14 +56,14 @@ fn an_empty_log_may_begin_anywhere() {
 }
 
 #[test]
-fn a_read_returns_what_there_is_within_its_bytes() {
+fn a_read_returns_the_existing_entries_within_its_byte_limit() {
     let disk = SimDisk::new(1);
     let (mut wal, _) = Wal::open(disk.clone(), SMALL, ID).expect("an empty disk");
     wal.append(1, entries(0..10, "ten bytes!")).expect("the first");
     wal.commit().expect("the disk works");
     wal.purge(1, 2, Bytes::new());
     let check = |wal: &Wal<SimDisk>| {
-        assert_eq!(read(wal, 0..5, u64::MAX), [3, 4], "from the first there is");
+        assert_eq!(read(wal, 0..5, u64::MAX), [3, 4], "from the first existing entry");
         assert_eq!(read(wal, 8..99, u64::MAX), [8, 9]);
         assert_eq!(read(wal, 3..9, 25), [3, 4], "within the bytes");
         assert_eq!(read(wal, 3..9, 0), [3], "but at least one");
@@ -76,7 +76,7 @@ fn a_read_returns_what_there_is_within_its_bytes() {
     check(&wal);
 }
 
-/// Only what is synced is ever forgotten, and the oldest first.
+/// Only synced entries are evicted, oldest first.
 #[test]
 fn the_cache_is_bounded_and_holds_the_latest() {
     let mut wal = wal();
@@ -94,7 +94,7 @@ fn the_cache_is_bounded_and_holds_the_latest() {
     assert_eq!(read(&wal, 0..20, u64::MAX).len(), 20, "the others come from disk");
 }
 
-/// The place of an entry that was truncated while it waited must not become that of its successor.
+/// An entry that was truncated before it was written must not pass its position to its replacement.
 #[test]
 fn an_entry_replaced_before_it_was_written_is_read_right() {
     let disk = SimDisk::new(1);
@@ -114,8 +114,7 @@ fn an_entry_replaced_before_it_was_written_is_read_right() {
     assert_eq!(group.read(0..99, u64::MAX).expect("the disk works"), expected);
 }
 
-/// What a reader got hold of it can read, even if its segment loses its name meanwhile; and rot is
-/// noticed by each read, and stops the log.
+/// Every disk read verifies the entry, and corruption stops the log.
 #[test]
 fn a_rotten_entry_is_noticed_when_it_is_read() {
     let disk = SimDisk::new(1);

@@ -1,4 +1,4 @@
-//! Golden bytes: what is on disk today must be read for ever.
+//! Golden bytes: the current format must stay readable for ever.
 
 use crate::log::format::{
     FRAME_LEN, FrameHead, Front, Head, Kind, Record, Records, decode_identity, encode_identity,
@@ -39,7 +39,7 @@ fn the_bytes_are_these() {
     assert_eq!(codes, [1, 2, 3, 4, 5, 6, 7], "kinds only grow at the end");
 }
 
-/// Identity, head and frame, worked out by another program from the drawing.
+/// An identity, a head and a frame, computed independently from the documented layout.
 const GOLDEN: [&str; 3] = [
     "504159432d49440a01000000000102030405060718191a1b1c1d1e1ff8a62941",
     "504159432d4c4f470100000002000000050000000000000018181818181818181800000011dfccdc07000000030000000900000000000000000000007db3f05a",
@@ -74,7 +74,7 @@ fn what_was_encoded_decodes() {
     assert_eq!(find_frame(&shifted, 4, 1), None);
 }
 
-/// A sound checksum over another version is no damage.
+/// A valid checksum with another version is not damage.
 #[test]
 fn other_versions_are_told_from_damage() {
     let mut bytes = encode_identity(ID);

@@ -1,4 +1,4 @@
-//! The account of a directory that an operator reads.
+//! Tests of the report on a log's directory.
 
 use super::{Run, SimDisk, Step};
 use crate::log::{Finding, inspect};
@@ -86,5 +86,5 @@ fn an_account_goes_on_behind_damage() {
 
     disk.lose_file("identity");
     assert_eq!(account(&disk)[0], Finding::NoIdentity);
-    assert_eq!(account(&disk)[1..], damaged[1..], "each segment says what its salt is");
+    assert_eq!(account(&disk)[1..], damaged[1..], "each segment has its own salt");
 }

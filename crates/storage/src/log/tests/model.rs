@@ -1,4 +1,4 @@
-//! What a log should hold, kept in plain maps by rules of its own.
+//! An independent model of the log's content, in plain maps.
 
 use std::collections::BTreeMap;
 
@@ -21,13 +21,13 @@ impl Group {
         last.max(self.purge.as_ref().map(|(index, _)| *index)).map_or(0, |last| last + 1)
     }
 
-    /// The last index that is left when so many entries are dropped from the end.
+    /// The last index left after dropping `count` entries from the end.
     pub(super) fn last_after_dropping(&self, count: u64) -> Option<u64> {
         let dropped = count.min(self.entries.len() as u64);
         (self.due() - dropped).checked_sub(1)
     }
 
-    /// The last purged index when so many entries are purged from the front.
+    /// The last purged index after purging `count` entries from the front.
     pub(super) fn purged_after(&self, count: u64) -> u64 {
         let first = self.entries.first_key_value().map_or(self.due(), |(index, _)| *index);
         first + count.max(1) - 1
@@ -67,20 +67,21 @@ impl Model {
         self.0.entry(group).or_default().committed = Some(committed);
     }
 
-    /// Groups that hold nothing are no different from groups that never were.
+    /// Removes empty groups, which are equivalent to groups that never existed.
     pub(super) fn trimmed(&self) -> Self {
         let groups = self.0.iter().filter(|(_, group)| **group != Group::default());
         Self(groups.map(|(id, group)| (*id, group.clone())).collect())
     }
 
-    /// Votes are shown once they are durable, everything else at once.
+    /// Removes the votes, which become visible only when durable. Everything else is visible at
+    /// once.
     pub(super) fn without_votes(&self) -> Self {
         let mut model = self.clone();
         model.0.values_mut().for_each(|group| group.vote = None);
         model.trimmed()
     }
 
-    /// What a log holds, each entry read the way a reader does.
+    /// Reads a log's content through its normal read path.
     pub(super) fn of(wal: &Wal<SimDisk>) -> Self {
         let index = wal.index();
         let mut model = Self::default();

@@ -24,8 +24,8 @@ fn step() -> impl Strategy<Value = Step> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 150, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// Everything put can be read at once, and still after a restart; the bodies come from memory
-    /// or from disk, and are the same.
+    /// Everything submitted is readable at once and after a restart, with the same bodies from
+    /// memory and from disk.
     #[test]
     fn a_log_holds_what_the_model_holds(steps in vec(step(), 1..80)) {
         let mut run = Run::new(SimDisk::new(1).with_sector(SECTOR));

@@ -28,14 +28,14 @@ fn a_log_on_a_real_disk_comes_back() {
             group.append(
                 vec![(life * 40 + at, body)],
                 Box::new(move |result| {
-                    tell.send(result.is_ok()).expect("somebody listens");
+                    tell.send(result.is_ok()).expect("the receiver is alive");
                 }),
             );
         }
         if life == 3 {
             group.purge(100, Bytes::from_static(b"point"), Box::new(drop));
         }
-        assert!(told.iter().take(40).all(|done| done), "each is told");
+        assert!(told.iter().take(40).all(|done| done), "each succeeds");
         let first = if life < 3 { 0 } else { 101 };
         let entries = group.read(0..u64::MAX, u64::MAX).expect("the disk works");
         let indexes: Vec<u64> = entries.iter().map(|(index, _)| *index).collect();
@@ -63,7 +63,7 @@ fn a_directory_has_one_log() {
     open(dir.path());
 }
 
-/// Segments of the size a node uses, so that steps of zeros and large frames are run too.
+/// Uses large segments, to cover stepwise zeroing and large frames.
 #[test]
 fn large_segments_and_frames() {
     let dir = tempfile::tempdir().expect("a directory");

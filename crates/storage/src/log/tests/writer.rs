@@ -15,7 +15,7 @@ use bytes::Bytes;
 use super::{ID, SECTOR, SMALL, SimDisk, Wal};
 use crate::log::{Done, Log, LogError, LogWriter, WriterOptions, sim_disk::Operation};
 
-/// Far longer than anything here takes: an answer that never comes fails the test.
+/// The timeout after which a missing callback fails the test.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 fn wal(disk: &SimDisk) -> Wal<SimDisk> {
@@ -30,10 +30,10 @@ fn entry(index: u64, body: &str) -> Vec<(u64, Bytes)> {
     vec![(index, Bytes::copy_from_slice(body.as_bytes()))]
 }
 
-/// A call, and where its answer arrives.
+/// A callback, and the channel that receives its result.
 fn answer() -> (Done, mpsc::Receiver<io::Result<()>>) {
     let (tell, told) = mpsc::channel();
-    // Whoever does not listen does not care.
+    // The test may have dropped the receiver.
     (Box::new(move |result| drop(tell.send(result))), told)
 }
 
@@ -114,7 +114,7 @@ fn appends_behind_a_deferred_one_share_its_sync() {
 }
 
 #[test]
-fn entries_are_read_before_they_are_synced_and_told_after() {
+fn entries_are_readable_before_the_sync_and_complete_after_it() {
     let disk = SimDisk::new(1);
     let (log, mut writer) = LogWriter::inline(wal(&disk), WriterOptions::default());
     let group = log.group(1);
@@ -125,19 +125,19 @@ fn entries_are_read_before_they_are_synced_and_told_after() {
     assert!(writer.has_work() && told.try_recv().is_err());
     assert_eq!(disk.operations(), before, "nothing is written on the caller's thread");
     writer.drain();
-    assert!(told.try_recv().expect("told").is_ok() && !writer.has_work());
+    assert!(told.try_recv().expect("done").is_ok() && !writer.has_work());
     assert_eq!(log.synced_frames(), 1);
 
     let (done, told) = answer();
     group.save_vote(Bytes::from_static(b"vote"), done);
     assert_eq!(group.vote(), None, "not durable yet");
     writer.drain();
-    assert!(told.try_recv().expect("told").is_ok());
+    assert!(told.try_recv().expect("done").is_ok());
     assert_eq!((group.vote(), log.synced_frames()), (Some(Bytes::from_static(b"vote")), 3));
 }
 
 #[test]
-fn what_is_committed_rides_with_the_next_request() {
+fn the_commit_point_is_written_with_the_next_request() {
     let disk = SimDisk::new(1);
     let (log, mut writer) = LogWriter::inline(wal(&disk), WriterOptions::default());
     log.group(1).save_committed(Bytes::from_static(b"one"));
@@ -157,11 +157,13 @@ fn what_is_committed_rides_with_the_next_request() {
 }
 
 #[test]
-fn a_failure_is_told_to_everybody_and_for_ever() {
+fn a_failure_fails_all_current_and_later_requests() {
     let disk = SimDisk::new(1);
     let log = started(&disk);
     let (tell, told) = mpsc::channel();
-    log.on_failure(Box::new(move |error| tell.send(error.to_string()).expect("heard")));
+    log.on_failure(Box::new(move |error| {
+        tell.send(error.to_string()).expect("the receiver is alive")
+    }));
     let ask = |index| {
         let (done, told) = answer();
         log.group(1).append(entry(index, "body"), done);
@@ -177,17 +179,19 @@ fn a_failure_is_told_to_everybody_and_for_ever() {
     assert_eq!(wait(&told), first);
     assert!(matches!(log.failed(), Some(LogError::Disk { .. })));
     let (tell, told) = mpsc::channel();
-    log.on_failure(Box::new(move |_| tell.send(()).expect("heard")));
-    told.try_recv().expect("who asks late is told at once");
+    log.on_failure(Box::new(move |_| tell.send(()).expect("the receiver is alive")));
+    told.try_recv().expect("a late watcher is called at once");
 }
 
-/// The helper fails while nobody writes; the node must learn of it.
+/// The node must learn of a helper's failure even if nothing is being written.
 #[test]
-fn a_failure_of_the_helper_is_told() {
+fn a_failure_of_the_helper_is_reported() {
     let disk = SimDisk::new(1);
     let log = started(&disk);
     let (tell, told) = mpsc::channel();
-    log.on_failure(Box::new(move |error| tell.send(error.to_string()).expect("heard")));
+    log.on_failure(Box::new(move |error| {
+        tell.send(error.to_string()).expect("the receiver is alive")
+    }));
     disk.fail_next(Operation::Remove);
     for index in 0..12 {
         let (done, told) = answer();
@@ -200,7 +204,7 @@ fn a_failure_of_the_helper_is_told() {
 }
 
 #[test]
-fn a_misuse_is_refused_and_harms_nobody() {
+fn a_misuse_is_refused_and_affects_no_other_request() {
     let disk = SimDisk::new(1);
     let log = started(&disk);
     let (done, told) = answer();
@@ -217,9 +221,9 @@ fn a_misuse_is_refused_and_harms_nobody() {
     assert!(wait(&told).expect_err("closed").to_string().contains("closed"));
 }
 
-/// A purge that is known already waits for the one that is on its way.
+/// A redundant purge completes only after the earlier one that is still queued.
 #[test]
-fn a_purge_that_changes_nothing_is_told_in_its_turn() {
+fn a_redundant_purge_completes_in_order() {
     let disk = SimDisk::new(1);
     let (log, mut writer) = LogWriter::inline(wal(&disk), WriterOptions::default());
     let group = log.group(1);
@@ -231,11 +235,11 @@ fn a_purge_that_changes_nothing_is_told_in_its_turn() {
     assert_eq!(group.purge_point(), Some((5, Bytes::from_static(b"five"))));
     assert_eq!((group.first_index(), group.last_index()), (None, None));
     writer.drain();
-    told.try_recv().expect("told").expect("the disk works");
+    told.try_recv().expect("done").expect("the disk works");
 }
 
 #[test]
-fn a_full_queue_says_so_and_calls_when_there_is_room() {
+fn a_full_queue_calls_back_when_there_is_room() {
     let disk = SimDisk::new(1);
     let calls = Arc::new(AtomicU64::new(0));
     let count = |calls: &Arc<AtomicU64>| {
@@ -264,9 +268,9 @@ fn a_full_queue_says_so_and_calls_when_there_is_room() {
 }
 
 #[test]
-fn each_commit_is_timed_if_somebody_asks() {
+fn each_commit_is_timed_if_a_hook_is_set() {
     let (tell, told) = mpsc::channel();
-    let on_commit = move |took| tell.send(took).expect("heard");
+    let on_commit = move |took| tell.send(took).expect("the receiver is alive");
     let options = WriterOptions { on_commit: Some(Box::new(on_commit)), ..Default::default() };
     let log = LogWriter::start(wal(&SimDisk::new(1)), options);
     let (done, answer) = answer();
@@ -286,7 +290,7 @@ fn a_handle_dropped_by_its_own_callback_is_no_deadlock() {
         let kept = Arc::clone(&kept);
         move |_| {
             drop(kept.lock().expect("not poisoned").take());
-            tell.send(()).expect("heard");
+            tell.send(()).expect("the receiver is alive");
         }
     };
     let group = log.group(1);
@@ -298,13 +302,13 @@ fn a_handle_dropped_by_its_own_callback_is_no_deadlock() {
     wait(&told);
 }
 
-/// A panic in a callback is a bug, but nobody may wait for ever because of it.
+/// A panic in a callback is a bug, but must not leave requests waiting for ever.
 #[test]
 fn a_panic_on_the_writers_thread_stops_the_log() {
     let disk = SimDisk::new(1);
     let log = started(&disk);
     let (tell, told) = mpsc::channel();
-    log.on_failure(Box::new(move |error| tell.send(error.clone()).expect("heard")));
+    log.on_failure(Box::new(move |error| tell.send(error.clone()).expect("the receiver is alive")));
     log.group(1).append(entry(0, "body"), Box::new(|_| panic!("on purpose, in a test")));
     assert!(matches!(wait(&told), LogError::Died { .. }));
     let (done, told) = answer();

@@ -1,5 +1,5 @@
-//! A process that writes checkpoints on the real disk is killed, over and over, at many different moments, and with
-//! either backend. What it had published is there at the next start.
+//! Repeatedly kills a process that writes checkpoints to a real disk, at many different moments and
+//! with both backends. Everything that it published must be there at the next start.
 
 use std::{
     fs,
@@ -16,10 +16,10 @@ use crate::store::{
 
 const DIR: &str = "PAYCORE_TEST_KILLED_IN";
 
-/// Set where redb writes.
+/// Set if the child should write with redb.
 const IN_REDB: &str = "PAYCORE_TEST_KILLED_IN_REDB";
 
-/// Where a life ends: when a name like this is seen, after so many checkpoints of that life.
+/// When to kill each child: once a file name like this appears, after this many checkpoints.
 const ENDS: [(&str, usize); 13] = [
     ("pages.redb", 0),
     ("CURRENT", 0),
@@ -36,10 +36,10 @@ const ENDS: [(&str, usize); 13] = [
     ("db", 3),
 ];
 
-/// Some names come and go too fast to be seen; then the life ends after so many looks.
+/// Some files exist too briefly to be seen. The child is then killed after this many polls.
 const POLLS_MAX: usize = 20_000;
 
-/// Not a test of its own: the process that is killed. Without its directory it does nothing.
+/// The child process, not a real test. It does nothing unless its directory is set.
 #[test]
 fn the_process_that_is_killed() {
     let Some(dir) = std::env::var_os(DIR) else { return };
@@ -49,9 +49,9 @@ fn the_process_that_is_killed() {
     let mut step = step_of(&checkpoints, &opened);
     loop {
         step += 1;
-        write(&checkpoints, step).expect("a whole disk");
-        while checkpoints.merge_once(&mut at_once).expect("a whole disk").is_some() {}
-        writeln!(std::io::stdout(), "published {step}").expect("somebody listens");
+        write(&checkpoints, step).expect("the disk works");
+        while checkpoints.merge_once(&mut at_once).expect("the disk works").is_some() {}
+        writeln!(std::io::stdout(), "published {step}").expect("stdout is open");
     }
 }
 
@@ -94,7 +94,7 @@ fn start(dir: &Path, in_redb: bool) -> Child {
         .expect("it starts")
 }
 
-/// Whether a name is there, in the shard's directory or in its last generation.
+/// Whether a matching name exists in the shard's directory or in its last generation.
 fn is_there(dir: &Path, name: &str) -> bool {
     let names = |dir: &Path| -> Vec<_> {
         let entries = fs::read_dir(dir).into_iter().flatten().flatten();

@@ -12,14 +12,14 @@ use crate::store::{
 };
 
 fn shard(disk: &SimFiles, steps: u64) -> Checkpoints {
-    let (checkpoints, _) = sample::open(sim_parts(disk), &dir()).expect("a whole disk");
+    let (checkpoints, _) = sample::open(sim_parts(disk), &dir()).expect("the disk works");
     for step in 1..=steps {
-        write(&checkpoints, step).expect("a whole disk");
+        write(&checkpoints, step).expect("the disk works");
     }
     checkpoints
 }
 
-/// The real disk, with new generations by this backend.
+/// The real disk, with this backend for new generations.
 pub(super) fn real_parts(writes: Backend) -> Parts {
     let files: Arc<dyn Files> = Arc::new(RealFiles);
     Parts {
@@ -49,9 +49,9 @@ fn a_new_directory_has_no_image() {
 #[test]
 fn two_are_named_and_the_log_goes_up_to_the_older() {
     let disk = SimFiles::default();
-    let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
     for step in 1..=4 {
-        let published = write(&checkpoints, step).expect("a whole disk");
+        let published = write(&checkpoints, step).expect("the disk works");
         let purge_upto = (step > 1).then(|| LogIndex((step - 1) * STEP));
         assert_eq!(published.purge_upto, purge_upto, "with one there is nothing to fall back to");
         assert_eq!(checkpoints.purge_upto(), purge_upto);
@@ -61,36 +61,36 @@ fn two_are_named_and_the_log_goes_up_to_the_older() {
         assert_eq!(all_of(&checkpoints.cold()), histories(step));
     }
     drop(checkpoints);
-    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
     assert_eq!(step_of(&checkpoints, &opened), 4);
     assert_eq!(checkpoints.purge_upto(), Some(LogIndex(3 * STEP)));
 }
 
-/// A directory is opened anew in the same process when a shard comes back that has just left.
+/// A directory is reopened in the same process when a node rejoins a group that it has just left.
 #[test]
-fn closing_waits_for_whoever_writes_and_lets_nobody_begin() {
+fn closing_waits_for_writers_and_refuses_new_work() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 1);
-    let writer = checkpoints.begin().expect("nobody else writes");
+    let writer = checkpoints.begin().expect("no other checkpoint is in progress");
     std::thread::scope(|scope| {
         let closing = scope.spawn(|| checkpoints.close());
         while !checkpoints.state().is_closed {
             std::thread::yield_now();
         }
-        assert!(!closing.is_finished(), "somebody still writes");
+        assert!(!closing.is_finished(), "a checkpoint is still being written");
         assert!(matches!(checkpoints.merge_once(&mut at_once), Err(StoreError::Stopped)));
         drop(writer);
-        closing.join().expect("it panics nowhere");
+        closing.join().expect("the thread does not panic");
     });
     assert!(matches!(write(&checkpoints, 2), Err(StoreError::Stopped)));
-    let (again, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    let (again, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
     assert_eq!(step_of(&again, &opened), 1);
     write(&again, 2).expect("this one is open");
-    assert_eq!(all_of(&checkpoints.cold()), histories(1), "what was open is read on");
+    assert_eq!(all_of(&checkpoints.cold()), histories(1), "open volumes stay readable");
 }
 
 #[test]
-fn the_whole_way_on_a_real_disk() {
+fn the_whole_life_cycle_on_a_real_disk() {
     the_whole_way(Backend::Sled, "db");
     the_whole_way(Backend::Redb, "pages.redb");
 }
@@ -100,7 +100,7 @@ fn the_whole_way(writes: Backend, file: &str) {
     let dir = root.path().join("shard");
     let (checkpoints, _) = sample::open(real_parts(writes), &dir).expect("a new directory");
     for step in 1..=9 {
-        write(&checkpoints, step).expect("a whole disk");
+        write(&checkpoints, step).expect("the disk works");
     }
     let due = checkpoints.merge_due();
     let merged = checkpoints.merge_once(&mut at_once).expect("mergeable").expect("nine are a run");
@@ -109,10 +109,10 @@ fn the_whole_way(writes: Backend, file: &str) {
     assert_eq!(all_of(&checkpoints.cold()), histories(9));
     let newest = checkpoints.newest().expect("nine were written");
     drop(checkpoints);
-    let named = current::named(&dir).expect("a whole disk");
-    assert_eq!((named.len(), named.last()), (2, Some(&newest)), "whoever looks from outside");
+    let named = current::named(&dir).expect("the disk works");
+    assert_eq!((named.len(), named.last()), (2, Some(&newest)), "as another process sees it");
 
-    let (checkpoints, opened) = sample::open(real_parts(writes), &dir).expect("a whole disk");
+    let (checkpoints, opened) = sample::open(real_parts(writes), &dir).expect("the disk works");
     assert_eq!(step_of(&checkpoints, &opened), 9);
     drop(checkpoints);
     flip(&dir.join(newest.dir_name()).join(file));
@@ -139,7 +139,7 @@ fn a_bad_newest_falls_back_and_is_forgotten() {
     for path in [newest_pages, newest_volume] {
         let disk = SimFiles::default();
         let newest = shard(&disk, 3).newest().expect("three were written");
-        // The end of a volume is its footer; blocks are checked when they are read.
+        // Damage the volume's footer, because its blocks are checked only when they are read.
         let len = disk.open(&path(&newest)).and_then(|file| file.file_len()).expect("a file");
         disk.flip(&path(&newest), usize::try_from(len).expect("small") - 3);
         let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("the older one");
@@ -149,13 +149,13 @@ fn a_bad_newest_falls_back_and_is_forgotten() {
         assert_eq!(checkpoints.purge_upto(), None, "nothing is left to fall back to");
         assert!(!disk.content().contains_key(&path(&newest)));
 
-        // Its interval is written anew, with another end.
+        // The same interval is spilled again, with different content.
         let another = Records::from([(b"another".to_vec(), b"history".to_vec())]);
-        sample::spill_records(&checkpoints, 3, &another).expect("a whole disk");
+        sample::spill_records(&checkpoints, 3, &another).expect("the disk works");
         let summary = Summary { records: 0, digest: 7, ..summary(3) };
-        checkpoints.begin().expect("free").finish(summary).expect("a whole disk");
+        checkpoints.begin().expect("free").finish(summary).expect("the disk works");
         drop(checkpoints);
-        let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+        let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
         assert!(opened.passed_over.is_empty());
         assert!(all_of(&checkpoints.cold()).contains_key(b"another".as_slice()));
     }
@@ -320,12 +320,12 @@ fn a_merge_takes_the_place_of_the_run_wherever_all_of_it_is_named() {
 
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 8);
-    sample::write_image(&checkpoints, 9).expect("a whole disk");
+    sample::write_image(&checkpoints, 9).expect("the disk works");
     checkpoints.merge_once(&mut at_once).expect("mergeable").expect("eight are a run");
     let state = checkpoints.state();
     assert!(state.manifest.checkpoints.iter().all(|c| c.volumes == [c.volumes[0]]), "in both");
     let volumes = names(&disk).into_iter().filter(|name| name.starts_with("vol-"));
-    assert_eq!(volumes.count(), 1, "nobody names the run any more");
+    assert_eq!(volumes.count(), 1, "no checkpoint names the run any more");
 }
 
 #[test]
@@ -334,8 +334,8 @@ fn a_merge_that_is_given_up_leaves_the_run_as_it_was() {
     let checkpoints = shard(&disk, 7);
     let large =
         (0..2_000_u32).map(|n| ([[8; 8].as_slice(), &n.to_be_bytes()].concat(), vec![7; 200]));
-    sample::spill_records(&checkpoints, 8, &large.collect()).expect("a whole disk");
-    sample::write_image(&checkpoints, 8).expect("a whole disk");
+    sample::spill_records(&checkpoints, 8, &large.collect()).expect("the disk works");
+    sample::write_image(&checkpoints, 8).expect("the disk works");
     let before = disk.content();
     let mut steps = 0;
     let merged = checkpoints.merge_once(&mut |_bytes| {
@@ -356,7 +356,7 @@ fn the_backlog_counts_every_run_that_is_due() {
 }
 
 #[test]
-fn cold_asks_the_volumes_that_may_have_it() {
+fn a_lookup_reads_only_volumes_that_may_have_the_key() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 3);
     let cold = checkpoints.cold();
@@ -407,24 +407,24 @@ fn a_list_that_is_being_read_outlives_its_files() {
     let snapshot = checkpoints.snapshot().expect("readable").expect("there is one");
     checkpoints.merge_once(&mut at_once).expect("mergeable").expect("a run");
     for step in 10..=12 {
-        write(&checkpoints, step).expect("a whole disk");
+        write(&checkpoints, step).expect("the disk works");
     }
     assert!(!names(&disk).contains(&held[4].facts().file_name()));
     assert_eq!(held[4].range(&[], &[0xff]).count() as u64, STEP * ACCOUNTS);
     assert_eq!(snapshot.offer().checkpoint.volumes.len(), 9);
 }
 
-/// Sled opens blobs when it reads them, so the directory must stay until the last reader is gone.
+/// Sled opens blobs lazily, so the directory must stay until its last reader is gone.
 #[test]
-fn a_generation_that_is_being_sent_stays_until_it_is_let_go() {
+fn a_generation_that_is_being_sent_stays_until_it_is_dropped() {
     let root = tempfile::tempdir().expect("a directory");
     let dir = root.path().join("shard");
     let (checkpoints, _) = sample::open(real_parts(Backend::Sled), &dir).expect("a new directory");
-    write(&checkpoints, 1).expect("a whole disk");
+    write(&checkpoints, 1).expect("the disk works");
     let first = dir.join(checkpoints.newest().expect("one").dir_name());
     let sent = [(); 2].map(|()| checkpoints.snapshot().expect("readable").expect("there is one"));
-    write(&checkpoints, 2).expect("a whole disk");
-    write(&checkpoints, 3).expect("a whole disk");
+    write(&checkpoints, 2).expect("the disk works");
+    write(&checkpoints, 3).expect("the disk works");
     for snapshot in sent {
         assert!(first.exists());
         let chunk = snapshot.chunk(FileNumber(0), 0, 1 << 20).expect("readable");
@@ -466,7 +466,7 @@ fn the_simulator_restarts_on_its_memory_store() {
     let (disk, store) = (SimFiles::default(), MemoryStore::default());
     let (checkpoints, _) = sample::open(memory_parts(&disk, &store), &dir()).expect("new");
     for step in 1..=4 {
-        write(&checkpoints, step).expect("a whole disk");
+        write(&checkpoints, step).expect("the disk works");
     }
     drop(checkpoints);
     assert_eq!(store.list(&dir()).expect("a list").len(), 2);
@@ -487,8 +487,8 @@ fn what_is_bad_is_set_aside_and_only_so_much_of_it_is_kept() {
     drop(shard(&disk, 3));
     let mut bad = Vec::new();
     for step in 4..=7 {
-        let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
-        write(&checkpoints, step).expect("a whole disk");
+        let (checkpoints, _) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
+        write(&checkpoints, step).expect("the disk works");
         let newest = checkpoints.newest().expect("just written").dir_name();
         drop(checkpoints);
         disk.flip(&dir().join(&newest).join("pages"), 9);
@@ -496,13 +496,13 @@ fn what_is_bad_is_set_aside_and_only_so_much_of_it_is_kept() {
         assert_eq!(opened.passed_over.len(), 1);
         bad.push(newest);
         assert_eq!(aside(&disk), bad[bad.len().saturating_sub(2)..], "the last two");
-        // The same step again, for its interval is free.
-        write(&checkpoints, step).expect("a whole disk");
+        // The same step can be written again, because its interval is free.
+        write(&checkpoints, step).expect("the disk works");
     }
 }
 
 #[test]
-fn a_directory_is_opened_anew_and_what_was_there_goes_when_something_is_named() {
+fn a_directory_opened_anew_keeps_its_old_files_until_the_next_publication() {
     for lost in ["CURRENT", "both generations"] {
         let disk = SimFiles::default();
         let checkpoints = shard(&disk, 3);
@@ -514,20 +514,20 @@ fn a_directory_is_opened_anew_and_what_was_there_goes_when_something_is_named() 
         } else {
             generations.iter().for_each(|name| disk.flip(&dir().join(name).join("pages"), 9));
         }
-        // Whoever is killed before something is named begins again where he was.
+        // A process that is killed before it publishes finds the same state again.
         for _ in 0..2 {
             let why =
                 sample::open(sim_parts(&disk), &dir()).map(|_| ()).expect_err("nothing whole");
             let checkpoints =
-                Checkpoints::open_anew(&dir(), sim_parts(&disk), &why).expect("a whole disk");
+                Checkpoints::open_anew(&dir(), sim_parts(&disk), &why).expect("the disk works");
             assert_eq!((checkpoints.newest(), checkpoints.purge_upto()), (None, None));
             assert!(names(&disk).iter().filter(|name| name.starts_with("vol-")).count() == 3);
             assert_eq!(aside(&disk).len(), 1, "{lost}");
         }
         let why = sample::open(sim_parts(&disk), &dir()).map(|_| ()).expect_err("nothing whole");
         let checkpoints =
-            Checkpoints::open_anew(&dir(), sim_parts(&disk), &why).expect("a whole disk");
-        sample::write_image(&checkpoints, 5).expect("a whole disk");
+            Checkpoints::open_anew(&dir(), sim_parts(&disk), &why).expect("the disk works");
+        sample::write_image(&checkpoints, 5).expect("the disk works");
         assert_eq!(
             names(&disk).len(),
             3,
@@ -535,13 +535,13 @@ fn a_directory_is_opened_anew_and_what_was_there_goes_when_something_is_named() 
             names(&disk)
         );
         drop(checkpoints);
-        let (_, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+        let (_, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
         assert_eq!(opened.image.expect("step 5").1, image(5), "{lost}");
     }
 }
 
 #[test]
-fn whatever_rots_is_found_by_reading_everything_again() {
+fn the_scrub_finds_any_corruption() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 3);
     let mut bytes = 0;
@@ -551,11 +551,11 @@ fn whatever_rots_is_found_by_reading_everything_again() {
             true
         })
     };
-    scrub(&mut bytes).expect("a whole disk");
+    scrub(&mut bytes).expect("the disk works");
     assert!(bytes > 1_000, "volumes are read: {bytes}");
     checkpoints.scrub(&mut |_| false).expect("giving up is no finding");
     for (path, content) in disk.content() {
-        // Every place of a small file, every tenth of a larger one.
+        // Flip about forty positions, spread over the file.
         for at in (0..content.len()).step_by(content.len().div_ceil(40).max(1)) {
             disk.flip(&path, at);
             let error = scrub(&mut 0).expect_err("something is bad");
@@ -584,7 +584,7 @@ fn whatever_rots_is_found_by_reading_everything_again() {
     disk.flip(&volume, 30);
     let error = scrub(&mut 0).expect_err("a block is bad");
     checkpoints.disown(&error);
-    assert!(!disk.content().contains_key(&volume), "it is set aside, and not believed again");
+    assert!(!disk.content().contains_key(&volume), "it is set aside, and not used again");
     drop(checkpoints);
     let refused = sample::open(sim_parts(&disk), &dir());
     assert!(matches!(refused, Err(StoreError::Rebuild { .. })), "the only checkpoint named it");

@@ -11,9 +11,9 @@ use crate::store::{
 };
 
 fn shard(disk: &SimFiles, steps: u64) -> Checkpoints {
-    let (checkpoints, _) = sample::open(sim_parts(disk), &dir()).expect("a whole disk");
+    let (checkpoints, _) = sample::open(sim_parts(disk), &dir()).expect("the disk works");
     for step in 1..=steps {
-        write(&checkpoints, step).expect("a whole disk");
+        write(&checkpoints, step).expect("the disk works");
     }
     checkpoints
 }
@@ -51,7 +51,7 @@ fn a_snapshot_replaces_what_was_there() {
     assert_eq!(found, image(5));
     assert_eq!(published.purge_upto, Some(LogIndex(5 * STEP)));
     assert_eq!(all_of(&receiver.cold()), histories(5));
-    write(&receiver, 6).expect("life goes on");
+    write(&receiver, 6).expect("later checkpoints work");
     drop(receiver);
     let (receiver, opened) = sample::open(sim_parts(&disk), &dir()).expect("whole");
     assert_eq!(step_of(&receiver, &opened), 6);
@@ -61,7 +61,7 @@ fn a_snapshot_replaces_what_was_there() {
 }
 
 #[test]
-fn a_transfer_goes_on_where_it_stopped_even_in_another_process() {
+fn a_transfer_resumes_even_in_another_process() {
     let sender = shard(&SimFiles::default(), 4);
     let snapshot = snapshot(&sender);
     let whole = shard(&SimFiles::default(), 0);
@@ -70,7 +70,7 @@ fn a_transfer_goes_on_where_it_stopped_even_in_another_process() {
     let disk = SimFiles::default();
     let (mut sent, mut rounds) = (0, 0);
     loop {
-        // Each round is a new process, with the bytes of the one before in its files.
+        // Each round is a new process, with the files of the previous one.
         let receiver = sample::open(sim_parts(&disk), &dir()).expect("whole").0;
         let mut install = begin(&receiver, &snapshot);
         if install.wanted().is_none() {
@@ -107,7 +107,7 @@ fn a_volume_that_is_here_is_not_sent_again() {
 }
 
 #[test]
-fn what_a_snapshot_on_its_way_counts_on_is_not_merged_away() {
+fn volumes_that_an_incoming_snapshot_needs_are_not_merged_away() {
     let sender = shard(&SimFiles::default(), 9);
     let disk = SimFiles::default();
     let receiver = shard(&disk, 8);
@@ -120,11 +120,11 @@ fn what_a_snapshot_on_its_way_counts_on_is_not_merged_away() {
     assert_eq!(install.wanted(), None, "all is still here");
     install.finish(sample::read).expect("whole");
     assert_eq!(all_of(&receiver.cold()), histories(9));
-    receiver.merge_once(&mut at_once).expect("mergeable").expect("nobody counts on them now");
+    receiver.merge_once(&mut at_once).expect("mergeable").expect("no snapshot needs them now");
 
     let receiver = shard(&SimFiles::default(), 8);
     send(&mut begin(&receiver, &snapshot), &snapshot, 1);
-    write(&receiver, 9).expect("a whole disk");
+    write(&receiver, 9).expect("the disk works");
     receiver
         .merge_once(&mut at_once)
         .expect("mergeable")
@@ -138,8 +138,8 @@ fn a_checkpoint_of_an_earlier_state_does_not_end_a_snapshots_claims() {
     let snapshot = snapshot(&sender);
     let mut install = begin(&receiver, &snapshot);
     send(&mut install, &snapshot, usize::MAX);
-    // It was begun before the snapshot came.
-    write(&receiver, 9).expect("a whole disk");
+    // This checkpoint is older than the incoming snapshot.
+    write(&receiver, 9).expect("the disk works");
     assert!(receiver.merge_once(&mut at_once).expect("nothing is wrong").is_none());
     install.finish(sample::read).expect("what it counts on is still here");
     assert_eq!(all_of(&receiver.cold()), histories(10));
@@ -163,13 +163,13 @@ fn a_chunk_damaged_on_the_way_is_refused_and_wanted_again() {
             assert_eq!(install.wanted(), Some(wanted));
         }
         install.write(&good).expect("intact");
-        install.write(&good).expect("twice is passed over");
+        install.write(&good).expect("a duplicate is ignored");
     }
     install.finish(sample::read).expect("whole");
     assert_eq!(all_of(&receiver.cold()), histories(2));
 }
 
-/// Every byte of every received file, flipped where it lies: only that file is fetched again.
+/// Flips bytes of each staged file. Only the damaged file is fetched again.
 #[test]
 fn a_received_file_that_rots_is_dropped_and_fetched_again() {
     let sender = shard(&SimFiles::default(), 2);
@@ -204,7 +204,7 @@ fn another_offer_clears_what_was_received() {
     let sender = shard(&SimFiles::default(), 1);
     let old = snapshot(&sender);
     send(&mut begin(&receiver, &old), &old, usize::MAX);
-    write(&sender, 2).expect("a whole disk");
+    write(&sender, 2).expect("the disk works");
     let new = snapshot(&sender);
     let lens = [&old, &new].map(|snapshot| snapshot.offer().checkpoint.pages.stream_len);
     assert!(lens[0] < lens[1], "what was received could pass for a part");
@@ -232,7 +232,7 @@ fn an_unfinished_a_refused_and_an_older_snapshot_change_nothing() {
     assert_eq!(receiver.newest().expect("three").log_index, LogIndex(3 * STEP));
 
     for step in 4..=6 {
-        write(&receiver, step).expect("a whole disk");
+        write(&receiver, step).expect("the disk works");
     }
     let mut install = begin(&receiver, &five);
     send(&mut install, &five, usize::MAX);
@@ -246,7 +246,7 @@ fn an_unfinished_a_refused_and_an_older_snapshot_change_nothing() {
 fn a_checkpoint_begun_before_an_install_is_not_named_after_it() {
     let sender = shard(&SimFiles::default(), 5);
     let receiver = shard(&SimFiles::default(), 2);
-    sample::spill(&receiver, 6).expect("a whole disk");
+    sample::spill(&receiver, 6).expect("the disk works");
     let writer = receiver.begin().expect("free");
     let snapshot = snapshot(&sender);
     let mut install = begin(&receiver, &snapshot);
@@ -268,7 +268,7 @@ fn a_generation_of_sled_arrives_in_another_backend() {
         runs: crate::store::Runs::NONE,
     };
     let sender = sample::open(parts, &root.path().join("shard")).expect("new").0;
-    (1..=3).for_each(|step| drop(write(&sender, step).expect("a whole disk")));
+    (1..=3).for_each(|step| drop(write(&sender, step).expect("the disk works")));
     let snapshot = snapshot(&sender);
 
     let (disk, store) = (SimFiles::default(), MemoryStore::default());

@@ -21,7 +21,7 @@ fn temporary() -> TempDir {
     tempfile::tempdir().expect("a directory")
 }
 
-/// Every file under a directory with its bytes, every directory with none.
+/// Every path under a directory with its content, which is empty for a directory.
 fn content(root: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let found = files::walk(&RealFiles, root).expect("a directory");
     let read =
@@ -29,7 +29,7 @@ fn content(root: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     found.into_iter().map(|(path, is_dir)| (path.clone(), read(&path, is_dir))).collect()
 }
 
-/// Without the visits of `put`, or the opening of `finish`, sled would write here while it reads.
+/// Without the extra visits in `put` or the reopening in `finish`, sled would write while it reads.
 #[test]
 fn reading_a_sealed_generation_changes_not_a_byte() {
     for (count, batch, is_sorted) in [
@@ -100,7 +100,7 @@ fn opening_waits_until_an_earlier_handle_is_gone() {
     thread::scope(|scope| {
         let opening = scope.spawn(|| store().open(&path, seal).map(drop));
         for _ in 0..CLOSE_TRIES_MAX / 200 {
-            assert!(!opening.is_finished(), "somebody has it open");
+            assert!(!opening.is_finished(), "another handle has it open");
             thread::sleep(CLOSE_PAUSE);
         }
         lingering.unlock().expect("it was locked");
@@ -135,7 +135,7 @@ fn a_flipped_byte_in_any_file_is_refused_before_sled_sees_it() {
     assert!(store().open(&path, seal).is_ok());
 }
 
-/// The real disk, and what each file and directory held when it was synced last.
+/// The real disk, with a record of each file's and directory's content at its last sync.
 #[derive(Debug, Default)]
 struct Spy {
     synced: Arc<Mutex<BTreeMap<PathBuf, Vec<u8>>>>,
@@ -199,11 +199,11 @@ impl FileWriter for SpyWriter {
     }
 }
 
-/// Writing one generation after the other takes no more memory than writing a few: whatever sled keeps of a closed one
-/// would be kept for as long as the node runs.
+/// Memory must not grow with the number of generations. Anything that sled kept of a closed one
+/// would leak for as long as the node runs.
 #[test]
 fn a_closed_generation_leaves_nothing_in_memory() {
-    // In a process of its own: other tests take memory too.
+    // Run in a separate process, because other tests use memory too.
     let mut alone = std::process::Command::new(std::env::current_exe().expect("this program"));
     alone.args(["--exact", "store::sled::tests::generations_after_generations", "--ignored"]);
     assert!(alone.args(["--nocapture"]).status().expect("it runs").success());

@@ -7,11 +7,12 @@ use crate::store::{
     sim_files::SimFiles,
 };
 
-/// A shard with a checkpoint for each step up to `named`, and what is spilled of those up to `spilled`.
+/// A shard with a checkpoint for each step up to `named`, and only spills for the steps up to
+/// `spilled`.
 fn shard(disk: &SimFiles, named: u64, spilled: u64) -> Checkpoints {
-    let (checkpoints, _) = sample::open(sim_parts(disk), &dir()).expect("a whole disk");
-    (1..=named).for_each(|step| drop(write(&checkpoints, step).expect("a whole disk")));
-    (named + 1..=spilled).for_each(|step| spill(&checkpoints, step).expect("a whole disk"));
+    let (checkpoints, _) = sample::open(sim_parts(disk), &dir()).expect("the disk works");
+    (1..=named).for_each(|step| drop(write(&checkpoints, step).expect("the disk works")));
+    (named + 1..=spilled).for_each(|step| spill(&checkpoints, step).expect("the disk works"));
     checkpoints
 }
 
@@ -38,15 +39,15 @@ fn what_is_spilled_is_read_at_once_and_promises_nothing() {
     assert_eq!(checkpoints.written_upto(), Some(LogIndex(4 * STEP)));
     assert_eq!(checkpoints.purge_upto(), Some(LogIndex(STEP)));
     drop(checkpoints);
-    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
     assert_eq!((step_of(&checkpoints, &opened), volume_files(&disk)), (2, 2));
 }
 
 #[test]
-fn the_next_checkpoint_names_it() {
+fn the_next_checkpoint_names_a_spill() {
     let disk = SimFiles::default();
-    write(&shard(&disk, 0, 3), 4).expect("a whole disk");
-    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    write(&shard(&disk, 0, 3), 4).expect("the disk works");
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
     assert_eq!(step_of(&checkpoints, &opened), 4);
 }
 
@@ -54,26 +55,27 @@ fn the_next_checkpoint_names_it() {
 fn a_checkpoint_names_nothing_of_its_future() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 1, 4);
-    sample::write_image(&checkpoints, 3).expect("a whole disk");
+    sample::write_image(&checkpoints, 3).expect("the disk works");
     assert_eq!(all_of(&checkpoints.cold()), histories(4));
     drop(checkpoints);
-    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
     assert_eq!(step_of(&checkpoints, &opened), 3);
 }
 
 #[test]
-fn it_is_not_swept_away_with_what_an_earlier_life_has_left() {
+fn a_spill_is_not_swept_away_with_leftovers_from_before_a_restart() {
     let disk = SimFiles::default();
     drop(shard(&disk, 2, 2));
     let why = StoreError::Refused { what: "all of it" };
-    let checkpoints = Checkpoints::open_anew(&dir(), sim_parts(&disk), &why).expect("a whole disk");
-    (1..=3).for_each(|step| spill(&checkpoints, step).expect("a whole disk"));
+    let checkpoints =
+        Checkpoints::open_anew(&dir(), sim_parts(&disk), &why).expect("the disk works");
+    (1..=3).for_each(|step| spill(&checkpoints, step).expect("the disk works"));
     for step in [1, 3] {
-        sample::write_image(&checkpoints, step).expect("a whole disk");
+        sample::write_image(&checkpoints, step).expect("the disk works");
     }
     drop(checkpoints);
     assert_eq!(volume_files(&disk), 3);
-    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
     assert_eq!(step_of(&checkpoints, &opened), 3);
 }
 
@@ -89,17 +91,17 @@ fn no_part_of_the_log_is_written_twice() {
 }
 
 #[test]
-fn a_merge_leaves_it_alone_and_in_sight() {
+fn a_merge_leaves_a_spill_unchanged_and_readable() {
     assert!(shard(&SimFiles::default(), 7, 12).merge_due().is_empty());
     let checkpoints = shard(&SimFiles::default(), 8, 10);
     let merged = checkpoints.merge_once(&mut at_once).expect("mergeable").expect("a run");
     assert_eq!(merged.interval.last, LogIndex(8 * STEP));
     assert_eq!(all_of(&checkpoints.cold()), histories(10));
-    assert_eq!(write(&checkpoints, 11).expect("a whole disk").checkpoint.volumes.len(), 4);
+    assert_eq!(write(&checkpoints, 11).expect("the disk works").checkpoint.volumes.len(), 4);
 }
 
 #[test]
-fn a_snapshot_neither_brings_it_nor_leaves_it() {
+fn a_snapshot_neither_sends_nor_keeps_a_spill() {
     let disk = SimFiles::default();
     let receiver = shard(&disk, 1, 3);
     receive(&receiver, &shard(&SimFiles::default(), 5, 7));
@@ -118,33 +120,33 @@ fn a_snapshot_overtakes_a_spill_that_is_under_way() {
     assert_eq!((all_of(&receiver.cold()), volume_files(&disk)), (histories(5), 5));
 }
 
-/// Spills a step by a copy of what an earlier life had, if that has this digest.
+/// Spills a step by copying the volume from before the restart, if that has this digest.
 fn again(checkpoints: &Checkpoints, step: u64, digest: u128) -> bool {
     let Earlier::Ends(left) = checkpoints.spilled_earlier(LogIndex(step * STEP)) else {
         return false;
     };
-    checkpoints.spill_again(interval(step), digest, &left).expect("a whole disk")
+    checkpoints.spill_again(interval(step), digest, &left).expect("the disk works")
 }
 
 #[test]
-fn what_an_earlier_life_has_spilled_is_copied_if_it_is_the_same() {
+fn a_spill_from_before_a_restart_is_copied_if_it_matches() {
     let disk = SimFiles::default();
     drop(shard(&disk, 1, 4));
     let checkpoints = shard(&disk, 0, 0);
     assert!(matches!(checkpoints.spilled_earlier(LogIndex(STEP + 1)), Earlier::GoesOn));
     assert!(again(&checkpoints, 2, digest(&history(2))));
     assert!(!again(&checkpoints, 3, digest(&history(3)) + 1), "it has other records");
-    spill(&checkpoints, 3).expect("a whole disk");
+    spill(&checkpoints, 3).expect("the disk works");
     assert!(again(&checkpoints, 4, digest(&history(4))));
     assert!(matches!(checkpoints.spilled_earlier(LogIndex(4 * STEP + 1)), Earlier::Nothing));
-    sample::write_image(&checkpoints, 4).expect("a whole disk");
+    sample::write_image(&checkpoints, 4).expect("the disk works");
     drop(checkpoints);
-    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("a whole disk");
+    let (checkpoints, opened) = sample::open(sim_parts(&disk), &dir()).expect("the disk works");
     assert_eq!((step_of(&checkpoints, &opened), volume_files(&disk)), (4, 4));
 }
 
 #[test]
-fn a_snapshot_frees_what_an_earlier_life_has_spilled() {
+fn a_snapshot_frees_the_spills_from_before_a_restart() {
     let disk = SimFiles::default();
     drop(shard(&disk, 1, 3));
     let receiver = shard(&disk, 0, 0);
@@ -153,7 +155,7 @@ fn a_snapshot_frees_what_an_earlier_life_has_spilled() {
 }
 
 #[test]
-fn no_bad_byte_of_an_earlier_life_is_copied() {
+fn no_damaged_byte_from_before_a_restart_is_copied() {
     let disk = SimFiles::default();
     let checkpoints = shard(&disk, 1, 2);
     let facts = *checkpoints.cold().volumes().last().expect("it was spilled").facts();
@@ -169,11 +171,11 @@ fn no_bad_byte_of_an_earlier_life_is_copied() {
         for bytes in [&flipped[..], &whole[..at]] {
             let disk = SimFiles::default();
             drop(shard(&disk, 1, 1));
-            disk.create(&path).and_then(|mut file| file.write(bytes)).expect("a whole disk");
+            disk.create(&path).and_then(|mut file| file.write(bytes)).expect("the disk works");
             let checkpoints = shard(&disk, 0, 0);
-            // Its head is not copied, but written.
+            // The file's head is rewritten, not copied.
             if !again(&checkpoints, 2, facts.digest) {
-                spill(&checkpoints, 2).expect("a whole disk");
+                spill(&checkpoints, 2).expect("the disk works");
             }
             let made = *checkpoints.cold().volumes().last().expect("it was spilled").facts();
             assert_eq!(

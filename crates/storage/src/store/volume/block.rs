@@ -1,17 +1,18 @@
-//! The entries of a block: single records, and runs of them.
+//! The entries of a block: single records, and packed runs of records.
 //!
 //! ```text
 //! record   bytes shared with the key before │ length of the key's rest │ length of the value │ rest │ value
 //! run      mark │ a record with its first key and its count │ a record with its last key and its packed bytes
 //! ```
 //!
-//! Only the caller knows how a run is packed. Reads have it unpack the runs that they touch, and merges copy runs whole.
+//! Only the caller knows how a run is packed. Reads call it to unpack the runs that they touch, and
+//! merges copy runs whole.
 
 use std::ops;
 
 use crate::store::encoding;
 
-/// Zero, written with a byte too many. No length is written so.
+/// An overlong varint for zero, which no real length uses.
 const RUN_MARK: [u8; 2] = [0x80, 0];
 
 /// Neighbouring records that the caller has packed together.
@@ -23,19 +24,20 @@ pub struct Run<'a> {
     pub last: &'a [u8],
     /// How many records it has.
     pub records: u16,
-    /// Their bytes.
+    /// The packed records.
     pub packed: &'a [u8],
 }
 
-/// Takes a run's first key and packed bytes, and shows keys and values in order. `None` if the bytes are no run.
+/// Takes a run's first key and packed bytes, and passes its keys and values to the callback in
+/// order. `None` if the bytes are invalid.
 pub type Unpack = fn(&[u8], &[u8], &mut dyn FnMut(&[u8], &[u8])) -> Option<()>;
 
 /// How the caller's runs are read.
 #[derive(Clone, Copy, Debug)]
 pub struct Runs {
-    /// Shows every record.
+    /// Visits every record.
     pub records: Unpack,
-    /// Shows at least one key for each filter item. It may leave the values empty.
+    /// Visits at least one key for each filter item. It may leave the values empty.
     pub filter_keys: Unpack,
 }
 
@@ -44,7 +46,7 @@ impl Runs {
     pub const NONE: Self = Self { records: |_, _, _| None, filter_keys: |_, _, _| None };
 }
 
-/// A block, and a place in it.
+/// A cursor over a block's entries.
 #[derive(Debug, Default)]
 pub(super) struct Entries {
     block: Vec<u8>,
@@ -58,7 +60,7 @@ pub(super) struct Entries {
 }
 
 impl Entries {
-    /// Stands before the first entry.
+    /// A cursor before the first entry.
     pub(super) fn new(block: Vec<u8>) -> Self {
         Self { block, ..Self::default() }
     }
@@ -104,7 +106,7 @@ impl Entries {
         })
     }
 
-    /// Replaces the current run with its records, which `each` sees too, and stands on the first.
+    /// Replaces the current run with its records, passes them to `each`, and moves to the first.
     pub(super) fn unpack(&mut self, runs: Runs, mut each: impl FnMut(&[u8], &[u8])) -> Option<()> {
         let mut block = Vec::with_capacity(self.block.len());
         (runs.records)(&self.first, self.value(), &mut |key, value| {
@@ -117,14 +119,14 @@ impl Entries {
     }
 }
 
-/// Appends a run whose first key shares so many bytes with the key before.
+/// Appends a run whose first key shares `shared` bytes with the previous key.
 pub(super) fn put_run(block: &mut Vec<u8>, shared: usize, run: Run<'_>) {
     block.extend_from_slice(&RUN_MARK);
     put_record(block, shared, (run.first, &run.records.to_le_bytes()));
     put_record(block, encoding::shared_len(run.first, run.last), (run.last, run.packed));
 }
 
-/// Appends a record: the length of what its key shares with the one before, the rest, the value.
+/// Appends a record whose key shares `shared` bytes with the previous key.
 #[inline]
 pub(super) fn put_record(block: &mut Vec<u8>, shared: usize, (key, value): (&[u8], &[u8])) {
     let rest = key.get(shared..).unwrap_or_default();
@@ -138,8 +140,8 @@ pub(super) fn put_record(block: &mut Vec<u8>, shared: usize, (key, value): (&[u8
     block.extend_from_slice(value);
 }
 
-/// Steps over the record at `at`: makes `key` its key, and returns where its value lies.
-/// `None`: the block makes no sense there.
+/// Decodes the record at `at` and advances past it. Updates `key`, and returns the value's range.
+/// `None` if the record is invalid.
 #[inline]
 fn next_record(block: &[u8], at: &mut usize, key: &mut Vec<u8>) -> Option<ops::Range<usize>> {
     let mut rest = block.get(*at..)?;
@@ -155,7 +157,7 @@ fn next_record(block: &[u8], at: &mut usize, key: &mut Vec<u8>) -> Option<ops::R
     Some(value_at..*at)
 }
 
-/// The three lengths in front of a record: nearly always a byte each.
+/// Takes the three lengths that start a record. Each is nearly always one byte.
 #[inline]
 fn take_lens(bytes: &mut &[u8]) -> Option<[usize; 3]> {
     let (lens @ [shared, key_len, value_len], rest) = bytes.split_first_chunk()?;

@@ -1,10 +1,12 @@
-//! The blocks of a packed volume as they are stored: LZ4 or as they are, and then four bytes with the original length or zero.
+//! The stored form of a packed volume's blocks: LZ4 or raw bytes, followed by four bytes with the
+//! original length, or zero if raw.
 
 use lz4::block::{compress_to_buffer, decompress};
 
 use super::format::RECORD_LEN_MAX;
 
-/// After a block that did not shrink by a quarter, so many are not tried. Neighbouring blocks are alike, and runs are dense already.
+/// After a block that did not shrink by a quarter, this many are stored raw without trying.
+/// Neighbouring blocks are alike, and runs are already dense.
 const SKIPPED_BLOCKS: u8 = 15;
 
 /// Compresses the blocks of one volume, where that pays.
@@ -16,7 +18,7 @@ pub(super) struct Compressor {
 }
 
 impl Compressor {
-    /// Only merges compress. A spill is on the payments' way, and its blocks are soon written again.
+    /// Only merges compress. A spill can delay payments, and its blocks are soon rewritten anyway.
     pub(super) const fn switch_on(&mut self) {
         self.is_on = true;
     }
@@ -42,7 +44,7 @@ impl Compressor {
     }
 }
 
-/// The block with this stored form. `None` if it does not decode.
+/// Restores a block from its stored form. `None` if it does not decode.
 pub(super) fn expand(mut stored: Vec<u8>) -> Option<Vec<u8>> {
     let (bytes, original_len) = stored.split_last_chunk()?;
     let original_len = i32::from_le_bytes(*original_len);

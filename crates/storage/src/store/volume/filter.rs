@@ -1,16 +1,17 @@
-//! A blocked Bloom filter: "surely not in this volume", answered from memory with one cache miss.
+//! A blocked Bloom filter, which rules out a volume from memory with one cache miss.
 //!
-//! The high half of an item's hash chooses a block of 512 bits (a cache line), the low half the bits
-//! in it. At twelve bits an item about 0.41 % of absent items are let through, against 0.31 % of a
-//! plain Bloom filter that touches as many lines as it has probes.
+//! The high half of an item's hash chooses a block of 512 bits (a cache line), and the low half
+//! chooses the bits in it. At twelve bits per item the false-positive rate is about 0.41 %. A plain
+//! Bloom filter has 0.31 %, but touches one cache line per probe.
 //!
-//! A look-up asks every volume, and apply waits for the disk whenever one of them errs. Most volumes are small, and most items lie in
-//! the few large ones. So a small filter gets more bits an item, which costs little (Dayan, Athanassoulis and Idreos, "Monkey", 2017).
+//! A lookup checks every volume, and each false positive makes apply wait for the disk. Most
+//! volumes are small, and most items are in the few large ones. So a small filter gets more bits
+//! per item, which costs little (Dayan, Athanassoulis and Idreos, "Monkey", 2017).
 //!
-//! The size is chosen before the first item, from a bound on their number. Where the bound was too low,
-//! more absent items are let through, but none that is there is ever denied. Where it was too high,
-//! neighbouring blocks are folded into one: the choice of a block is the product of hash and number of
-//! blocks, so halving the number is exactly what an item of the folded filter expects.
+//! The size is chosen in advance from a bound on the number of items. Too low a bound raises the
+//! false-positive rate, but never causes a false negative. If the bound was too high, neighbouring
+//! blocks are folded into one. That is valid because an item's block is its hash scaled by the
+//! number of blocks.
 
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -18,13 +19,13 @@ use super::FilterItem;
 
 const BITS_PER_ITEM: u64 = 12;
 
-/// The first items get so many bits more each, which lets about a twentieth as many absent ones through.
+/// The first items get this many extra bits each, which cuts false positives about twentyfold.
 const EXTRA_BITS_PER_ITEM: u64 = 12;
 
-/// The extra bits of one filter: half a mebibyte, which covers a spill.
+/// The most extra bits per filter: half a mebibyte, which covers a spill.
 const EXTRA_BITS_MAX: u64 = 4 << 20;
 
-/// The best number of probes at this size, by the Poisson mix of how many items a block gets.
+/// The optimal number of probes at this size, given the Poisson distribution of items over blocks.
 const PROBES: usize = 7;
 
 const BLOCK_LEN: usize = 64;
@@ -33,36 +34,35 @@ const BLOCK_BITS: u64 = 512;
 /// Four foldings are possible, so a bound may be sixteen times too high before bits are wasted.
 const BLOCKS_MULTIPLE: u64 = 16;
 
-/// Past this many items (768 MiB) the filter lets more through instead of growing.
+/// Beyond this many items (768 MiB), the filter stops growing and its false-positive rate rises.
 const ITEMS_MAX: u64 = 1 << 29;
 
-/// A filter that was loaded or built.
 #[derive(Debug)]
 pub(super) struct Filter {
     bits: Vec<u8>,
 }
 
-/// A filter being fed.
+/// A filter being built.
 #[derive(Debug)]
 pub(super) struct FilterBuilder {
     filter: Filter,
     last: Option<FilterItem>,
     items: u64,
-    /// Items whose bits are not set yet. They lie all over the filter: a processor that does nothing else waits for many of
-    /// them at once.
+    /// Items whose bits are not set yet. They are scattered over the filter, so setting them in
+    /// bulk overlaps their cache misses.
     gathered: Vec<FilterItem>,
 }
 
-/// How many items are gathered.
+/// The number of items buffered before their bits are set.
 const GATHERED_MAX: usize = 512;
 
 impl Filter {
-    /// Takes the bytes of a filter. `None`: no filter has this length.
+    /// Loads a filter. `None` if the length is invalid.
     pub(super) fn from_bytes(bits: Vec<u8>) -> Option<Self> {
         bits.len().is_multiple_of(BLOCK_LEN).then_some(Self { bits })
     }
 
-    /// `false`: the item was never added.
+    /// `false` means that the item was never added.
     pub(super) fn may_contain(&self, item: FilterItem) -> bool {
         let (high, low) = halves(item);
         let block = self.bits.chunks_exact(BLOCK_LEN).nth(block_of(high, self.blocks()));
@@ -79,7 +79,8 @@ impl Filter {
 impl FilterBuilder {
     /// Makes room for up to `items_max` items.
     pub(super) fn new(items_max: u64) -> Self {
-        // An empty filter would deny what a wrong bound did not announce.
+        // Allocate at least one block, because an empty filter would give false negatives if the
+        // bound is wrong.
         let blocks = blocks_for(items_max.clamp(1, ITEMS_MAX)).next_multiple_of(BLOCKS_MULTIPLE);
         let blocks = usize::try_from(blocks).expect("768 MiB fit an address");
         let bits = vec![0; blocks.saturating_mul(BLOCK_LEN)];
@@ -87,7 +88,7 @@ impl FilterBuilder {
         Self { filter: Filter { bits }, last: None, items: 0, gathered }
     }
 
-    /// Adds an item. One that follows itself costs nothing.
+    /// Adds an item. Consecutive duplicates are skipped.
     pub(super) fn add(&mut self, item: FilterItem) {
         if self.last == Some(item) {
             return;
@@ -115,12 +116,11 @@ impl FilterBuilder {
         }
     }
 
-    /// How many items were added.
     pub(super) fn items(&self) -> u64 {
         self.items
     }
 
-    /// Folds what is not needed, and returns the bytes.
+    /// Folds an oversized filter, and returns its bytes.
     pub(super) fn finish(mut self) -> Vec<u8> {
         self.set_bits();
         if self.items == 0 {
@@ -156,7 +156,8 @@ fn block_of(high: u64, blocks: u64) -> usize {
     usize::try_from(product >> 64).unwrap_or(usize::MAX)
 }
 
-/// Byte and bit of each probe within a block: nine bits of a number that is stirred for each.
+/// The byte and bit of each probe within a block: nine bits of a number that is remixed for each
+/// probe.
 fn probes(low: u64) -> impl Iterator<Item = (usize, u8)> {
     let stirred =
         std::iter::successors(Some(low), |at| Some(at.wrapping_mul(STIR).rotate_left(31)));
@@ -166,5 +167,5 @@ fn probes(low: u64) -> impl Iterator<Item = (usize, u8)> {
     })
 }
 
-/// Odd, with its bits well spread: 2^64 over the golden ratio.
+/// An odd multiplier with well-spread bits: 2^64 divided by the golden ratio.
 const STIR: u64 = 0x9e37_79b9_7f4a_7c15;

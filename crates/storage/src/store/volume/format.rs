@@ -1,4 +1,4 @@
-//! The bytes of a volume, and what is known of one without opening it.
+//! A volume's binary format, and the facts about it that a checkpoint stores.
 
 use std::path::Path;
 
@@ -17,32 +17,32 @@ pub struct LogIndex(pub u64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LogTimeMs(pub u64);
 
-/// The hash of something that a record can be looked for by: a whole key, or a part of it.
+/// The hash of a record's lookup key, which is its whole key or a part of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FilterItem(pub u64);
 
-/// When a name was made, by the clock of whoever made it, in milliseconds.
+/// The creation time that a key encodes, in milliseconds by its creator's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MadeMs(pub u64);
 
-/// By what a record is looked for.
+/// What a lookup tests a volume's filter with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sought {
-    /// Something that it has.
+    /// The record's filter item.
     pub item: FilterItem,
-    /// When its name was made, if the name tells. A volume whose names are all older is not asked: nearly every new name is
-    /// looked for, and found nowhere.
+    /// The key's creation time, if it encodes one. A volume whose keys are all older is skipped.
+    /// That matters because nearly every new key is looked up and not found.
     pub made: Option<MadeMs>,
 }
 
-/// What a record is looked for by, from its key and value. `None` keeps it out of the filter, and then
-/// it is found by walking only, never by its key.
+/// Maps a record's key and value to its filter item. With `None`, the record can be found only by a
+/// scan.
 ///
-/// A function of the record, and not a parameter beside it, because merging must come to the same. For
-/// the same reason it must never change: a volume filtered by another would deny what it holds.
+/// It is a function of the record, so that a merge can rebuild the filter. It must never change, or
+/// existing filters would give false negatives.
 pub type FilterOf = fn(&[u8], &[u8]) -> Option<Sought>;
 
-/// The part of the log that a volume's records came from, both ends included.
+/// The inclusive range of the log that a volume's records came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interval {
     /// Index of the first entry.
@@ -56,34 +56,34 @@ pub struct Interval {
 }
 
 impl Interval {
-    /// From the beginning of this one to the end of a later one.
+    /// The interval from the start of this one to the end of `later`.
     #[must_use]
     pub fn until(self, later: Self) -> Self {
         Self { last: later.last, last_ms: later.last_ms, ..self }
     }
 
-    /// The name of a volume's file. The log indexes are there for people.
+    /// A volume's file name. The log indexes in it are only for human readers.
     pub(in crate::store) fn file_name(&self, number: u64) -> String {
         format!("{PREFIX}{:012}-{:012}-{number:06}", self.first.0, self.last.0)
     }
 }
 
-/// What a checkpoint, and a snapshot, knows of a volume.
+/// A volume's description in a checkpoint or a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeFacts {
-    /// Part of the file's name: no other file of this directory has it.
+    /// The unique number in the file's name.
     pub number: u64,
-    /// Where the records came from.
+    /// The log range that the records came from.
     pub interval: Interval,
     /// Number of records.
     pub records: u64,
     /// The caller's digest over its records, which adds up (wrapping) when volumes are merged.
     pub digest: u128,
-    /// Our own sum over the records and runs as they are stored.
+    /// The store's checksum of the records and runs as stored.
     pub sum: u128,
-    /// How many items the filter was fed; one that comes several times in a row counts once.
+    /// The number of items added to the filter. Consecutive duplicates count once.
     pub filter_items: u64,
-    /// When the newest was made of all names that tell.
+    /// The latest creation time among the keys that encode one.
     pub newest: Option<MadeMs>,
     /// Length of the file.
     pub len: u64,
@@ -92,7 +92,6 @@ pub struct VolumeFacts {
 }
 
 impl VolumeFacts {
-    /// The name of the file.
     #[must_use]
     pub fn file_name(&self) -> String {
         self.interval.file_name(self.number)
@@ -105,14 +104,15 @@ impl VolumeFacts {
     }
 }
 
-/// What every volume's name begins with.
+/// The prefix of a volume's file name.
 pub(in crate::store) const PREFIX: &str = "vol-";
 
-/// Longest block in bytes. One block is read to find one record, so it is small; a larger one would
-/// save little, because 16 KiB already hold two hundred records.
+/// The maximum block size in bytes. Each lookup reads a whole block, so it is small. A larger one
+/// would save little, because 16 KiB already hold two hundred records.
 pub(super) const BLOCK_LEN_MAX: usize = 16 << 10;
 
-/// Longest record: it gets a block of its own, and readers hold a block in memory.
+/// The maximum record size. A record larger than a block gets its own, which readers hold in
+/// memory.
 pub(in crate::store) const RECORD_LEN_MAX: usize = 1 << 20;
 
 /// How a volume's blocks are stored.
@@ -151,7 +151,7 @@ pub(super) const TAIL_LEN: u64 = 12;
 /// In front of the footer.
 pub(super) const FOOTER: Magic = *b"PAYVOLF";
 
-/// Where a part of the file lies, and what proves it.
+/// The position and checksum of a part of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Section {
     pub(super) offset: u64,
@@ -159,7 +159,7 @@ pub(super) struct Section {
     pub(super) sum: u64,
 }
 
-/// The end of the file.
+/// The summary at the end of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Footer {
     pub(super) interval: Interval,
@@ -172,7 +172,8 @@ pub(super) struct Footer {
     pub(super) index: Section,
 }
 
-/// One block, as the index knows it. The block's first key lies in a string shared by all.
+/// One block's entry in the index. Its first key ends at `key_end` in the index's shared key
+/// buffer.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BlockAt {
     pub(super) key_end: usize,
@@ -181,7 +182,7 @@ pub(super) struct BlockAt {
     pub(super) crc: u32,
 }
 
-/// Where each block lies and what its first key is; the volume's last key.
+/// Each block's position and first key, and the volume's last key.
 #[derive(Debug, Default)]
 pub(super) struct Index {
     keys: Vec<u8>,
@@ -190,7 +191,7 @@ pub(super) struct Index {
 }
 
 impl Index {
-    /// Decodes an index whose checksum holds.
+    /// Decodes an index whose checksum was verified.
     pub(super) fn decode(mut bytes: &[u8]) -> Option<Self> {
         let mut index = Self::with_room_for(bytes)?;
         let mut key = Vec::new();
@@ -232,7 +233,7 @@ impl Index {
         self.keys.get(start.map_or(0, |at| at.key_end)..end).unwrap_or_default()
     }
 
-    /// How many blocks begin below or, if `or_at`, at a key.
+    /// The number of blocks whose first key is below `key`, or also equal to it if `or_at`.
     pub(super) fn blocks_below(&self, key: &[u8], or_at: bool) -> usize {
         let (mut low, mut high) = (0, self.blocks.len());
         while low < high {
@@ -292,7 +293,7 @@ fn take_key(bytes: &mut &[u8], key: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
-/// The checksum of a block; its place is part of it, so that a block read from elsewhere is refused.
+/// A block's checksum. It includes the offset, so that a misdirected read is detected.
 pub(super) fn block_crc(block: &[u8], offset: u64) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&offset.to_le_bytes());
@@ -300,7 +301,6 @@ pub(super) fn block_crc(block: &[u8], offset: u64) -> u32 {
     hasher.finalize()
 }
 
-/// A refusal that names file and offset.
 pub(super) fn corrupt(path: &Path, offset: u64, what: &'static str) -> StoreError {
     StoreError::Corrupt { path: path.to_path_buf(), offset, what }
 }

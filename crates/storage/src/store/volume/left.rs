@@ -1,5 +1,7 @@
-//! A volume that an earlier life had spilled, and no checkpoint named. Nobody vouches for it, so it is believed only as far as it proves
-//! itself: its footer says what it is a volume of, and proves every other byte.
+//! A volume that was spilled before a restart, and that no checkpoint names.
+//!
+//! `CURRENT` has no checksum for it, so it is verified from its own footer, which identifies its
+//! content and covers every other byte.
 
 use std::{
     fmt,
@@ -16,7 +18,7 @@ use super::{
 };
 use crate::store::{FileReader, Files, StoreError};
 
-/// Such a volume. It stays readable after its file is removed.
+/// A leftover volume. It stays readable after its file is removed.
 pub struct Left {
     path: PathBuf,
     file: Box<dyn FileReader>,
@@ -31,7 +33,7 @@ impl fmt::Debug for Left {
 }
 
 impl Left {
-    /// `None`: it was not written to its end, or cannot be read.
+    /// `None` if the file is incomplete or unreadable.
     pub(in crate::store) fn open(files: &dyn Files, path: PathBuf) -> Option<Self> {
         let file = files.open(&path).ok()?;
         let footer = read_footer(&*file, &path, file.file_len().ok()?, FOOTER).ok()?;
@@ -48,10 +50,11 @@ impl Left {
         self.footer.digest
     }
 
-    /// Writes it once more, under a number of this life, and makes those bytes last. `None`: a byte of it is bad, and so is what was written.
+    /// Copies the volume durably under a new number. `None` if it is damaged, in which case the
+    /// partial copy must be discarded.
     ///
     /// # Errors
-    /// What the disk says to writing.
+    /// If writing fails.
     pub(in crate::store) fn copy(
         &self,
         files: &dyn Files,

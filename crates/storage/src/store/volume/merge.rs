@@ -1,7 +1,7 @@
 //! Merges a run of neighbouring volumes into one.
 //!
-//! Their intervals do not overlap and no key lies in two of them, so merging is sorting and nothing
-//! else: what comes out has as many records as what went in, and the same sums.
+//! Their intervals do not overlap and no key is in two of them, so a merge only sorts. The output
+//! has the same number of records as the inputs, and the same sums.
 
 use std::{ops, path::Path, sync::Arc};
 
@@ -12,37 +12,41 @@ use super::{
 use crate::store::encoding::record_sum;
 use crate::store::{Files, Pace, StoreError};
 
-/// At least so many neighbours become one volume. A record is rewritten about as often as volumes grow
-/// eightfold, and fifty gigabytes lie in two dozen volumes.
+/// The minimum number of volumes per merge. A record is rewritten about once per eightfold growth,
+/// and 50 GB fit into two dozen volumes.
 const RUN_LEN_MIN: usize = 8;
 
-/// At most so many are merged at once: each holds a block in memory.
+/// The maximum number of volumes per merge. Each holds a block in memory.
 const RUN_LEN_MAX: usize = 32;
 
-/// A run is merged when it is so many times longer than its longest volume, so that sizes need not be
-/// equal, and yet no record is rewritten before what it lies in has grown fourfold.
+/// A run is merged when it is this many times as large as its largest volume. Sizes then need not
+/// be equal, and a record is rewritten only when its volume grows fourfold.
 const GROWTH_MIN: u64 = 4;
 
-/// Volumes below this count as equal: rewriting them costs nothing.
+/// Volumes below this size count as equal, because rewriting them is cheap.
 const SMALL_LEN: u64 = 1 << 20;
 
-/// No merge makes a file longer than this: it needs that much free disk while both lie there.
+/// The maximum size of a merged volume. A merge needs this much free disk while its inputs still
+/// exist.
 const MERGED_LEN_MAX: u64 = 8 << 30;
 
-/// Volumes that fill faster than this, in bytes a millisecond of log time, are a rush's: some 50,000 transfers a second.
+/// A *rush* is when volumes fill faster than this, in bytes per millisecond of log time: about
+/// 50,000 transfers a second.
 const RUSH_LEN_PER_MS: u64 = 8_000;
 
-/// In a rush volumes of this length are left alone: they were merged once, and each pass over a rush's records takes a fifth of the
-/// processor time that the rush has taken.
+/// In a rush, volumes of this size are not merged. They were merged once already, and each pass
+/// over a rush's records costs a fifth of the CPU time of the rush itself.
 const MERGED_ONCE_LEN: u64 = 512 << 20;
 
-/// In a rush spills wait until they are so many: what comes of them is then long enough to be left alone.
+/// In a rush, spills are merged only once there are this many, so that the result is large enough
+/// to be left alone.
 const RUSH_RUN_LEN_MIN: usize = 16;
 
-/// With so many volumes nothing is put off: a free-form key asks them all. It is over half an hour of a rush at full speed.
+/// With this many volumes no merge is deferred, because a free-form key is looked up in all of
+/// them. A rush at full speed takes over half an hour to get there.
 const VOLUMES_PUT_OFF_MAX: usize = 64;
 
-/// Whether the newest volumes have filled so fast that what can wait should.
+/// Whether the newest volumes filled so fast that optional merges should be deferred.
 fn is_rush(volumes: &[VolumeFacts]) -> bool {
     let Some(newest @ [first, .., last]) = volumes.last_chunk::<RUN_LEN_MIN>() else {
         return false;
@@ -52,8 +56,8 @@ fn is_rush(volumes: &[VolumeFacts]) -> bool {
     len > ms.saturating_mul(RUSH_LEN_PER_MS)
 }
 
-/// Finds the neighbours to merge next: the newest run, because it is the shortest, and of those that end
-/// together the longest, so that no small volume is left behind between large ones.
+/// Picks the next run to merge. It prefers the newest run, which is the smallest. Among runs with
+/// the same end it prefers the longest, so that no small volume is stranded between large ones.
 pub(in crate::store) fn due(volumes: &[VolumeFacts]) -> Option<ops::Range<usize>> {
     let puts_off = volumes.len() < VOLUMES_PUT_OFF_MAX && is_rush(volumes);
     let ends = (RUN_LEN_MIN..=volumes.len()).rev();
@@ -72,16 +76,16 @@ pub(in crate::store) fn due(volumes: &[VolumeFacts]) -> Option<ops::Range<usize>
     })
 }
 
-/// How many bytes of records a step merges, at the least.
+/// The minimum bytes of records that one step merges.
 const STEP_LEN: usize = 256 << 10;
 
-/// The [`Pace`] of whoever has nothing better to do.
+/// A [`Pace`] that never waits or cancels.
 pub fn at_once(_bytes: u64) -> bool {
     true
 }
 
-/// Writes the union of a run, in log order, to a new file in `dir`. `pace` is asked before each step; when it says no, or two volumes
-/// have the same name, nothing of it stays.
+/// Writes the union of a run, given in log order, to a new file in `dir`. `pace` is called before
+/// each step. If it returns false, or two volumes share a key, the new file is removed.
 pub(in crate::store) fn merge(
     files: &dyn Files,
     dir: &Path,
@@ -116,7 +120,8 @@ pub(in crate::store) fn merge(
     writer.finish(facts().fold(0, |digest: u128, facts| digest.wrapping_add(facts.digest)))
 }
 
-/// Corrects the expected `sum` for the packed records that it has to unpack.
+/// Merges all records into `writer`, and corrects the expected `sum` for the runs that it has to
+/// unpack.
 fn add_all(
     writer: &mut VolumeWriter,
     run: &[Arc<Volume>],
@@ -144,7 +149,7 @@ fn add_all(
     Ok(())
 }
 
-/// One step: adds the next records, until they are enough or there are none. Says how many bytes they had.
+/// One step: adds records until it has [`STEP_LEN`] bytes or none are left. Returns their size.
 fn add_some(
     writer: &mut VolumeWriter,
     cursors: &mut Vec<Cursor>,
@@ -152,7 +157,8 @@ fn add_some(
 ) -> Result<usize, StoreError> {
     let mut added = 0_usize;
     while let Some(mut cursor) = cursors.pop() {
-        // An account's records of one volume follow each other, and so do most outcomes.
+        // Keep taking from one cursor, since an account's records and most outcomes are consecutive
+        // within a volume.
         let has_more = loop {
             if let Some(run) = cursor.entries.run()
                 && cursors.last().is_some_and(|other| other.key() <= run.last)

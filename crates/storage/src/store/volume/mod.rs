@@ -1,25 +1,27 @@
-//! Volumes: what left memory for good, in immutable sorted files.
+//! Volumes: immutable sorted files for the records that have left memory.
 //!
-//! History, outcomes and closed orders are written once and asked for rarely, at a million records a
-//! second: a row each in a tree would cost more than the transfer. A volume is the interval between two
-//! spills, sorted by key, and later a run of such intervals merged into one.
+//! History, outcomes and closed orders are written once, at up to a million records a second, and
+//! are rarely read. A tree row for each would cost more than the transfer. A volume holds the
+//! records between two spills, sorted by key. Later, several neighbouring volumes are merged into
+//! one.
 //!
 //! ```text
 //! head      magic, version
 //! blocks    at most 16 KiB each (one long record may exceed it): records and runs, perhaps compressed
-//! filter    a blocked Bloom filter over the items that the caller draws from its records
-//! index     per block: first key, length, CRC; then the last key of all
-//! footer    sealed: counts, interval, sums; where filter and index lie, and their checksums
+//! filter    a blocked Bloom filter over the items that the caller derives from its records
+//! index     per block: first key, length, CRC; then the volume's last key
+//! footer    sealed: counts, interval, sums; the position and checksum of filter and index
 //! tail      length of the footer, magic
 //! ```
 //!
-//! A chain of checksums proves every byte: `CURRENT` names the facts that the footer repeats, the footer
-//! proves filter and index, the index proves each block each time it is read.
+//! A chain of checksums covers every byte. `CURRENT` has the facts that the footer repeats, the
+//! footer verifies the filter and the index, and the index verifies each block on every read.
 //!
-//! - **Invariant:** keys rise strictly within a volume, and a key lies in at most one volume of a
-//!   checkpoint. Merging refuses a key that comes twice.
-//! - **Invariant:** volumes of a checkpoint lie in log order, and their intervals do not overlap.
-//! - **Invariant:** a volume is never changed. It is dropped when no checkpoint names it, and none will.
+//! - **Invariant:** keys strictly increase within a volume, and a key is in at most one volume of a
+//!   checkpoint. Merging refuses a duplicate key.
+//! - **Invariant:** a checkpoint's volumes are in log order, and their intervals do not overlap.
+//! - **Invariant:** a volume is never modified. It is removed when no checkpoint names it, and none
+//!   will.
 
 mod block;
 mod compression;

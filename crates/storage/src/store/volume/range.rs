@@ -1,4 +1,4 @@
-//! Walks through a volume in key order, either way, a block at a time.
+//! Iterates over a volume in ascending or descending key order, one block at a time.
 
 use std::sync::Arc;
 
@@ -6,20 +6,20 @@ use super::Volume;
 use super::block::Entries;
 use crate::store::{Page, StoreError};
 
-/// How much a cursor leaves behind before it says so.
+/// A cursor evicts what it has passed from the page cache in steps of this size.
 const FORGET_LEN: u64 = 4 << 20;
 
-/// Stands on one record or run of a volume after another, upwards, without copying it.
+/// An ascending cursor over a volume's records and runs, which does not copy them.
 pub(super) struct Cursor {
     volume: Arc<Volume>,
     next_block: usize,
     pub(super) entries: Entries,
-    /// Up to here it has said that nobody reads.
+    /// The offset up to which the file was evicted from the page cache.
     forgotten: u64,
 }
 
 impl Cursor {
-    /// Stands before the first record of the block that holds `from`, or would.
+    /// A cursor at the start of the block that would hold `from`.
     pub(super) fn before(volume: Arc<Volume>, from: &[u8]) -> Self {
         let next_block = volume.index().blocks_below(from, true).saturating_sub(1);
         Self { volume, next_block, entries: Entries::default(), forgotten: 0 }
@@ -48,7 +48,7 @@ impl Cursor {
         self.volume.undecodable(self.next_block.saturating_sub(1))
     }
 
-    /// Says that nobody is about to read again what lies behind, once it is worth saying.
+    /// Evicts the blocks already passed from the page cache, once there are enough.
     pub(super) fn forget_behind(&mut self) {
         let at = self.volume.index().blocks.get(self.next_block).map_or(0, |block| block.offset);
         let behind = at.saturating_sub(self.forgotten);
@@ -67,7 +67,7 @@ impl Cursor {
     }
 }
 
-/// Records upwards, see [`Volume::range`]. After an error it ends.
+/// An ascending iterator; see [`Volume::range`]. It ends after an error.
 pub struct Range {
     cursor: Cursor,
     from: Vec<u8>,
@@ -110,14 +110,14 @@ impl Iterator for Range {
     }
 }
 
-/// Records downwards, see [`Volume::range_rev`]. After an error it ends.
+/// A descending iterator; see [`Volume::range_rev`]. It ends after an error.
 pub struct RangeRev {
     volume: Arc<Volume>,
     lower: Vec<u8>,
     upper: Vec<u8>,
     /// Blocks below this one are still to be read.
     blocks: usize,
-    /// What is left of the block that was read last, the next record at the end.
+    /// The remaining records of the current block, with the next one last.
     records: Vec<Page>,
 }
 

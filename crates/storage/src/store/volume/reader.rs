@@ -1,4 +1,5 @@
-//! Reads a volume: index and filter in memory, one block from the disk for each question.
+//! Reads a volume. The index and the filter are in memory, and each lookup reads one block from
+//! disk.
 
 use std::{
     fmt,
@@ -18,7 +19,7 @@ use super::{
 };
 use crate::store::{FileReader, Files, Pace, StoreError, encoding, encoding::Magic, files};
 
-/// Footers have one size, below this.
+/// An upper bound on the footer's size.
 const FOOTER_LEN_MAX: u64 = 4096;
 
 /// An open volume. It may be read from many threads, and stays readable after its file is removed.
@@ -67,20 +68,19 @@ impl Volume {
         Ok(Self { path: path.clone(), file, facts: *facts, index, filter, format, runs })
     }
 
-    /// What the checkpoint knows of this volume.
     #[must_use]
     pub fn facts(&self) -> &VolumeFacts {
         &self.facts
     }
 
-    /// Whether a record that is sought so may be here. `false` is certain; it costs no disk.
+    /// Whether the volume may have the record. It does no IO, and `false` is certain.
     #[must_use]
     pub fn may_contain(&self, sought: Sought) -> bool {
         let is_younger = sought.made.is_some_and(|made| self.facts.newest < Some(made));
         !is_younger && self.filter.may_contain(sought.item)
     }
 
-    /// The value of a key. The filter is not asked.
+    /// The value of a key. It does not consult the filter.
     pub fn get(&self, wanted: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let below = self.index.blocks_below(wanted, true);
         if below == 0 || wanted > self.index.last_key.as_slice() {
@@ -93,13 +93,13 @@ impl Volume {
         Ok(found)
     }
 
-    /// The records from `from` up to and without `to`, upwards.
+    /// The records in `from..to`, in ascending order.
     #[must_use]
     pub fn range(self: &Arc<Self>, from: &[u8], to: &[u8]) -> Range {
         Range::new(self.clone(), from, to)
     }
 
-    /// The records below `upper` down to and with `lower`, downwards.
+    /// The records in `lower..upper`, in descending order.
     #[must_use]
     pub fn range_rev(self: &Arc<Self>, upper: &[u8], lower: &[u8]) -> RangeRev {
         RangeRev::new(self.clone(), upper, lower)
@@ -110,12 +110,12 @@ impl Volume {
         self.file.forget(offset, len);
     }
 
-    /// Reads the file as it lies, for a snapshot. The receiver checks the whole.
+    /// Reads the file's raw bytes for a snapshot. The receiver verifies the whole file.
     pub fn read_raw(&self, bytes: &mut [u8], at: u64) -> Result<(), StoreError> {
         self.file.read_at(bytes, at)
     }
 
-    /// Reads the whole file from the disk, and refuses it when a byte is not what was written.
+    /// Verifies the whole file against its digest, bypassing the page cache.
     pub(in crate::store) fn check(&self, pace: &mut Pace<'_>) -> Result<(), StoreError> {
         let mut hash = Xxh3::new();
         files::read_at_pace(&*self.file, Some(pace), |bytes| hash.update(bytes))?;
@@ -130,7 +130,7 @@ impl Volume {
         Err(corrupt(&self.path, behind, "filter, index or footer are not those that were written"))
     }
 
-    /// A refusal of keys that do not rise from volume to volume.
+    /// The error for keys that do not increase from volume to volume.
     pub(in crate::store) fn unsorted(&self) -> StoreError {
         StoreError::Unsorted { path: self.path.clone() }
     }
@@ -150,7 +150,7 @@ impl Volume {
         block.map(Entries::new).ok_or_else(|| self.undecodable(number))
     }
 
-    /// Shows a block's records within a range of keys, upwards.
+    /// Passes a block's records within a key range to `each`, in ascending order.
     pub(super) fn visit(
         &self,
         number: usize,

@@ -1,43 +1,44 @@
-//! Walks down through a volume once, for many ranges: neighbours share the reading, checking and decoding of a block.
+//! Scans many ranges in one descending pass over a volume. Neighbouring ranges share the reading,
+//! checking and decoding of a block.
 
 use std::ops;
 
 use super::{Sought, Volume};
 use crate::store::{Page, StoreError};
 
-/// The newest records of a range that somebody looks for.
+/// A request for the newest records of a key range.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stretch {
-    /// Records below this key,
+    /// The exclusive upper bound.
     pub upper: Vec<u8>,
-    /// down to and with this one.
+    /// The inclusive lower bound.
     pub lower: Vec<u8>,
-    /// By what all of them are sought.
+    /// The filter item that all the range's records share.
     pub sought: Sought,
-    /// How many at the most.
+    /// The maximum number of records.
     pub limit: usize,
 }
 
-/// Stands in one block of a volume, and moves downwards only. It reads no block twice.
+/// A descending cursor over a volume. It reads no block twice.
 pub(in crate::store) struct Sweep<'a> {
     volume: &'a Volume,
-    /// Blocks below this one have not been passed.
+    /// Blocks below this one have not been read yet.
     blocks: usize,
     /// The block's keys and values, one after another.
     bytes: Vec<u8>,
-    /// Where key and value lie of the block's records that have not been passed, the next at the end.
+    /// The key and value ranges of the block's remaining records, with the next one last.
     records: Vec<(ops::Range<usize>, ops::Range<usize>)>,
 }
 
 impl<'a> Sweep<'a> {
-    /// Stands above the last record.
+    /// A cursor after the last record.
     pub(in crate::store) fn above(volume: &'a Volume) -> Self {
         let blocks = volume.index().blocks.len();
         Self { volume, blocks, bytes: Vec::new(), records: Vec::new() }
     }
 
-    /// Adds a stretch's records to those found of it in newer volumes, downwards, until there are enough. The stretch must
-    /// lie below all that were asked for before.
+    /// Appends a range's records to those found in newer volumes, in descending order and up to its
+    /// limit. The range must be below all earlier ones.
     pub(in crate::store) fn take(
         &mut self,
         stretch: &Stretch,
@@ -66,8 +67,9 @@ impl<'a> Sweep<'a> {
         Ok(())
     }
 
-    /// Reads the next block that may have something of a stretch; `false` when there is none. Only here is the filter
-    /// asked: a block that is at hand answers for less than the filter's cache miss.
+    /// Reads the next block that may overlap the range. `false` if there is none. The filter is
+    /// consulted only here, because searching a loaded block is cheaper than the filter's cache
+    /// miss.
     fn descend(&mut self, stretch: &Stretch) -> Result<bool, StoreError> {
         let index = self.volume.index();
         if stretch.lower > index.last_key || !self.volume.may_contain(stretch.sought) {

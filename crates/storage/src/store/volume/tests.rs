@@ -52,7 +52,7 @@ fn write(files: &dyn Files, number: u64, records: &Model) -> VolumeFacts {
     writer.finish(u128::from(number)).expect("sealable")
 }
 
-/// A run of these tests is its records in bincode.
+/// In these tests, a run is its records in bincode.
 const RUNS: Runs = Runs { records: UNPACK, filter_keys: UNPACK };
 const UNPACK: super::Unpack = |_, packed, each| {
     let (records, _): (Model, _) =
@@ -305,7 +305,10 @@ fn an_absent_key_seldom_costs_a_read_and_more_seldom_in_a_small_volume() {
     let mut crowded = super::filter::FilterBuilder::new(0);
     (0..5000).for_each(|n| crowded.add(FilterItem(n)));
     let crowded = super::filter::Filter::from_bytes(crowded.finish()).expect("well formed");
-    assert!((0..5000).all(|n| crowded.may_contain(FilterItem(n))), "a wrong bound denies nothing");
+    assert!(
+        (0..5000).all(|n| crowded.may_contain(FilterItem(n))),
+        "a wrong bound causes no false negative"
+    );
     let none = super::filter::FilterBuilder::new(1000).finish();
     assert!(!super::filter::Filter::from_bytes(none).expect("empty").may_contain(FilterItem(1)));
 }
@@ -335,7 +338,7 @@ fn filter_and_index_of_a_small_volume_cost_six_percent_of_its_records() {
     assert!(overhead * 100 <= records * 6, "{overhead} bytes beside {records}");
 }
 
-/// Volumes of so many MiB, each of which took so many milliseconds a MiB to fill.
+/// Volumes with these sizes in MiB, each filled at `ms_per_mib`.
 fn filled(lens: &[u64], ms_per_mib: u64) -> Vec<VolumeFacts> {
     let facts = write(&SimFiles::default(), 1, &Model::new());
     let mut now = 0;
@@ -370,7 +373,7 @@ fn a_run_is_due_when_it_is_four_times_its_longest() {
     assert_eq!(
         due(&[0, 1, 0, 1, 0, 1, 0, 1, 0]),
         Some(0..9),
-        "small is small, and none stays behind"
+        "small volumes count as equal, and none is left out"
     );
     assert_eq!(due(&[1; 40]), Some(8..40));
     assert_eq!(due(&[64, 8, 8, 8, 8, 8, 8, 8]), None, "one outweighs the others");
@@ -378,7 +381,7 @@ fn a_run_is_due_when_it_is_four_times_its_longest() {
     assert_eq!(due(&[2 << 10; 8]), None, "too long together");
 }
 
-/// However long it runs, volumes stay few and records are rewritten few times.
+/// Over a long run, volumes stay few and records are rarely rewritten.
 #[test]
 fn many_checkpoints_leave_few_volumes_and_little_rewriting() {
     let lens: Vec<u64> = (0..2000_u64).map(|step| xxh3_64(&step.to_le_bytes()) % 64 + 1).collect();

@@ -14,39 +14,38 @@ use super::{
 };
 use crate::store::{FileWriter, Files, StoreError, encoding};
 
-/// How much is gathered before it is written: few calls, little memory.
+/// The size of the write buffer.
 const WRITE_LEN: usize = 256 << 10;
 
-/// How much is written before it is synced. A disk that is given hundreds of megabytes at once lets the log wait for them, and
-/// everybody who waits for the log.
+/// The file is synced after this many bytes. Hundreds of megabytes in one sync would delay the log,
+/// and with it all payments.
 const SYNC_LEN: usize = 2 << 20;
 
-/// What must be known of a volume before its first record.
+/// The parameters that a volume needs before its first record.
 #[derive(Clone, Copy, Debug)]
 pub struct VolumePlan {
     /// Part of the file's name, see [`VolumeFacts::number`].
     pub number: u64,
-    /// Where the records came from.
+    /// The log range that the records came from.
     pub interval: Interval,
-    /// What records are looked for by.
+    /// Maps a record to its filter item.
     pub filter_of: FilterOf,
     /// How its blocks are stored.
     pub format: Format,
     /// How its runs are read.
     pub runs: Runs,
-    /// At most so many items will be drawn from the records.
+    /// An upper bound on the number of filter items.
     pub filter_items_max: u64,
 }
 
 impl VolumePlan {
-    /// The name that the file will have.
     pub(in crate::store) fn file_name(&self) -> String {
         self.interval.file_name(self.number)
     }
 }
 
-/// A volume being written. It is nothing until [`VolumeWriter::finish`] has returned, and outlives its process only
-/// when a checkpoint names it.
+/// A volume being written. It is unusable until [`VolumeWriter::finish`] has returned, and survives
+/// a restart only if a checkpoint names it.
 pub struct VolumeWriter {
     out: Out,
     plan: VolumePlan,
@@ -54,7 +53,7 @@ pub struct VolumeWriter {
     index: IndexBuilder,
     pub(super) compressor: Compressor,
     block: Vec<u8>,
-    /// First key of the block; it is written out in full, so that a block is read by itself.
+    /// The block's first key. It is stored in full, so that a block can be decoded on its own.
     block_key: Option<Vec<u8>>,
     last_key: Vec<u8>,
     newest: Option<MadeMs>,
@@ -62,7 +61,7 @@ pub struct VolumeWriter {
     sum: u128,
 }
 
-/// The file, gathered into larger writes, digested on the way.
+/// A buffered output file that computes its own digest.
 pub(super) struct Out {
     file: Box<dyn FileWriter>,
     format: Format,
@@ -74,7 +73,7 @@ pub(super) struct Out {
 }
 
 impl VolumeWriter {
-    /// Begins a volume in `dir`, under a name that nothing has.
+    /// Starts a new volume in `dir`. Its file must not exist.
     pub fn create(files: &dyn Files, dir: &Path, plan: VolumePlan) -> Result<Self, StoreError> {
         Ok(Self {
             out: Out::create(files, dir.join(plan.file_name()), plan.format)?,
@@ -91,7 +90,7 @@ impl VolumeWriter {
         })
     }
 
-    /// Adds a record. Its key must be above the one before.
+    /// Adds a record. Its key must be greater than the previous one.
     pub fn add(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
         let alone = Run { first: key, last: key, records: 1, packed: value };
         self.add_entry(alone, |to, shared| block::put_record(to, shared, (key, value)))?;
@@ -99,7 +98,7 @@ impl VolumeWriter {
         Ok(())
     }
 
-    /// Adds a run to a packed volume. Its first key must be above the one before.
+    /// Adds a run to a packed volume. Its first key must be greater than the previous key.
     pub fn add_run(&mut self, run: Run<'_>) -> Result<(), StoreError> {
         assert_eq!(self.plan.format, Format::Packed, "only packed volumes have runs");
         self.add_entry(run, |to, shared| block::put_run(to, shared, run))?;
@@ -108,7 +107,8 @@ impl VolumeWriter {
             .ok_or(StoreError::Refused { what: "a run does not decode" })
     }
 
-    /// `put` is told how many bytes the first key shares with the one before it in the block.
+    /// `put` receives the length of the prefix that the first key shares with the block's previous
+    /// key.
     #[inline]
     fn add_entry(
         &mut self,
@@ -145,8 +145,8 @@ impl VolumeWriter {
         }
     }
 
-    /// Writes filter, index and footer, and makes the file's bytes last. Its name is the caller's to
-    /// sync. `digest` is the caller's own over all records.
+    /// Writes the filter, index and footer, and syncs the file. The caller must sync its name.
+    /// `digest` is the caller's digest of all records.
     pub fn finish(mut self, digest: u128) -> Result<VolumeFacts, StoreError> {
         if !self.block.is_empty() {
             self.end_block()?;
@@ -160,13 +160,12 @@ impl VolumeWriter {
         self.out.finish(number, &footer)
     }
 
-    /// How many records were added.
     #[must_use]
     pub fn records(&self) -> u64 {
         self.records
     }
 
-    /// Our own sum over the records that were added.
+    /// The store's checksum of the records added so far.
     #[must_use]
     pub fn sum(&self) -> u128 {
         self.sum
@@ -186,7 +185,6 @@ impl VolumeWriter {
 }
 
 impl Out {
-    /// Begins a volume's file.
     pub(super) fn create(
         files: &dyn Files,
         path: PathBuf,
@@ -229,7 +227,7 @@ impl Out {
         Ok(Section { offset, len: bytes.len() as u64, sum: xxh3_64(bytes) })
     }
 
-    /// Ends the file, and makes its bytes last.
+    /// Writes the footer and tail, and syncs the file.
     pub(super) fn finish(
         mut self,
         number: u64,
