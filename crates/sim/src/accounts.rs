@@ -1,27 +1,28 @@
-//! The accounts of a run: as many on each shard, in pairs that share a slot, each opened with the same sum.
+//! A run's accounts: the same number on each shard, several per slot, each opened with the same
+//! balance.
 
 use ledger::{
     AccountId, AccountKind, Amount, Buckets, Command, Currency, HoldId, Leg, Shards, Slot,
     TransferId,
 };
 
-/// What each account is opened with, in fen.
+/// Each account's opening balance, in fen.
 pub(crate) const OPENING: u64 = 100_000;
 
-/// The share of every account that cannot take it, in fen.
+/// The envelope share that is sent to a frozen or closed account, in fen.
 pub(crate) const UNCLAIMED: u64 = 88;
 
-/// Accounts of each shard, and how many of them share a slot: only those can pay in one request.
+/// Accounts per shard, and per slot. Only accounts that share a slot can pay in one request.
 const PER_SHARD: u16 = 6;
 const PER_SLOT: u16 = 3;
 
-/// What makes an id a UUIDv7.
+/// The fixed bits that make an id a UUIDv7.
 const UNIQUE: u128 = 0x0192_0000_0000_7000_8000_0000_0000_0000;
 
-/// What the ids of spare accounts begin with, instead of its first 16 bits.
+/// The first 16 bits of a spare account's id.
 const SPARE: u128 = 0x0193;
 
-/// All of them. The first of each shard is a large merchant, with a bucket on every shard.
+/// All regular accounts. The first of each shard is a large merchant, with a bucket on every shard.
 pub(crate) fn all(shards: Shards) -> Vec<AccountId> {
     let numbers = (0..shards.count()).flat_map(|shard| (0..PER_SHARD).map(move |n| (shard, n)));
     numbers
@@ -35,48 +36,47 @@ pub(crate) fn all(shards: Shards) -> Vec<AccountId> {
         .collect()
 }
 
-/// An account that nobody ever opens.
+/// An account that is never opened.
 pub(crate) fn nobody(slot: Slot) -> AccountId {
     AccountId::in_slot(UNIQUE | 0xdead_u128 << 20, slot)
 }
 
-/// An account that one client opens for himself, under a number that no other of the run has.
+/// An account that one client opens for its own use. `number` must be unique in the run.
 pub(crate) fn spare(number: u64, slot: Slot) -> AccountId {
     let rest = UNIQUE & (u128::MAX >> 16);
     AccountId::in_slot(SPARE << 112 | rest | u128::from(number) << 14, slot)
 }
 
-/// Whether it is one of those.
+/// Whether the account came from [`spare`].
 pub(crate) const fn is_spare(account: AccountId) -> bool {
     account.to_u128() >> 112 == SPARE
 }
 
-/// How one comes into being.
+/// The command that opens a regular account.
 pub(crate) fn open(account: AccountId) -> Command {
     let (currency, kind) = (Currency::CNY, AccountKind::Wallet);
     Command::Open { account, currency, kind, opening: Amount::from_minor(OPENING).ok() }
 }
 
-/// Money from one to another.
 pub(crate) fn transfer(leg: Leg) -> Command {
     let Leg { debit, credit, amount } = leg;
     Command::Transfer { debit, credit, amount, currency: Currency::CNY }
 }
 
-/// Money by several legs, which all pay from the slot of the first.
+/// A transfer with several legs, whose payers all share the first leg's slot.
 pub(crate) fn multi(legs: Vec<Leg>) -> Command {
     let initiator = legs.first().map_or(AccountId::from_u128(0), |leg| leg.debit);
     Command::MultiTransfer { initiator, currency: Currency::CNY, legs }
 }
 
-/// Money set aside, under a number that no other hold of the run has.
+/// A hold. `number` must be unique in the run.
 pub(crate) fn hold(leg: Leg, number: u64, timeout_ms: u64) -> Command {
     let Leg { debit, credit, amount } = leg;
     let hold = HoldId::in_slot(UNIQUE | u128::from(number) << 14, debit.slot());
     Command::Hold { debit, hold, credit, amount, currency: Currency::CNY, timeout_ms }
 }
 
-/// A transfer undone, on the shard of whom it paid.
+/// A reversal, addressed to the payee's shard.
 pub(crate) const fn reverse(credit: AccountId, transfer: TransferId) -> Command {
     Command::Reverse { credit, transfer }
 }

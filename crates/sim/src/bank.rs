@@ -1,5 +1,8 @@
-//! The bank whose cards are repaid: every node's leaders ask the same one. It takes its time, forgets to answer, pays later than it was
-//! asked, and declines. Whatever it does, it does once for each name. Its files may say otherwise (`bank/files.rs`).
+//! The simulated bank, shared by all nodes. It answers slowly, drops requests and replies, pays
+//! late, and declines.
+//!
+//! It executes each payment reference at most once. Its daily files may contradict its answers
+//! (`bank/files.rs`).
 
 pub(crate) mod bills;
 mod files;
@@ -18,27 +21,27 @@ use crate::rng::Rng;
 
 pub(crate) use files::Surprise;
 
-/// What the cluster's configuration would call it.
+/// The bank's number in the cluster's configuration.
 pub(crate) const NUMBER: u16 = 1;
 
-/// Of a thousand questions, so many are not heard, and so many are not answered.
+/// Per thousand calls: how many are lost before the bank sees them, and how many lose their reply.
 const UNHEARD: u64 = 100;
 const UNTOLD: u64 = 100;
 
-/// Of a thousand payments, so many are declined.
+/// Declined payments per thousand.
 const DECLINED: u64 = 150;
 
-/// How long an answer takes, and how much later than it was asked a payment is made at the most, in milliseconds.
+/// The maximum delay of a reply, and the maximum time until a payment is made, in milliseconds.
 const ANSWER_MS: u64 = 400;
 const LATER_MS: u64 = 6_000;
 
-/// From this inquiry on it pulls itself together.
+/// From this inquiry on, the bank loses no call or reply.
 const POLITE_FROM: u32 = 2;
 
-/// When it makes a payment, by its own clock; never, if it has declined.
+/// When the payment is made, by the bank's clock. `None` if it is declined.
 type Decision = Option<u64>;
 
-/// A bank. Clones are the same one.
+/// A handle to the bank. Clones share its state.
 #[derive(Clone, Debug)]
 pub(crate) struct Bank(Arc<Mutex<State>>);
 
@@ -48,44 +51,46 @@ struct State {
     calendar: Calendar,
     payments: BTreeMap<(OrderId, Flow), Payment>,
     announced: Vec<OrderId>,
-    /// By the repayment for which each was declined, or else by the order that books it.
+    /// Keyed by the declined repayment, or else by the order that books the payment.
     surprises: BTreeMap<OrderId, Surprise>,
-    /// What each day that has ended adds up to, in minor units.
+    /// The total of each closed bank day, in minor units.
     days: BTreeMap<Flow, Vec<u64>>,
 }
 
-/// Which way a payment goes. With its order that is its name.
+/// The direction of a payment. A payment is identified by its order and its direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Flow {
     FromCard,
     ToCard,
 }
 
-/// A payment that it was asked for.
+/// A payment that the ledger requested.
 #[derive(Clone, Debug)]
 struct Payment {
-    /// What it calls the card.
+    /// The card's token.
     card: String,
     minor: u64,
     decision: Decision,
 }
 
-/// What it calls a card that is repaid by itself: that names the account, for nobody hears of such a repayment.
+/// The token of a card with autopay. It encodes the account, because no client sees the orders that
+/// autopay creates.
 pub(crate) fn token_of(account: AccountId) -> String {
     format!("{BY_ITSELF}{:032x}", account.to_u128())
 }
 
-/// The same of a card that pays: nobody hears of the orders that refund it.
+/// The token of a card that pays charges. It encodes the account, because no client sees the refund
+/// orders.
 pub(crate) fn paying_token_of(account: AccountId) -> String {
     format!("{PAYING}{:032x}", account.to_u128())
 }
 
-/// The same of a card that pays for one that is repaid by itself.
+/// The token of a card that funds an autopay.
 pub(crate) fn funding_token_of(account: AccountId) -> String {
     format!("{FUNDING}{:032x}", account.to_u128())
 }
 
-/// The same of a card that pays service orders.
+/// The token of a card that pays service orders.
 pub(crate) fn service_token_of(account: AccountId) -> String {
     format!("{SERVICES}{:032x}", account.to_u128())
 }
@@ -102,30 +107,30 @@ impl Bank {
         Self(Arc::new(Mutex::new(State { rng, calendar, payments, announced, surprises, days })))
     }
 
-    /// When what falls due in the run does.
+    /// The time at which the run's autopays fall due.
     pub(crate) fn due(&self) -> Time {
         Time(self.lock().calendar.due_ms)
     }
 
-    /// Notes an order that no balance shows while it waits: a payment by a card, what books a file, or the record of somebody for
-    /// whom a card may pay by itself.
+    /// Registers an order that no balance shows while it is pending: a card payment, the booking of
+    /// a bank file, or a customer record whose autopay may debit a card.
     pub(crate) fn announce(&self, payment: OrderId) {
         self.lock().announced.push(payment);
     }
 
-    /// All of those, whether it has heard of them or not.
+    /// All registered orders, whether or not the bank was called for them.
     pub(crate) fn announced(&self) -> Vec<OrderId> {
         self.lock().announced.clone()
     }
 
-    /// How much it has moved for an order, in minor units, if it has made that payment.
+    /// The amount that the bank moved for an order, in minor units, if it made that payment.
     pub(crate) fn made(&self, order: OrderId, flow: Flow) -> Option<u64> {
         let state = self.lock();
         let payment = state.payments.get(&(order, flow))?;
         payment.decision.map(|_| payment.minor)
     }
 
-    /// The same of all orders.
+    /// Like [`Self::made`], for all orders.
     pub(crate) fn all_made(&self, flow: Flow) -> BTreeMap<OrderId, u64> {
         let state = self.lock();
         let payments = state.payments.iter();
@@ -134,22 +139,22 @@ impl Bank {
         made.map(|((order, _), payment)| (*order, payment.minor)).collect()
     }
 
-    /// What it has made of payments that nobody asked for: whose account they came from, and how much they were in minor units.
+    /// The autopays that the bank paid: the account, and the amount in minor units.
     pub(crate) fn paid_by_itself(&self) -> Vec<(AccountId, u64)> {
         self.paid_to(BY_ITSELF)
     }
 
-    /// The same of refunds to cards.
+    /// The refunds to cards: the account, and the amount in minor units.
     pub(crate) fn refunded(&self) -> Vec<(AccountId, u64)> {
         self.paid_to(PAYING)
     }
 
-    /// What it has taken from cards for those: for which order, whose card it was, and how much in minor units.
+    /// The card debits that funded autopays: the order, the account, and the amount in minor units.
     pub(crate) fn funded_by_itself(&self) -> Vec<(OrderId, AccountId, u64)> {
         self.taken_from(FUNDING)
     }
 
-    /// The same for service orders.
+    /// The card debits for service orders, in the same form.
     pub(crate) fn taken_for_services(&self) -> Vec<(OrderId, AccountId, u64)> {
         self.taken_from(SERVICES)
     }
@@ -177,12 +182,13 @@ impl Bank {
         own.collect()
     }
 
-    /// Runs a leader's errand: it is asked, and may have something to say.
+    /// Performs a leader's external call for an order, and returns the bank's replies, if any.
     pub(crate) async fn run(self, order: &Order) -> Vec<ExternalResult> {
         let Some(errand) = errand(order) else { return Vec::new() };
         let (reference, side) = (errand.reference, errand.side);
         let inquiries = errand.payment.inquiries();
-        // The same word about the second payment of an order must not be taken for a repetition.
+        // The same reply about an order's second payment needs another key, or it would count as a
+        // retry.
         let is_second = side == repayment::Bank::Cards && Body::of(order).terms.from.is_some();
         let second = if is_second { " second" } else { "" };
         let heard = self.answer(errand).await.into_iter().filter_map(|word| {
@@ -193,7 +199,7 @@ impl Bank {
         heard.collect()
     }
 
-    /// What it says, after a while; `None` when it says nothing.
+    /// The bank's replies, after a delay. Empty if the call or the reply is lost.
     async fn answer(self, errand: BankCall) -> Vec<Word> {
         let is_polite = errand.payment.inquiries() >= POLITE_FROM;
         let (pause, is_unheard, is_untold) = {
@@ -215,7 +221,7 @@ impl Bank {
 }
 
 impl State {
-    /// Makes a payment that may still be made, or says what became of it.
+    /// Starts a new payment if its cut-off has not passed, and returns the payment's status.
     fn act(&mut self, errand: &BankCall) -> Vec<Word> {
         let (now, until) = (self.calendar.honest_ms(), errand.payment.cut_off().0);
         let flow = match errand.side {

@@ -1,4 +1,5 @@
-//! Clients: each does one piece of work after the other, and asks again until it hears.
+//! The simulated clients. Each runs one workload operation after another, and retries until it gets
+//! an outcome.
 
 mod annotations;
 mod appeals;
@@ -39,31 +40,29 @@ use crate::oracle::{Floor, Oracle, Sight};
 use crate::session::Session;
 use crate::work::Work;
 
-/// Requests that are asked again together in the end.
+/// The number of requests that are repeated together at the end of a run.
 const AGAIN: usize = 64;
 
-/// Holds that one client may place, so that their numbers are nobody else's.
+/// The size of each client's range of hold and order numbers.
 const HOLDS_MAX: u64 = 1_000_000;
 
-/// Transfers from which one is drawn to be undone.
+/// The number of posted transfers from which one is chosen for a reversal.
 const UNDONE_OF: usize = 40;
 
-/// How far a client's clock may be ahead: a little less than what is allowed.
+/// The maximum skew of a client's clock: a little less than the ledger allows.
 const KEY_AHEAD_MS: u64 = 8 * 60 * 1_000;
 
-/// A client.
 pub(crate) struct Client {
     session: Session,
     draw: Draw,
     accounts: Arc<Vec<AccountId>>,
-    /// Requests so far.
+    /// The number of requests so far.
     asked: u64,
     /// Measured only under a lasting fault.
     pub(crate) longest_payment: Duration,
 }
 
 impl Client {
-    /// A client that works on these accounts.
     pub(crate) fn new(session: Session, draw: Draw, accounts: Arc<Vec<AccountId>>) -> Self {
         Self { session, draw, accounts, asked: 0, longest_payment: Duration::ZERO }
     }
@@ -80,7 +79,7 @@ impl Client {
         }
     }
 
-    /// Pays between shards until a time has passed, and expects each payment to be final in time.
+    /// Makes cross-shard payments until `until`, and expects each to become final in time.
     async fn pay_promptly(&mut self, until: Duration) {
         let shards = self.session.cluster.plan.shards;
         while simulated::elapsed() < until {
@@ -101,7 +100,7 @@ impl Client {
         }
     }
 
-    /// Works until a time has passed.
+    /// Runs random workloads until `until`.
     pub(crate) async fn work(&mut self, until: Duration) {
         if self.draw.lasting.is_some() {
             return self.pay_promptly(until).await;
@@ -155,7 +154,7 @@ impl Client {
         }
     }
 
-    /// Asks once more for everything that was ever asked: the answers must be the same.
+    /// Repeats every request of the run. The outcomes must be the same.
     pub(crate) async fn ask_again(&mut self) {
         let promises = self.oracle().promises();
         let requests: Vec<Request> = promises
@@ -169,7 +168,7 @@ impl Client {
         }
     }
 
-    /// Asks what became of what was given up: nothing, for ever.
+    /// Checks that no abandoned request has an outcome.
     pub(crate) async fn look_for_given_up(&mut self) {
         let promises = self.oracle().promises();
         for promise in promises.into_iter().flatten().filter(|promise| promise.is_given_up) {
@@ -180,7 +179,8 @@ impl Client {
                 }
             };
             if let Some(reply) = told {
-                let what = format!("A4: {key:?} was certainly not done, and there is {reply:?}");
+                let what =
+                    format!("A4: {key:?} was reported as not done, but has the outcome {reply:?}");
                 self.oracle().accuses(what);
             }
         }
@@ -190,25 +190,25 @@ impl Client {
         &self.session.oracle
     }
 
-    /// Something is broken unless this holds.
+    /// Reports a violation unless `holds`.
     fn expect(&self, holds: bool, what: impl FnOnce() -> String) {
         if !holds {
             self.oracle().accuses(what());
         }
     }
 
-    /// A number that nothing else of the run has.
+    /// A number that is unique in the run.
     fn fresh_number(&mut self) -> u64 {
         self.asked = self.asked.saturating_add(1);
         self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked)
     }
 
-    /// A request with a key of its own. The SDK's are UUIDs unless their caller says otherwise.
+    /// A request with a fresh key. SDK sessions use UUIDs, as the SDK does by default.
     fn request(&mut self, command: Command) -> Request {
         if self.session.is_sdk() { self.timed(command, 0) } else { self.numbered(command) }
     }
 
-    /// The same with a key whose maker's clock is ahead, by as much as it may be.
+    /// A request whose key's timestamp is ahead, within the allowed skew.
     fn request_from_ahead(&mut self, command: Command) -> Request {
         let ahead = self.session.rng.below(KEY_AHEAD_MS);
         self.timed(command, ahead)
@@ -219,7 +219,7 @@ impl Client {
         request(u128::from(self.session.number) << 64 | u128::from(self.asked), command)
     }
 
-    /// A request whose key says when it was made, by a clock that is so many milliseconds ahead.
+    /// A request with a UUIDv7 key whose timestamp is `ahead` milliseconds in the future.
     fn timed(&mut self, command: Command, ahead: u64) -> Request {
         let slot = ledger::Slot::of(command.subject());
         let shard = self.session.cluster.plan.shards.shard(slot);
@@ -250,7 +250,7 @@ impl Client {
         self.session.rng.pick(&others).expect("slots are shared")
     }
 
-    /// A payment; one in twenty asks for more than there can be.
+    /// A random leg. One in twenty will probably exceed the payer's balance.
     fn leg(&mut self) -> Leg {
         let debit = self.account();
         let credit = self.other_than(debit);
@@ -291,7 +291,7 @@ impl Client {
         }
     }
 
-    /// Everybody pays one account, and now and then it pays somebody.
+    /// The hot-account workload: all clients pay one account, which occasionally pays back.
     async fn pay_one(&mut self) {
         let hot = self.accounts.first().copied().expect("there are accounts");
         let other = self.other_than(hot);
@@ -311,7 +311,7 @@ impl Client {
         self.all_at_once(requests).await;
     }
 
-    /// Asks for each over a stream of its own.
+    /// Sends each request on its own stream, concurrently.
     async fn all_at_once(&self, requests: Vec<Request>) -> Vec<Outcome> {
         let asking = requests.into_iter().map(|request| {
             let mut session = self.session.clone();
@@ -327,7 +327,7 @@ impl Client {
         }
         let changed = if self.session.rng.happens(500) {
             let more = leg.amount.minor().saturating_add(1);
-            Leg { amount: Amount::from_minor(more).expect("little more"), ..leg }
+            Leg { amount: Amount::from_minor(more).expect("the amount is small"), ..leg }
         } else {
             Leg { credit: self.other_than(leg.debit), ..leg }
         };
@@ -337,7 +337,7 @@ impl Client {
     async fn hold(&mut self) {
         let leg = self.leg();
         let is_short = self.session.rng.happens(400);
-        // Of a hold within one shard, its outcome says when it was posted.
+        // For a hold within one shard, the outcome shows when it was posted.
         let leg = if is_short { Leg { credit: self.neighbour(leg.debit), ..leg } } else { leg };
         let timeout_ms = if is_short { self.session.rng.between(300, 2_500) } else { 3_600_000 };
         let number = self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked);
@@ -347,7 +347,8 @@ impl Client {
             return;
         }
         if is_short && self.session.rng.happens(500) {
-            // The answer took a while: so it is about to expire then, or just has.
+            // The reply took some time, so the next request arrives just before or just after the
+            // expiry.
             let about = timeout_ms.saturating_sub(self.session.rng.below(25));
             simulated::sleep(Duration::from_millis(about)).await;
         } else {
@@ -356,7 +357,7 @@ impl Client {
         }
         let part = self.amount(leg.amount.minor());
         match self.session.rng.below(6) {
-            // It expires, or stays.
+            // Leave the hold to expire or stay open.
             0 => {}
             1 => self.ask(Command::Void { hold }).await,
             2 => self.ask(post(hold, None, true)).await,
@@ -383,7 +384,7 @@ impl Client {
         let _remembered = self.session.ask(request).await;
     }
 
-    /// Two to five legs, from accounts that share a slot to any.
+    /// Two to five legs, from accounts that share a slot to any accounts.
     async fn multi(&mut self) {
         let first = self.leg();
         let slot = first.debit.slot();
@@ -399,7 +400,7 @@ impl Client {
         self.session.ask_or_give_up(vec![request]).await;
     }
 
-    /// Undoes a transfer; one time in five by two keys at once, of which one must be too late.
+    /// Reverses a transfer. One time in five, two keys race, and only one may succeed.
     async fn reverse(&mut self) {
         let posted = self.oracle().posted(UNDONE_OF);
         let places: Vec<usize> = (0..posted.len()).collect();
@@ -421,7 +422,7 @@ impl Client {
         }
     }
 
-    /// Reads an account, or what became of a request.
+    /// Reads an account, or a request's outcome.
     async fn read(&mut self) {
         if self.session.rng.happens(600) {
             self.read_account().await;
@@ -456,7 +457,7 @@ impl Client {
         }
     }
 
-    /// An outcome that was told once is there for whoever asks.
+    /// Checks that a read returns an outcome that a client has already received.
     async fn read_outcome(&mut self) {
         let drawn = self.session.rng.draw();
         let Some((request, outcome)) = self.oracle().known(drawn) else { return };
@@ -465,13 +466,14 @@ impl Client {
             Some(Reply::Answer(answer)) if answer.outcome == outcome => {}
             other => {
                 let key = request.scoped_key();
-                let what = format!("read: {key:?} was {outcome:?}, and a read says {other:?}");
+                let what = format!("read: {key:?} was {outcome:?}, but a read returns {other:?}");
                 self.oracle().accuses(what);
             }
         }
     }
 
-    /// What a shard says became of a request: nothing, or a reply. `None`: nobody answered for the ledger.
+    /// Reads a request's outcome. The outer `None` means that the read failed, and the inner one
+    /// that there is no outcome.
     async fn what_became_of(&mut self, request: &Request) -> Option<Option<Reply>> {
         let shard = self.session.shard_of(request);
         let mut scoped_key = Vec::new();

@@ -1,4 +1,4 @@
-//! The machines of a run, and what lives on them now.
+//! A run's machines, and the nodes that currently run on them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,7 +21,7 @@ use crate::trace::Trace;
 use crate::weather::Sky;
 use crate::wires::Wires;
 
-/// A cluster. Clones are the same one.
+/// A handle to the cluster. Clones share its state.
 #[derive(Clone)]
 pub(crate) struct Cluster {
     pub(crate) plan: Plan,
@@ -44,11 +44,11 @@ struct Place {
 }
 
 impl Cluster {
-    /// Machines on which nothing runs yet.
+    /// Creates the machines, without starting any node.
     pub(crate) fn new(seed: u64, draw: &Draw, trace: Trace) -> Self {
         let sky = Sky::new(Rng::of(seed, "weather"), trace.clone());
         let network = SimNetwork::new(Arc::new(sky.clone()));
-        let shards = Shards::new(draw.shards).expect("a cluster may have so many");
+        let shards = Shards::new(draw.shards).expect("the shard count is valid");
         let (nodes, replicas) = (draw.nodes, draw.replicas);
         let calendar = draw.calendar();
         let outside = Outside { bank: Bank::new(seed, calendar), receiver: Receiver::new(seed) };
@@ -82,7 +82,7 @@ impl Cluster {
         self.places().insert(id, place);
     }
 
-    /// Puts up one more machine. Its node has an id that no other ever had.
+    /// Adds a machine, and returns its new node id.
     pub(crate) fn grow(&self) -> u64 {
         let last = self.places().keys().next_back().copied().unwrap_or(0);
         let id = last.saturating_add(1);
@@ -90,7 +90,7 @@ impl Cluster {
         id
     }
 
-    /// The ids of the nodes that there are, whether they run or not.
+    /// The ids of all nodes that are not permanently removed, running or not.
     pub(crate) fn ids(&self) -> Vec<u64> {
         let places = self.places();
         places.iter().filter(|(_, place)| !place.is_gone).map(|(id, _)| *id).collect()
@@ -101,7 +101,7 @@ impl Cluster {
         self.places().get(&id)?.host.clone()
     }
 
-    /// A shard's way in on a node.
+    /// The inbox of a shard's driver on a node.
     pub(crate) fn inbox(&self, id: u64, shard: u16) -> Option<Inbox> {
         self.host(id)?.inbox(shard)
     }
@@ -112,7 +112,8 @@ impl Cluster {
         self.ids().into_iter().filter_map(replica).collect()
     }
 
-    /// The node that leads a shard's current group, and its replica, if there is one; of two, the later.
+    /// The leader of a shard's current group, with its replica. If two nodes claim to lead, the one
+    /// with the later term.
     pub(crate) fn leader(&self, shard: u16) -> Option<(Arc<Host>, Arc<Replica>)> {
         let replicas = self.replicas(shard);
         let leads = |replica: &Arc<Replica>| {
@@ -132,15 +133,12 @@ impl Cluster {
         self.plan.shards.groups().map(|shard| (shard, nodes(shard))).collect()
     }
 
-    /// Starts a node where none runs.
-    ///
-    /// # Errors
-    /// What the node says of its disk.
+    /// Starts a node on its machine, unless one is running.
     pub(crate) async fn start(&self, id: u64) -> Result<(), OpenError> {
         let (machine, peers) = {
             let mut places = self.places();
-            // A node is told of all that there are; and those who made the cluster go on being told of one another, for
-            // nobody takes the dead out of a topology.
+            // A node's topology lists all current nodes. The founding nodes also keep listing each
+            // other after a removal, as in a topology file that is never edited.
             let is_first = id <= self.plan.nodes;
             let is_told = |(other, place): &(&u64, &Place)| {
                 **other == id || !place.is_gone || (is_first && **other <= self.plan.nodes)
@@ -152,7 +150,7 @@ impl Cluster {
         let Some(mut machine) = machine else { return Ok(()) };
         let opened = Host::open(&self.plan, (id, &peers), &mut machine).await;
         let mut places = self.places();
-        let place = places.get_mut(&id).expect("its machine came from there");
+        let place = places.get_mut(&id).expect("the machine was taken from this entry");
         place.machine = Some(machine);
         place.host = Some(Arc::new(opened?));
         drop(places);
@@ -160,7 +158,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Does something with a machine; nothing while a node is being opened on it.
+    /// Calls `what` with a machine. `None` while a node is being opened on it.
     pub(crate) fn with_machine<T>(
         &self,
         id: u64,
@@ -169,7 +167,7 @@ impl Cluster {
         self.places().get_mut(&id)?.machine.as_mut().map(what)
     }
 
-    /// Ends a node at once. Says how many bytes of its log are gone; nothing, if it did not run.
+    /// Crashes a node. Returns the number of log bytes lost, or `None` if it was not running.
     pub(crate) fn crash(&self, id: u64, with_power: bool) -> Option<usize> {
         let mut places = self.places();
         let place = places.get_mut(&id)?;
@@ -177,7 +175,7 @@ impl Cluster {
         host.life.end();
         self.plan.network.lose(id);
         if !with_power {
-            // Its machine tells everybody; without power nobody does.
+            // After a kill, the machine resets connections. After a power cut it stays silent.
             self.plan.network.refuse(id);
             self.wires.break_all(|_, node| node == id);
         }
@@ -188,7 +186,7 @@ impl Cluster {
         Some(lost)
     }
 
-    /// A node is no more: it never runs again.
+    /// Removes a node permanently.
     pub(crate) fn bury(&self, id: u64) {
         self.crash(id, false);
         if let Some(place) = self.places().get_mut(&id) {

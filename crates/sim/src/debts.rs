@@ -13,7 +13,8 @@ use products::{Business, score};
 
 const KIND: OrderKind = OrderKind::Sub(SubKind::Bookmark);
 
-/// Has a debt of so many minor units default, under a number that nothing else of the run has.
+/// The command that makes a debt of `minor` minor units default. `number` must be unique in the
+/// run.
 pub(crate) fn default(record: OrderId, minor: u64, (number, slot): (u64, Slot)) -> Command {
     let mut terms = Vec::new();
     codec::put_hot(&(record, minor), &mut terms);
@@ -31,7 +32,7 @@ impl Product for Debts {
         present: Present<'_>,
     ) -> Result<Step, Rejection> {
         let Trigger::Made { terms, .. } = trigger else { return Err(Rejection::InvalidCommand) };
-        let (record, amount) = codec::get_hot(terms).expect("a client wrote it");
+        let (record, amount) = codec::get_hot(terms).expect("a client encoded it");
         let message = score::Message::Defaulted { at: present.now, amount };
         Ok(Step::END.with(Effect::Send(record, message.encode())))
     }
@@ -41,7 +42,7 @@ impl Product for Debts {
     }
 }
 
-/// The registry of a simulated node.
+/// The product registry of a simulated node.
 #[derive(Debug)]
 pub(crate) struct WithDebts;
 

@@ -1,7 +1,8 @@
-//! What a seed draws: how large the cluster is, what is done in it, and what goes wrong.
+//! The parameters that a seed chooses, called its *draw*: the cluster's size, the workloads and the
+//! faults.
 //!
-//! Written down, it is one line, and the line with its seed is the run: a test that keeps both means the same cluster, the
-//! same work and the same kinds of harm, even after the draw has changed.
+//! A draw prints as one line. That line and the seed identify a run, so a test that stores both
+//! keeps its cluster, workloads and faults even if the way of choosing them changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,13 +16,15 @@ use crate::nights;
 use crate::rng::Rng;
 use crate::work::Work;
 
-/// One seed in so many has all kinds of harm and all kinds of work.
+/// One seed in this many enables all faults and all workloads.
 const ALL_EVERY: u64 = 8;
 
-/// The seeds up to this one draw no later work ([`Work::is_later`]) and no groups of several shards: planted bugs are looked for among them.
+/// Seeds up to this one get no later workloads ([`Work::is_later`]) and no multi-shard groups,
+/// because the planted bugs are found among them.
 const FIRST_SEEDS: u64 = 100;
 
-/// One later seed in so many is a credit run. It is odd, so that these do not all replace runs with a quota.
+/// One later seed in this many is a credit run. It is odd, so that these do not all replace runs
+/// with a quota.
 const CREDIT_EVERY: u64 = 11;
 
 /// The weight of credit in such a run: nearly every client begins with it.
@@ -30,33 +33,35 @@ const CREDIT_WEIGHT: u64 = 40;
 /// The parameters of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Draw {
-    /// Machines to begin with, 3 to 7.
+    /// The initial number of machines, 3 to 7.
     pub nodes: u64,
-    /// Shards beside the meta group, 2 to 8.
+    /// The number of shards, 2 to 8, not counting the meta group.
     pub shards: u16,
-    /// Groups to begin with. Without a number each shard is its own group, as below feature level 3.
+    /// The initial number of groups. With `None` each shard is its own group, as below feature
+    /// level 3.
     pub groups: Option<u16>,
     /// Replicas of each group, 3 or 5, and never more than there are nodes.
     pub replicas: u64,
-    /// Clients that work at the same time.
+    /// The number of concurrent clients.
     pub clients: u64,
-    /// Gateways, 1 to 3, through which most clients go; with none, all clients go to the nodes themselves.
+    /// The number of gateways, 1 to 3, which most clients use. With 0, all clients connect to the
+    /// nodes directly.
     pub gateways: u64,
-    /// How many of the clients speak to gateways by the SDK's sessions: the first ones.
+    /// How many clients use SDK sessions. They are the first ones.
     pub sessions: u64,
-    /// How long harm is done, in milliseconds of simulated time.
+    /// The length of the fault phase, in milliseconds of simulated time.
     pub harm_ms: u64,
-    /// Whether it takes place in 2018, when repayments from cards had a free quota; in 2026 otherwise.
+    /// Whether the run is set in 2018, when card repayments had a free quota. Otherwise it is set
+    /// in 2026.
     pub has_quota: bool,
-    /// What the clients do, and how much of each for each other.
+    /// The relative weight of each workload.
     pub work: BTreeMap<Work, u64>,
-    /// What goes wrong.
     pub faults: BTreeSet<Fault>,
     /// A fault that stays in force. It replaces the others, and the work is payments between shards.
     pub lasting: Option<Lasting>,
 }
 
-/// Why a line is none.
+/// A line that does not parse as a [`Draw`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadLine(String);
 
@@ -69,12 +74,11 @@ impl fmt::Display for BadLine {
 impl std::error::Error for BadLine {}
 
 impl Draw {
-    /// What a seed draws.
     #[must_use]
     pub fn of(seed: u64) -> Self {
         let mut rng = Rng::of(seed, "draw");
         let (mut apart, mut later) = (Rng::of(seed, "gateways"), Rng::of(seed, "sessions"));
-        // Small clusters are drawn oftener: they cost less, and a fault is a larger part of them.
+        // Small clusters are chosen more often: they are cheaper, and a fault affects more of them.
         let nodes = rng.pick(&[3, 3, 3, 4, 4, 5, 5, 6, 7]).unwrap_or(3);
         let shards = rng.pick(&[2, 2, 2, 3, 3, 4, 5, 8]).unwrap_or(2);
         let replicas = if nodes >= 5 && rng.happens(250) { 5 } else { 3 };
@@ -108,7 +112,7 @@ impl Draw {
         let has_credit = seed > FIRST_SEEDS && seed.is_multiple_of(CREDIT_EVERY);
         separate_credit(&mut work, has_credit);
         let clients = rng.between(20, 40);
-        // A group costs as much as it has replicas: large clusters are looked at for a shorter time.
+        // The cost grows with the number of replicas, so large clusters get a shorter fault phase.
         let cost =
             u64::from(shards).saturating_add(1).saturating_mul(replicas).saturating_add(nodes);
         let harm_ms = HARM_COST_MS.checked_div(cost).unwrap_or(0).clamp(HARM_MS_MIN, HARM_MS_MAX);
@@ -133,7 +137,8 @@ impl Draw {
         }
     }
 
-    /// The same with transactions as half of the work. They take the place of credit, whose skipped days would end their holds.
+    /// Makes transactions half of the work. They replace credit, whose skipped days would expire
+    /// their holds.
     #[must_use]
     pub fn with_transactions(mut self) -> Self {
         self.work.remove(&Work::Credit);
@@ -160,7 +165,7 @@ impl Draw {
     }
 }
 
-/// Leaves a run either credit or the work that assumes a single day.
+/// Keeps either credit or the workloads that assume a single day.
 fn separate_credit(work: &mut BTreeMap<Work, u64>, has_credit: bool) {
     for (kind, weight) in work {
         if *kind == Work::Credit {
@@ -175,13 +180,13 @@ fn faults_of(part: Part) -> Vec<Fault> {
     Fault::ALL.into_iter().filter(|fault| fault.is_drawn_with() == part).collect()
 }
 
-/// Gateways of a run at the most.
+/// The maximum number of gateways.
 const GATEWAYS_MAX: u64 = 3;
 
-/// Kinds of harm that a run has at the least: it counts when three of them have bitten.
+/// The minimum number of fault kinds in a run. A run counts when three of them took effect.
 const FAULTS_MIN: usize = 6;
 
-/// How long harm is done, times what a cluster costs; and the shortest and longest that it may be.
+/// The budget for the fault phase's length times the cluster's cost, and the bounds of that length.
 const HARM_COST_MS: u64 = 160_000;
 const HARM_MS_MIN: u64 = 7_000;
 const HARM_MS_MAX: u64 = 10_000;
@@ -250,7 +255,7 @@ impl FromStr for Draw {
             return Err(bad());
         }
         let (clients, harm_ms) = (number("clients")?, number("harm")?);
-        // A line of before there were gateways, or sessions, means none.
+        // A line without `gateways` or `sessions` has none.
         let perhaps = |name: &str| if fields.contains_key(name) { number(name) } else { Ok(0) };
         let (gateways, sessions) = (perhaps("gateways")?, perhaps("sessions")?);
         let sessions_max = if gateways > 0 { clients } else { 0 };
@@ -292,7 +297,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_says_all_of_a_draw() {
+    fn a_draw_round_trips_through_its_line() {
         for seed in 1..=200 {
             let draw = Draw::of(seed);
             assert_eq!(draw.to_string().parse(), Ok(draw.clone()), "{draw}");

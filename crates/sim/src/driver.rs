@@ -13,30 +13,29 @@ use wire::proto::cluster::{Frame, FrameAnswer};
 use crate::leader_terms::LeaderTerms;
 use crate::trace::Trace;
 
-/// As often as the actor.
+/// The same interval as the real actor's.
 const TICK: Duration = Duration::from_millis(20);
 
-/// What may wait for a driver; whoever asks waits for room.
+/// The inbox's capacity. Senders wait when it is full.
 const ASKS_MAX: usize = 4_096;
 
-/// What comes to an office from outside.
+/// A message to a group's driver.
 pub(crate) enum Ask {
-    /// A client's stream has begun.
+    /// A client's stream has opened.
     Begin(SessionId, mpsc::Sender<FrameAnswer>),
-    /// A frame on it.
+    /// A frame on that stream.
     Frame(SessionId, Frame),
     /// The stream has ended.
     End(SessionId),
-    /// A letter, and who wants to know what became of it.
+    /// A cross-shard batch, and the channel for its reply.
     CrossShardBatch(Bytes, oneshot::Sender<Bytes>),
-    /// Time has passed.
     Tick,
 }
 
-/// A shard's way in.
+/// The sender for a driver's messages.
 pub(crate) type Inbox = mpsc::Sender<Ask>;
 
-/// Begins to drive an office within the life that is running now.
+/// Spawns a driver for a group's runtime in the current simulated process.
 pub(crate) fn drive(
     group_runtime: GroupRuntime,
     leadership: watch::Receiver<Leadership>,
@@ -58,7 +57,7 @@ pub(crate) fn drive(
 
 struct Driver {
     group_runtime: GroupRuntime,
-    /// Bounded by the works under way, which the office bounds.
+    /// Bounded in effect, because the runtime limits its work in flight.
     ends: mpsc::UnboundedSender<Done>,
     place: (u64, GroupId),
     trace: Trace,
@@ -122,7 +121,7 @@ impl Driver {
             Ask::CrossShardBatch(letter, writer) => {
                 let (works, answer) = self.group_runtime.deliver(&letter);
                 simulated::spawn(async move {
-                    // A writer that is gone writes again.
+                    // If the sender is gone, it will retry.
                     let _gone = writer.send(answer.await);
                 });
                 works

@@ -1,4 +1,5 @@
-//! What the outcomes that were told leave behind: a second, naive ledger, made of what clients heard and nothing else.
+//! A naive model of the ledger, built only from the outcomes that clients received and from the
+//! bank's records.
 
 mod cards;
 mod envelopes;
@@ -23,94 +24,95 @@ use crate::bank::{Bank, Flow, Surprise};
 use crate::oracle::{self, Promise};
 use crate::work::Work;
 
-/// Where money goes that leaves the cluster.
+/// A placeholder account for money that enters or leaves the modelled accounts.
 pub(crate) const NOWHERE: AccountId = AccountId::from_u128(0);
 
-/// What has become of a hold.
+/// The expected state of a hold.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct HoldEffect {
     pub(crate) debit: AccountId,
     credit: AccountId,
     pub(crate) amount: u64,
-    /// From then on it has expired.
+    /// The hold is expired from this time on.
     pub(crate) expires_at: Time,
-    /// What was posted, as far as it was said how much.
+    /// The sum of the posts that gave an amount.
     posted: u64,
-    /// Everything that was left was posted.
+    /// A post took the whole remainder.
     is_posted_whole: bool,
-    /// How often it was ended by request. More than once is one time too many.
+    /// How many requests ended the hold. More than one is a violation.
     pub(crate) ends: u64,
-    /// The latest log time at which somebody voided it, or posted of it to an account of the same shard.
+    /// The latest log time of a void, or of a post to an account on the same shard.
     pub(crate) touched_at: Time,
 }
 
 impl HoldEffect {
-    /// What is left of it while it is active.
+    /// The amount still held, if the hold is active. `None` if more was posted than held.
     pub(crate) fn remaining(&self) -> Option<u64> {
         self.amount.checked_sub(self.posted)
     }
 
-    /// Whether a request has ended it.
+    /// Whether a request has ended the hold.
     pub(crate) fn has_ended(&self) -> bool {
         self.ends > 0 || self.remaining() == Some(0)
     }
 
-    /// What was posted of it.
+    /// The total amount posted.
     pub(crate) fn moved(&self) -> u64 {
         if self.is_posted_whole { self.amount } else { self.posted }
     }
 }
 
-/// All effects.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Effects {
-    /// What each account has, and each order, by the id that pays it.
+    /// The expected balance of each account and order. Orders are keyed by their payee id.
     pub(crate) balances: BTreeMap<AccountId, i128>,
     pub(crate) holds: BTreeMap<HoldId, HoldEffect>,
-    /// What counts against customers' limits, in minor units.
+    /// The amounts that count towards customers' limits, in minor units.
     counted: Vec<(AccountId, Count, u64)>,
-    /// What the bank may move for the orders that customers have asked their records for, in minor units; nothing, where it is absent.
+    /// The amount that the bank may move for each card order, in minor units. `None` means that it
+    /// must move nothing.
     pub(crate) ordered: BTreeMap<(OrderId, Flow), Option<u64>>,
-    /// What each customer has asked to repay from cards, whatever came of it, in minor units.
+    /// Each customer's total of requested card repayments, successful or not, in minor units.
     asked_by_card: BTreeMap<AccountId, u64>,
-    /// What the service has earned by each order, in minor units.
+    /// The fee earned on each order, in minor units.
     pub(crate) fees: BTreeMap<OrderId, u64>,
-    /// How often the later kinds of work came to each of their ends.
+    /// The count of each ending of the later workloads.
     pub(crate) ends: BTreeMap<String, u64>,
-    /// How often each transfer was undone.
+    /// How often each transfer was reversed.
     pub(crate) undone: BTreeMap<TransferId, u64>,
-    /// What each charge was paid, and what of it was refunded, in minor units.
+    /// Each charge's paid and refunded amounts, in minor units.
     pub(crate) charges: BTreeMap<OrderId, (u64, u64)>,
-    /// The charges that cards have paid, and whose cards they are.
+    /// The charges that were paid by card, with the cardholder's account.
     pub(crate) by_card: BTreeMap<OrderId, AccountId>,
-    /// What each envelope was made with.
+    /// Each envelope's terms.
     pub(crate) envelopes: BTreeMap<OrderId, envelope::Terms>,
-    /// When those expire that their senders gave little time and have paid, by the log time of the sender's shard.
+    /// The expiry of each paid short-lived envelope, in the log time of the sender's shard.
     pub(crate) brief: BTreeMap<OrderId, Time>,
-    /// What went back of them, in minor units.
+    /// The refund of each expired envelope, in minor units.
     pub(crate) expired: BTreeMap<OrderId, u64>,
-    /// What accounts could not take, and nobody has released, in minor units.
+    /// The unclaimed funds that were not released, in minor units.
     pub(crate) unclaimed: i128,
-    /// How each offer ended: whether its receiver was told that he has it, and somebody that it went back.
+    /// For each offer: whether an accept succeeded, and whether a return did.
     pub(crate) offers: BTreeMap<OrderId, (bool, bool)>,
-    /// How often somebody's card was repaid by itself.
+    /// The number of autopays per account.
     pub(crate) by_itself: BTreeMap<AccountId, u64>,
-    /// What those whose card is repaid as its bill says have asked for, and what the bank has paid, in minor units.
+    /// For each autopay by bill: the requested amount and the amount that the bank paid, in minor
+    /// units.
     pub(crate) by_bill: BTreeMap<AccountId, (u64, u64)>,
-    /// What the bank's files have brought into suspense, and nobody has cleared.
+    /// The payments from the bank's files that are still in suspense.
     pub(crate) in_suspense: Vec<Surprise>,
-    /// How often somebody was told that he has cleared such a payment, by the order that clears it.
+    /// The number of successful clearings, by clearing order.
     pub(crate) cleared: BTreeMap<OrderId, u64>,
-    /// How often each payment code has paid, by whose it is and until when it is good.
+    /// The number of payments per payment code, keyed by its payer and its expiry.
     pub(crate) codes: BTreeMap<(AccountId, Option<Time>), u64>,
-    /// Transactions by their names.
+    /// Transactions by id.
     pub(crate) transactions: BTreeMap<TransferId, transactions::TransactionEffect>,
-    /// Transfers by their names, with the legs that were posted.
+    /// The posted legs of each transfer, by id.
     transfers: BTreeMap<TransferId, Vec<Leg>>,
 }
 
 impl Effects {
-    /// The effects of all promises that were kept; `None` while something has no outcome, for then nobody can know.
+    /// Builds the model from all outcomes. `None` if a request still has no outcome.
     pub(crate) fn of(
         promises: &[Vec<Promise>],
         (given, bank): (&oracle::Shares, &Bank),
@@ -123,7 +125,8 @@ impl Effects {
         let opening = |account: &AccountId| (*account, i128::from(OPENING));
         let balances = accounts.iter().map(opening).collect();
         let mut effects = Self { balances, ..Self::default() };
-        // What is placed or transferred first, and then what names it: promises are in the order of their keys.
+        // Promises are ordered by key, so handle holds and transfers first, and then the requests
+        // that refer to them.
         for promise in promises.iter().flatten() {
             effects.begin(promise);
             if let Some(Err(Rejection::LimitExceeded { limit: Limit::StaticQr, .. })) =
@@ -150,7 +153,7 @@ impl Effects {
         Some(effects)
     }
 
-    /// What counts against one of a customer's limits, in minor units.
+    /// The usage of one of a customer's limits, in minor units.
     pub(crate) fn used(&self, account: AccountId, count: Count) -> u64 {
         let its =
             self.counted.iter().filter(|(whose, what, _)| (*whose, *what) == (account, count));
@@ -209,7 +212,7 @@ impl Effects {
         };
         let came_back = match promise.outcome {
             Some(Ok(_)) => 0,
-            // Of several legs only those named came back.
+            // Only the legs in this bit set were returned.
             Some(Err(Rejection::Returned { legs, .. })) => legs,
             Some(Err(_)) | None => return,
         };
@@ -234,7 +237,7 @@ impl Effects {
                 }
                 let ends = *release_rest || amount.is_none();
                 hold.ends = hold.ends.saturating_add(u64::from(ends));
-                // What another shard has a part in has its outcome later than its effect.
+                // A cross-shard post has its outcome later than its effect.
                 if shards.shard(hold.debit.slot()) == shards.shard(hold.credit.slot()) {
                     hold.touched_at = hold.touched_at.max(done.at);
                 }
@@ -281,14 +284,14 @@ impl Effects {
         }
     }
 
-    /// What became of charges and repayments that were paid.
+    /// Applies the actions on paid charges and repayments.
     fn settle_orders(&mut self, promises: &[Vec<Promise>], bank: &Bank) {
         let done = promises.iter().flatten().filter_map(|promise| {
             let posted = promise.outcome?.ok()?;
             Some((posted, &promise.request.command))
         });
         let mut done: Vec<_> = done.collect();
-        // All that is asked of an order is done on its shard, in the order of the log.
+        // All actions on an order run on its shard, so log order is their true order.
         done.sort_by_key(|(posted, _)| posted.transfer);
         self.count_protected(&done);
         let charges = charges_made(&done);
@@ -299,9 +302,10 @@ impl Effects {
                 && *credit != order.refund_payee()
             {
                 match charges.get(&order).filter(|terms| terms.amount != *amount) {
-                    // A share that came back. It goes on to the merchant, who was settled with before.
+                    // A returned profit share. It goes to the merchant, because the charge was
+                    // already settled.
                     Some(terms) => self.moves(*credit, terms.merchant, amount.minor()),
-                    // A deposit pays the merchant's part of a refund, or goes back.
+                    // A deposit pays the merchant's part of a refund, or is returned.
                     None if *credit == order.deposit_payee() => {
                         self.moves(*credit, *debit, amount.minor());
                     }
@@ -312,7 +316,7 @@ impl Effects {
                 && customer.kind() == Some(AccountKind::Customer)
                 && let Some(payer) = self.account_of(*customer)
             {
-                let action = codec::get_hot(action).expect("a client wrote it");
+                let action = codec::get_hot(action).expect("a client encoded it");
                 if let customer::Action::Move(wanted) | customer::Action::Repay(wanted, _) = &action
                 {
                     self.move_with_card((payer, *posted), wanted, bank);
@@ -362,7 +366,8 @@ impl Effects {
         }
     }
 
-    /// What the bank has taken from cards and given back goes through their accounts. Gives the charges that were paid so, with payer and amount.
+    /// Passes the bank's card debits and refunds through the cardholders' accounts. Returns the
+    /// charges paid by card, with payer and amount.
     fn pay_by_cards(
         &mut self,
         promises: &[Vec<Promise>],
@@ -404,7 +409,7 @@ impl Effects {
         payers
     }
 
-    /// What a merchant has sent a charge for a refund goes on to whoever paid it.
+    /// Forwards the money with which a merchant funded a refund to the charge's payer.
     fn pay_funded_refunds(
         &mut self,
         done: &[(Posted, &Command)],
@@ -423,7 +428,8 @@ impl Effects {
         }
     }
 
-    /// An offer that was paid goes to its receiver, or back: whoever asks again for the same hears the same.
+    /// Pays each ended offer to its receiver or back to its sender. A repeated accept or return
+    /// also succeeds, but moves no money.
     fn end_offers(
         &mut self,
         done: &[(Posted, &Command)],
@@ -434,7 +440,7 @@ impl Effects {
             let paid = payers.get(order).filter(|_| order.kind() == Some(AccountKind::Offer));
             let Some((sender, amount)) = paid else { continue };
             let (accepted, returned) = self.offers.get(order).copied().unwrap_or_default();
-            let (after, to) = match codec::get_hot(action).expect("a client wrote it") {
+            let (after, to) = match codec::get_hot(action).expect("a client encoded it") {
                 offer::Action::Accept { receiver } => ((true, returned), receiver),
                 offer::Action::Return => ((accepted, true), *sender),
                 #[cfg(next_level)]
@@ -446,12 +452,13 @@ impl Effects {
         }
     }
 
-    /// Whose record it is.
+    /// The account that a customer record belongs to.
     fn account_of(&self, customer: OrderId) -> Option<AccountId> {
         self.balances.keys().copied().find(|account| customer_of(TenantId(0), *account) == customer)
     }
 
-    /// A charge pays from what it has; once its merchant has had that, he does.
+    /// Applies an action on a charge. The charge pays from its balance, and the merchant pays
+    /// whatever that does not cover.
     fn change_charge(
         &mut self,
         (order, action): (OrderId, &[u8]),
@@ -459,7 +466,7 @@ impl Effects {
     ) {
         let has = self.balances.get(&order.payee()).copied().unwrap_or_default();
         let has = u64::try_from(has).unwrap_or_default();
-        match codec::get_hot(action).expect("a client wrote it") {
+        match codec::get_hot(action).expect("a client encoded it") {
             merchant::Action::Close => {}
             merchant::Action::Settle => self.settle_charge(order, terms, has),
             merchant::Action::Refund(amount)
@@ -481,7 +488,7 @@ impl Effects {
         self.counted.extend(counts.iter().map(|count| (account, *count, minor)));
     }
 
-    /// A piece of work has come to one of its ends.
+    /// Counts one ending of a workload.
     fn ended(&mut self, work: Work, how: &str) {
         if work.is_later() {
             let count = self.ends.entry(format!("{work}:{how}")).or_default();
@@ -499,12 +506,12 @@ impl Effects {
     }
 }
 
-/// What was charged.
+/// The terms of every charge that was created.
 fn charges_made(done: &[(Posted, &Command)]) -> BTreeMap<OrderId, merchant::Terms> {
     let made = done.iter().filter_map(|(_, command)| {
         let Command::Make { order, terms, .. } = command else { return None };
         let is_charge = order.kind() == Some(AccountKind::Charge);
-        is_charge.then(|| (*order, codec::get_hot(terms).expect("a client wrote it")))
+        is_charge.then(|| (*order, codec::get_hot(terms).expect("a client encoded it")))
     });
     made.collect()
 }

@@ -1,71 +1,73 @@
-//! What can go wrong on purpose, and how often it has bitten.
+//! The kinds of fault that the simulator injects, and counts of how often each took effect.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// A kind of harm. A run draws some of them.
+/// A kind of fault. Each run enables some of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
     /// A process is killed.
     Kill,
-    /// The power of one machine goes in the middle of something, and takes what was not synced.
+    /// One machine loses power in the middle of an operation, and with it its unsynced writes.
     Power,
-    /// The power of all machines goes at once.
+    /// All machines lose power at once.
     Blackout,
-    /// A process stands still, past every lease, and then goes on as if nothing had been.
+    /// A process is paused past every lease, and then resumed.
     Pause,
     /// A node is cut off from all others.
     CutOff,
-    /// The nodes fall apart in two halves, or into a ring in which each hears only its neighbours.
+    /// The nodes are partitioned into two halves, or into a ring in which each reaches only its
+    /// neighbours.
     Split,
-    /// Nothing arrives in one direction, and nobody is told.
+    /// One direction of a link silently drops everything.
     OneWay,
-    /// Messages are late, lost, doubled, overtaken.
+    /// Messages are delayed, lost, duplicated and reordered.
     Storm,
-    /// Lanes break for no reason.
+    /// A node's lanes break.
     Break,
-    /// A disk takes its time.
+    /// A disk is slow.
     SlowDisk,
-    /// A write to the log fails, in part.
+    /// A write to the log fails partway.
     FailedWrite,
     /// A sync of the log fails.
     FailedSync,
-    /// The disk fails under a checkpoint.
+    /// The disk fails during a checkpoint.
     FailedCheckpoint,
-    /// Disks are full, and have room again.
+    /// Disks are full for a while.
     FullDisk,
     /// Bits of a log flip while its node is down.
     Flip,
     /// A bit of a checkpoint flips while its node is down.
     RottenCheckpoint,
-    /// A disk comes back as it was some time ago.
+    /// A disk is rolled back to an earlier state.
     StaleDisk,
     /// A disk is lost, and the node comes back empty.
     LostDisk,
-    /// A leader dies, the end of its log is lost with it, and it is back before anybody else was elected.
+    /// A leader dies and loses its log's tail, and restarts before another leader is elected.
     LostEnd,
     /// The clocks of a minority jump by an hour.
     Jump,
     /// The clock of one machine runs fast or slow.
     Drift,
-    /// A node joins, and keeps some of the shards.
+    /// A node joins, and takes over some replicas.
     Join,
     /// A replica moves to another node.
     Move,
     /// A node leaves the cluster.
     Leave,
-    /// A shard is handed over to another of its nodes.
+    /// A group's leadership is transferred to another voter.
     Lead,
     /// A gateway is cut off from some of the nodes, or from all.
     GatewayCut,
-    /// A gateway is killed while requests wait in it.
+    /// A gateway is killed with requests in flight.
     GatewayKill,
-    /// A gateway stands still while requests wait in it, past their deadlines, and then goes on.
+    /// A gateway is paused past the deadlines of its requests in flight, and then resumed.
     GatewayPause,
-    /// Lines between clients' sessions and gateways break, and what was on its way is lost or late.
+    /// Connections between SDK sessions and gateways break. Frames in flight are lost or arrive
+    /// late.
     SessionBreak,
-    /// A gateway says that it is going away, and its clients move on.
+    /// A gateway drains, and its clients move to another.
     GatewayDrain,
     /// The links to a leader take seconds but keep their order, and then its own messages stop arriving.
     SlowLink,
@@ -82,7 +84,6 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// All of them, those of the network first.
     pub const ALL: [Self; 36] = [
         Self::CutOff,
         Self::Split,
@@ -122,7 +123,8 @@ impl Fault {
         Self::TornCheckpoint,
     ];
 
-    /// Whether it ends with the replacement of a node. No replica may begin to move meanwhile.
+    /// Whether the fault ends with the replacement of a node. No replica may start moving
+    /// meanwhile.
     pub(crate) const fn costs_a_node(self) -> bool {
         matches!(
             self,
@@ -130,7 +132,7 @@ impl Fault {
         )
     }
 
-    /// Whether it comes over the network, at the same time as harm to a node.
+    /// Whether the network task injects it. It can then overlap with a fault of a machine.
     pub(crate) const fn is_of_the_network(self) -> bool {
         matches!(
             self,
@@ -146,8 +148,8 @@ impl Fault {
         )
     }
 
-    /// The part of a draw that decides whether it comes. What was thought of later is drawn apart, so that what else a seed
-    /// draws stays as it was.
+    /// The random stream that decides whether the fault is enabled. Newer faults have their own
+    /// streams, so that adding one does not change the rest of a seed's draw.
     pub(crate) const fn is_drawn_with(self) -> Part {
         match self {
             Self::GatewayCut | Self::GatewayKill | Self::GatewayPause | Self::LostEnd => {
@@ -187,7 +189,7 @@ impl Fault {
         }
     }
 
-    /// Its name, as it is written and read.
+    /// Its name in a draw's line and in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -231,18 +233,15 @@ impl Fault {
     }
 }
 
-/// A part of a draw, which has a stream of chance of its own.
+/// A part of a draw with its own random stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
-    /// What there was first.
+    /// The basic faults.
     First,
-    /// Gateways, and what was thought of when they came.
+    /// Gateway faults, and [`Fault::LostEnd`].
     Gateways,
-    /// Clients' sessions.
     Sessions,
-    /// Slow links.
     Links,
-    /// Splits and merges.
     Groups,
 }
 
@@ -252,19 +251,20 @@ impl fmt::Display for Fault {
     }
 }
 
-/// How often each kind has bitten: not how often it was tried. Clones share their counts.
+/// How often each kind of fault took effect, as opposed to being attempted. Clones share the
+/// counts.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Bites(Arc<Mutex<BTreeMap<Fault, u64>>>);
 
 impl Bites {
-    /// A fault has bitten.
+    /// Records that a fault took effect.
     pub(crate) fn bit(&self, fault: Fault) {
         let mut bites = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let count = bites.entry(fault).or_default();
         *count = count.saturating_add(1);
     }
 
-    /// All counts, of those that have bitten.
+    /// The counts of all faults that took effect.
     pub(crate) fn counts(&self) -> BTreeMap<Fault, u64> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

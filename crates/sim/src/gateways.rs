@@ -1,5 +1,5 @@
-//! The gateways of a run: the code between doors and shards that runs in production, each in a life of its own, over a
-//! network from the seed.
+//! A run's gateways: the production services, router and links. Each runs in its own simulated
+//! process, on the simulated network.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -32,13 +32,14 @@ use crate::rng::Rng;
 use crate::session::NOBODY;
 use crate::wires::answers;
 
-/// Gateways are numbered from here on: to the weather they are something like nodes.
+/// The first gateway id. The fault profile addresses gateways like nodes.
 const FIRST: u64 = 1_000;
 
-/// How often a gateway looks up which nodes there are: a little later than the directory would tell it.
+/// How often a gateway refreshes its list of nodes: a little less often than the real directory
+/// would.
 const FOLLOW_EVERY: Duration = Duration::from_secs(3);
 
-/// What a request weighs at the most, for a bound on bytes that bites now and then.
+/// The assumed maximum size of a request, chosen so that the byte limit is sometimes reached.
 const REQUEST_BYTES: usize = 200;
 
 /// Charges that gateways create have no fee. Other work covers fees.
@@ -49,10 +50,10 @@ pub(crate) fn secret() -> MacKey {
     MacKey::read(&"5e".repeat(32)).expect("64 hexadecimal digits")
 }
 
-/// All gateways. Clones are the same ones.
+/// A handle to all gateways. Clones share its state.
 #[derive(Clone)]
 pub(crate) struct Gateways {
-    /// The clients' sessions' lines to them.
+    /// The connections from SDK sessions.
     pub(crate) lines: Lines,
     cluster: Cluster,
     oracle: Oracle,
@@ -67,12 +68,12 @@ struct Place {
 struct Running {
     life: Life,
     edge: Arc<Edge>,
-    /// It is going away: whoever is not connected does not get in.
+    /// The gateway is draining, and refuses new connections.
     drains: bool,
 }
 
 impl Gateways {
-    /// As many as were drawn, with bounds so small that they are reached. None of them runs.
+    /// Creates the draw's gateways, with limits small enough to be reached. None is started.
     pub(crate) fn new(seed: u64, draw: &Draw, cluster: Cluster, oracle: Oracle) -> Self {
         let place = |number: u64| {
             let mut rng = Rng::of(seed, &format!("gateway {number}"));
@@ -90,12 +91,12 @@ impl Gateways {
         Self { lines, cluster, oracle, places: Arc::new(Mutex::new(places)) }
     }
 
-    /// The numbers of all.
+    /// The ids of all gateways.
     pub(crate) fn ids(&self) -> Vec<u64> {
         self.places().keys().copied().collect()
     }
 
-    /// Starts one that does not run.
+    /// Starts a gateway, unless it is running.
     pub(crate) async fn start(&self, id: u64) {
         let Some(limits) = self
             .places()
@@ -131,7 +132,8 @@ impl Gateways {
         self.cluster.plan.trace.note(format_args!("gateway {id} starts"));
     }
 
-    /// Ends one at once. Says how many requests it had that waited; nothing, if it did not run.
+    /// Kills a gateway. Returns the number of its requests in flight, or `None` if it was not
+    /// running.
     pub(crate) fn kill(&self, id: u64) -> Option<usize> {
         let Running { life, edge, .. } = self.places().get_mut(&id)?.running.take()?;
         life.end();
@@ -145,7 +147,7 @@ impl Gateways {
         Some(waited)
     }
 
-    /// Stops one in the middle of whatever it does. `false`, if it does not run.
+    /// Pauses a gateway. Returns `false` if it is not running.
     pub(crate) fn pause(&self, id: u64) -> bool {
         let places = self.places();
         let running = places.get(&id).and_then(|place| place.running.as_ref());
@@ -155,7 +157,7 @@ impl Gateways {
         true
     }
 
-    /// Lets it go on. Says how many requests wait in it.
+    /// Resumes a gateway. Returns the number of its requests in flight.
     pub(crate) fn resume(&self, id: u64) -> usize {
         let places = self.places();
         let running = places.get(&id).and_then(|place| place.running.as_ref());
@@ -166,8 +168,8 @@ impl Gateways {
         waited
     }
 
-    /// Tells one to go away: it takes nothing new, and answers what is under way. Says how many sessions have to move on;
-    /// nothing, if it does not run.
+    /// Drains a gateway: it accepts nothing new, and answers what is in flight. Returns the number
+    /// of its sessions, or `None` if it is not running.
     pub(crate) fn drain(&self, id: u64) -> Option<usize> {
         let mut places = self.places();
         let running = places.get_mut(&id)?.running.as_mut()?;
@@ -179,7 +181,7 @@ impl Gateways {
         Some(sessions)
     }
 
-    /// Whether nobody waits for one any more.
+    /// Whether a gateway has no requests in flight and no connections.
     pub(crate) fn is_idle(&self, id: u64) -> bool {
         let places = self.places();
         let running = places.get(&id).and_then(|place| place.running.as_ref());
@@ -187,14 +189,15 @@ impl Gateways {
         waited == 0 && self.lines.count(id) == 0
     }
 
-    /// Whether one has panicked.
+    /// Whether a gateway has panicked.
     pub(crate) fn has_panicked(&self, id: u64) -> bool {
         let places = self.places();
         let running = places.get(&id).and_then(|place| place.running.as_ref());
         running.is_some_and(|running| running.life.has_panicked())
     }
 
-    /// Hands requests to a gateway, for a caller who waits that long. `None`: nobody is there, or it ends before.
+    /// Sends requests to a gateway with a deadline. `None` if it is not running, or dies before it
+    /// answers.
     pub(crate) async fn send(
         &self,
         id: u64,
@@ -206,14 +209,15 @@ impl Gateways {
         edge.send(deadline, requests).await
     }
 
-    /// A running gateway's services, and the life within which to call them.
+    /// A running gateway's services, and the simulated process in which to call them.
     pub(crate) fn services(&self, id: u64) -> Option<(Life, Arc<Api>)> {
         let places = self.places();
         let running = places.get(&id)?.running.as_ref()?;
         Some((running.life.clone(), Arc::clone(&running.edge.api)))
     }
 
-    /// Opens a line to a gateway, which carries these frames; gives the answers. `None`: nobody takes it.
+    /// Connects a session's frames to a gateway, and returns the replies. `None` if the connection
+    /// fails.
     pub(crate) async fn open_line(
         &self,
         id: u64,
@@ -228,7 +232,7 @@ impl Gateways {
         Some(answers)
     }
 
-    /// A session at a gateway's door, within its life.
+    /// Opens a session inside a gateway's simulated process.
     async fn begin_session(&self, id: u64) -> Option<GatewayEnd> {
         let (life, edge) = {
             let places = self.places();
@@ -256,7 +260,7 @@ impl Gateways {
     }
 }
 
-/// A gateway's ways to the nodes.
+/// A gateway's connections to the nodes.
 struct SimDial {
     id: u64,
     known: Mutex<BTreeSet<u64>>,
@@ -271,7 +275,7 @@ impl fmt::Debug for SimDial {
 }
 
 impl SimDial {
-    /// Learns which nodes there are.
+    /// Refreshes the list of nodes.
     fn follow(&self) {
         *self.known() = self.cluster.ids().into_iter().collect();
     }
@@ -301,7 +305,7 @@ impl Dial for SimDial {
     ) -> BoxFuture<'static, Result<ReadReply, Status>> {
         let (cluster, id) = (self.cluster.clone(), self.id);
         async move {
-            let lost = || Status::unavailable("the way is cut");
+            let lost = || Status::unavailable("the link is cut");
             cluster.wires.connect(&cluster, (id, node)).await.ok_or_else(lost)?;
             let said = answer(&cluster, node, question).await;
             cluster.wires.carry(&cluster, (node, id)).await.ok_or_else(lost)?;
@@ -323,8 +327,9 @@ impl Dial for SimDial {
     }
 }
 
-/// Passes frames on, and tells the oracle of the requests to charges and customers in them. The services make those themselves,
-/// so no client knows them. The oracle learns their outcomes when it repeats every request at the end.
+/// Forwards frames, and registers their requests to charges and customers with the oracle. The
+/// services create those requests, so no client knows them. The oracle learns their outcomes when
+/// every request is repeated at the end.
 async fn record_requests(
     mut sent: mpsc::Receiver<Frame>,
     wire: mpsc::Sender<Frame>,
@@ -346,9 +351,9 @@ async fn record_requests(
     }
 }
 
-/// What a node says to a question, as its gRPC service does.
+/// Answers a read as a node's gRPC service does.
 async fn answer(cluster: &Cluster, node: u64, question: ReadRequest) -> Result<ReadReply, Status> {
-    let host = cluster.host(node).ok_or_else(|| Status::unavailable("nobody is there"))?;
+    let host = cluster.host(node).ok_or_else(|| Status::unavailable("the node is down"))?;
     let shard = u16::try_from(question.shard).ok();
     let replica = shard.and_then(|shard| host.node.replica(shard));
     let replica = replica.ok_or_else(|| status::failure(Failure::NoLeader, None))?;

@@ -1,4 +1,4 @@
-//! A node on its machine: one life of its process, from its opening to its crash.
+//! A node's process on a simulated machine, from its start to its crash.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,7 +18,7 @@ use crate::machine::{Calendar, Machine, data_dir};
 use crate::outside::Outside;
 use crate::trace::Trace;
 
-/// Small sizes, so that segments, checkpoints and purges come often.
+/// Small sizes, so that segment changes, checkpoints and purges are frequent.
 pub(crate) const SEGMENT_BYTES: u64 = 64 << 10;
 const CHECKPOINT_BYTES: u64 = 24 << 10;
 const HISTORY_BYTES: u64 = 192 << 10;
@@ -27,32 +27,31 @@ const LOG_HELD_BYTES: u64 = 256 << 10;
 /// The inboxes of a node's shards.
 type Inboxes = Arc<Mutex<BTreeMap<u16, Inbox>>>;
 
-/// One life of a node.
+/// One run of a node's process.
 pub(crate) struct Host {
     pub(crate) life: Life,
     pub(crate) node: Arc<Node>,
     inboxes: Inboxes,
 }
 
-/// What all nodes of a cluster have in common.
+/// The settings and handles that all nodes of a cluster share.
 #[derive(Clone)]
 pub(crate) struct Plan {
-    /// Nodes to begin with, from 1 on.
+    /// The initial number of nodes. Their ids start at 1.
     pub(crate) nodes: u64,
-    /// Replicas of each group.
     pub(crate) replicas: u64,
     pub(crate) shards: Shards,
-    /// Groups to begin with; `None` for one for each shard.
+    /// The initial number of groups. `None` means one per shard.
     pub(crate) groups: Option<u16>,
     pub(crate) network: SimNetwork,
     pub(crate) trace: Trace,
     pub(crate) leader_terms: LeaderTerms,
-    /// Whose cards are repaid.
+    /// The simulated bank and webhook receiver.
     pub(crate) outside: Outside,
     pub(crate) calendar: Calendar,
 }
 
-/// Where a node listens.
+/// A node's address.
 pub(crate) fn address(node: u64) -> String {
     format!("node-{node}")
 }
@@ -81,10 +80,10 @@ impl Plan {
 }
 
 impl Host {
-    /// Opens a node on a machine, told of some peers, and starts it.
+    /// Opens and starts a node on a machine, with these peers in its topology.
     ///
     /// # Errors
-    /// When its disk cannot be opened: a fault of the code, unless the disk was harmed.
+    /// If its disk cannot be opened. That is a bug, unless a fault damaged the disk.
     pub(crate) async fn open(
         plan: &Plan,
         (id, peers): (u64, &BTreeSet<u64>),
@@ -103,17 +102,17 @@ impl Host {
         Ok(Self { life, node, inboxes })
     }
 
-    /// A shard's way in, if the node keeps it.
+    /// A shard's inbox, if the node has a replica of it.
     pub(crate) fn inbox(&self, shard: u16) -> Option<Inbox> {
         self.inboxes.lock().unwrap_or_else(PoisonError::into_inner).get(&shard).cloned()
     }
 
-    /// Why the node has stopped by itself, if it has.
+    /// The reason, if the node has stopped itself.
     pub(crate) fn stopped(&self) -> Option<StopReason> {
         self.node.stopped().borrow().clone()
     }
 
-    /// Waits until the node has stopped by itself, or a time has passed.
+    /// Waits until the node has stopped itself, or `within` has passed.
     pub(crate) async fn stops_within(&self, within: Duration) {
         let mut stopped = self.node.stopped();
         let stopping = async { stopped.wait_for(Option::is_some).await.is_ok() };
@@ -121,10 +120,10 @@ impl Host {
     }
 }
 
-/// What the binary does with a node.
+/// Runs a node as the real binary does.
 async fn live(plan: Plan, node: Arc<Node>, inboxes: Inboxes) {
     if node.start().await.is_err() {
-        // It says why.
+        // `Host::stopped` reports the reason.
         return;
     }
     node.handle_batches(mailbox(&inboxes));
@@ -133,7 +132,7 @@ async fn live(plan: Plan, node: Arc<Node>, inboxes: Inboxes) {
     let _stopped = node.initialize().await;
 }
 
-/// Starts a driver for each group that comes. Its shards share its inbox.
+/// Starts a driver for each new group. Its shards share its inbox.
 async fn keep_inboxes(plan: &Plan, node: &Arc<Node>, inboxes: &Inboxes) {
     let rounds = shard::Rounds::default();
     let mut replicas = node.watch_replicas();
@@ -178,7 +177,7 @@ fn inbox(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::
     drive(group_runtime, replica.group().leadership(), (node.id(), replica.group().id()), witness)
 }
 
-/// Reads the node's mail: hands each letter to its shard.
+/// The handler that passes each cross-shard batch to its shard's inbox.
 fn mailbox(inboxes: &Inboxes) -> BatchHandler {
     let inboxes = Arc::clone(inboxes);
     Arc::new(move |shard, letter| {

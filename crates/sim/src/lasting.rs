@@ -1,4 +1,5 @@
-//! Faults that stay in force, outside a healthy majority that reaches the gateway. Payments must go on while they last.
+//! Faults that stay in force, outside a healthy majority that reaches the gateway. Payments must
+//! complete meanwhile.
 
 use std::fmt;
 use std::str::FromStr;

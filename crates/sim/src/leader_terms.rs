@@ -1,14 +1,14 @@
-//! Who led which group in which term.
+//! Records the leader of each group and term, and checks that there is only one.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use ledger::GroupId;
 
-/// A group and a term, and who leads it there.
+/// The leader of each group and term.
 type ByTerm = BTreeMap<(GroupId, u64), u64>;
 
-/// All leader terms of a run. Clones are the same ones.
+/// All leader terms of a run. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LeaderTerms(Arc<Mutex<State>>);
 
@@ -19,7 +19,7 @@ struct State {
 }
 
 impl LeaderTerms {
-    /// A node begins to lead. Within a term there is one leader, and no other.
+    /// Records that a node has become leader. A second leader in the same term is a violation.
     pub(crate) fn begin(&self, group: GroupId, term: u64, node: u64) {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let leader = *state.leaders.entry((group, term)).or_insert(node);
@@ -34,7 +34,7 @@ impl LeaderTerms {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).broken.clone()
     }
 
-    /// How often a group got another leader term.
+    /// The number of leader changes in all groups.
     pub(crate) fn changes(&self) -> u64 {
         let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut by_group: BTreeMap<GroupId, u64> = BTreeMap::new();

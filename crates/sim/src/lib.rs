@@ -1,29 +1,43 @@
-//! A whole cluster in one thread, from one seed.
+//! A deterministic simulator: it runs a whole cluster in one thread, from one seed.
 //!
-//! Gateways, consensus, shards, relays and ledgers are the code that runs in production. The network, the disks and the
-//! clocks are simulated (`runtime` and `consensus::simulated`), and the actors' part is played by a loop (`driver.rs`). A seed
-//! draws how large the cluster is, what is done in it and what goes wrong (`draw.rs`). A run has two phases: one of faults,
-//! and one without, in which everything has to finish. Then the invariants are looked at, each of them in a file of its own.
+//! The SDK's sessions, the gateways' services, consensus, the shard runtime, relays and ledgers are
+//! the production code. These parts are simulated:
 //!
-//! Between clients and nodes is what production has there: the SDK's sessions (`sdk.rs`), and a gateway's session door, router,
-//! budget and links (`gateway::simulated`), each gateway in a life of its own (`gateways.rs`). What joins them keeps its order,
-//! loses and breaks (`lines.rs`, `wires.rs`). Some clients call gateways without a session, and some go to the nodes themselves,
-//! so that all ways meet on the same keys.
+//! - Tasks, time and randomness (`runtime::simulated`), and each machine's clocks (`machine.rs`).
+//! - Disks (`SimDisk` and `SimFiles` in `storage`).
+//! - The network: between nodes (`consensus::simulated`), from gateways to nodes (`wires.rs`), and
+//!   from clients to gateways (`lines.rs`). There are no real listeners, and no TLS or
+//!   authentication.
+//! - The actors, which a plain loop replaces (`driver.rs`).
+//! - The bank and the webhook receiver (`outside.rs`).
+//!
+//! The seed chooses the cluster's size, the workloads and the faults (`draw.rs`). A run (`run.rs`)
+//! starts a cluster, injects faults while clients work, heals the faults, and waits for everything
+//! to finish. It then checks the invariants (`invariants/`). Clients, `owners.rs` and
+//! `leader_terms.rs` check some of them during the run. With a [`Lasting`] fault, payments must
+//! also complete while the fault is in force.
+//!
+//! A client uses an SDK session (`sdk.rs`), calls gateways, or sends frames directly to the nodes
+//! (`session.rs`). All three kinds work on the same accounts.
 //!
 //! ```text
-//! client ─▶ session ─▶ gateway ─▶ wire ─▶ driver (in place of an actor) ─▶ Office ─▶ Replica ─▶ openraft ─▶ log ─▶ SimDisk
-//!    │         └──────── frames ─────────▶  ▲                               │                          checkpoints ─▶ SimFiles
-//!    │                                      └────────── letters ◀── SimNetwork ◀───┘
+//! client ─▶ SDK session ─▶ gateway ─▶ driver ─▶ GroupRuntime ─▶ Group ─▶ openraft ─▶ log ─▶ SimDisk
+//!    │  └────────────── frames ────────▶ ▲           │            └─▶ checkpoints ─▶ SimFiles
+//!    │                                   └─ SimNetwork ◀─ cross-shard batches
 //!    ▼
-//! oracle: what was promised ─▶ effects: what that comes to ─▶ invariants     nemesis: what goes wrong
-//!                                                                            operator: who replaces what is dead
+//! oracle: requests and outcomes ─▶ effects: a naive model of the ledger ─▶ invariants
+//!
+//! nemesis: injects faults          operator: moves replicas, replaces dead nodes
 //! ```
 //!
-//! - **Invariant:** the same seed gives the same trace, in any process: nothing here asks a clock, a map without order or
-//!   another source of chance.
-//! - **Invariant:** a failure that says "certainly not done" is a promise: what was given up on its word never shows.
-//! - **Invariant:** a fault counts only when it bit: a message lost, a lane broken, bytes gone, a node that stopped.
-//! - **Invariant:** no harm is done that the cluster does not promise to bear; `nemesis/mod.rs` says what that is.
+//! - **Invariant:** the same seed and draw give the same trace in any process. Within a run,
+//!   nothing may depend on a real clock, a hash map's order or unseeded randomness.
+//! - **Invariant:** a request that was reported as certainly not done, and then abandoned, never
+//!   takes effect.
+//! - **Invariant:** a fault counts only if it took effect, for example by losing a message or
+//!   bytes, breaking a lane or stopping a node.
+//! - **Invariant:** only faults that the cluster promises to survive are injected. `nemesis/mod.rs`
+//!   gives the limits.
 #![cfg(feature = "run")]
 
 mod accounts;

@@ -1,9 +1,12 @@
-//! The lines between clients and gateways, on which sessions go on: they keep their order, as TCP does, and they break.
+//! *Lines*: the simulated connections between SDK sessions and gateways. Like TCP, they preserve
+//! order and can break.
 //!
-//! What the weather loses is sent again after a while, or breaks the line, as between gateways and nodes (`wires.rs`). It
-//! breaks too when the nemesis wants it, when its gateway dies, or gives no sign of life for two seconds. The client learns of
-//! it at once. Of what was on its way to the gateway, in half of all cases all still arrives, up to seconds late, while the
-//! client has long sent the same again on another line; and nobody hears the answers.
+//! A lost frame is retransmitted after a delay or breaks the line, as in `wires.rs`. A line also
+//! breaks when the nemesis breaks it, when its gateway dies, or when the gateway is unresponsive
+//! for two seconds. The client notices at once.
+//!
+//! In half of all breaks, the frames in flight still reach the gateway, up to seconds late. The
+//! client has then already retried on another line, and the late replies are discarded.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,13 +21,13 @@ use crate::rng::Rng;
 use crate::session::NOBODY;
 use crate::wires::{AIR_ARRIVES, AIR_LATE_MS, PING_EVERY, SILENCE_MAX};
 
-/// Frames and answers that one line may have on their way.
+/// The maximum number of frames, and of replies, in flight on one line.
 pub(crate) const LINE_MAX: usize = 64;
 
-/// What a gateway says on a line: an error is the last word.
+/// A gateway's reply on a line. An error ends the line.
 pub(crate) type Said = Result<SessionResponse, Status>;
 
-/// All lines of a run. Clones are the same ones.
+/// All lines of a run. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Lines(Arc<Mutex<State>>);
 
@@ -34,17 +37,17 @@ struct State {
     open: BTreeMap<u64, Open>,
 }
 
-/// What is known of a line that is open.
+/// The shared record of an open line.
 struct Open {
     gateway: u64,
     breaks: Arc<Notify>,
-    /// Frames that went out and have no answer yet.
+    /// The number of frames sent and not yet answered.
     unanswered: u64,
 }
 
 /// A gateway's end of a line.
 pub(crate) struct GatewayEnd {
-    /// The process that took it.
+    /// The gateway process that accepted the line.
     pub(crate) life: Life,
     pub(crate) frames: mpsc::Sender<Result<SessionRequest, Status>>,
     pub(crate) answers: mpsc::Receiver<Said>,
@@ -57,12 +60,11 @@ pub(crate) struct ClientEnd {
 }
 
 impl Lines {
-    /// None yet.
     pub(crate) fn new(rng: Rng) -> Self {
         Self(Arc::new(Mutex::new(State { rng, opened: 0, open: BTreeMap::new() })))
     }
 
-    /// How many lead to a gateway.
+    /// The number of open lines to a gateway.
     pub(crate) fn count(&self, gateway: u64) -> usize {
         self.lock().open.values().filter(|line| line.gateway == gateway).count()
     }
@@ -75,7 +77,7 @@ impl Lines {
         });
     }
 
-    /// Breaks about half of all lines. Says how many frames were sent on them whose answers nobody will hear.
+    /// Breaks about half of all lines. Returns the number of their unanswered frames.
     pub(crate) fn break_some(&self, rng: &mut Rng) -> u64 {
         let state = self.lock();
         let broken = state.open.values().filter(|_| rng.happens(500));
@@ -87,7 +89,7 @@ impl Lines {
             .sum()
     }
 
-    /// Joins two ends, until the line breaks or one of them hangs up.
+    /// Connects two ends, until the line breaks or one end closes.
     pub(crate) fn join(&self, cluster: &Cluster, client: ClientEnd, to: (u64, GatewayEnd)) {
         let (gateway, end) = to;
         let breaks = Arc::new(Notify::new());
@@ -109,7 +111,7 @@ impl Lines {
     }
 }
 
-/// A line that is open.
+/// The task of an open line.
 struct Line {
     lines: Lines,
     cluster: Cluster,
@@ -118,7 +120,7 @@ struct Line {
 }
 
 impl Line {
-    /// Its whole life.
+    /// Runs the line until it ends, and then possibly delivers the frames in flight.
     async fn keep(self, breaks: Arc<Notify>, client: ClientEnd, gateway: GatewayEnd) {
         let ClientEnd { frames: mut outgoing, answers: told } = client;
         let GatewayEnd { life, frames, mut answers } = gateway;
@@ -140,14 +142,15 @@ impl Line {
         let Some(late) = late else { return };
         simulated::sleep(late).await;
         while let Some(frame) = air.pop_front().or_else(|| outgoing.try_recv().ok()) {
-            // A gateway that reads no more has no use for it.
+            // The gateway may have stopped reading.
             let _gone = frames.try_send(Ok(frame));
         }
         drop(frames);
         while answers.recv().await.is_some() {}
     }
 
-    /// Carries frames to the gateway, until one does not arrive or the client hangs up. What is on its way stands in `air`.
+    /// Carries frames to the gateway, until one is lost or the client closes. `air` holds the
+    /// frames in flight.
     async fn there(
         &self,
         outgoing: &mut mpsc::Receiver<SessionRequest>,
@@ -162,13 +165,14 @@ impl Line {
             }
             let Some(frame) = air.pop_front() else { return };
             if frames.send(Ok(frame)).await.is_err() {
-                // It reads no more, and ends the line when it has answered what it has read.
+                // The gateway has stopped reading. It ends the line after answering what it has
+                // read.
                 std::future::pending::<()>().await;
             }
         }
     }
 
-    /// Carries answers to the client, until one does not arrive, there are no more, or nobody hears.
+    /// Carries replies to the client, until one is lost or either end closes.
     async fn back(&self, answers: &mut mpsc::Receiver<Said>, told: mpsc::Sender<Said>) {
         while let Some(answer) = answers.recv().await {
             let arrived =
@@ -192,7 +196,7 @@ impl Line {
     }
 }
 
-/// Ends when a process has stood still for too long.
+/// Returns when a process has been paused for too long.
 async fn silence(life: &Life) {
     let mut silent = std::time::Duration::ZERO;
     while silent < SILENCE_MAX {

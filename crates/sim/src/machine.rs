@@ -17,18 +17,19 @@ use tokio::sync::{Notify, watch};
 use crate::nights;
 use crate::rng::Rng;
 
-/// Where every machine keeps its node's data.
+/// The data directory on every machine.
 pub(crate) fn data_dir() -> PathBuf {
     PathBuf::from("/node")
 }
 
-/// How long before something falls due a run begins.
+/// How long before autopays are due a run starts.
 const BEFORE_DUE_MS: u64 = 7_000;
 
-/// When a run takes place.
+/// The date on which a run takes place.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Calendar {
-    /// What falls due by the minute falls due then: the second minute of a month in London, which begins while harm is done.
+    /// When autopays are due: 00:01 UTC on the first of a month, which falls within the fault
+    /// phase.
     pub(crate) due_ms: u64,
     /// Whether a test clock skips from midnight to midnight.
     pub(crate) skips: bool,
@@ -41,22 +42,23 @@ impl Calendar {
     /// The first quarter of 2026: see [`nights`].
     pub(crate) const NIGHTS: Self = Self { skips: true, ..Self::USUAL };
 
-    /// March 2018, when a part of each month's repayments was free. A table could say so too, but not before an hour has passed.
+    /// March 2018, when part of each month's repayments was free. A fee table could set that too,
+    /// but takes effect only after an hour.
     pub(crate) const WITH_QUOTA: Self = Self { due_ms: 1_519_862_460_000, skips: false };
 
-    /// What a clock shows that is always right.
+    /// The true time.
     pub(crate) fn honest_ms(self) -> u64 {
         let skipped = self.skips.then(|| nights::time_at(uptime_ms())).flatten();
         skipped.map_or_else(|| self.wall_ms(), |time| time.0)
     }
 
-    /// The same without the skips, which machines' own clocks do not make.
+    /// The true time without the test clock's skips, which the machines' own clocks do not make.
     fn wall_ms(self) -> u64 {
         self.due_ms.saturating_sub(BEFORE_DUE_MS).saturating_add(uptime_ms())
     }
 }
 
-/// How fast and how right a machine's clock is. Clones are the same one.
+/// A machine's clocks, with their offset and drift. Clones share them.
 #[derive(Clone, Debug)]
 pub(crate) struct Clocks(Arc<ClockState>);
 
@@ -64,9 +66,9 @@ pub(crate) struct Clocks(Arc<ClockState>);
 struct ClockState {
     calendar: Calendar,
     ahead_ms: u64,
-    /// How much faster than time it runs, in millionths.
+    /// The drift, in parts per million.
     fast_ppm: AtomicI64,
-    /// How far it has jumped.
+    /// The injected jump.
     jumped_ms: AtomicI64,
 }
 
@@ -81,17 +83,17 @@ impl Clocks {
         Self(Arc::new(state))
     }
 
-    /// From the beginning of the run it has run so much faster, in millionths.
+    /// Sets the drift in parts per million, counted from the start of the run.
     pub(crate) fn drift(&self, fast_ppm: i64) {
         self.0.fast_ppm.store(fast_ppm, Ordering::Relaxed);
     }
 
-    /// It shows so much more than it would, from now on.
+    /// Sets the injected jump, replacing an earlier one.
     pub(crate) fn jump(&self, by_ms: i64) {
         self.0.jumped_ms.store(by_ms, Ordering::Relaxed);
     }
 
-    /// What it shows, had it never jumped.
+    /// The wall clock without the injected jump.
     pub(crate) fn honest_ms(&self) -> u64 {
         let uptime_ms = uptime_ms();
         let fast_ppm = self.0.fast_ppm.load(Ordering::Relaxed);
@@ -120,25 +122,26 @@ pub(crate) struct Machine {
     pub(crate) clocks: Clocks,
     /// Whether its disk has room.
     pub(crate) has_room: watch::Sender<bool>,
-    /// How much longer than usual the log's disk takes, in milliseconds at the most.
+    /// The maximum extra latency of the log's disk, in milliseconds.
     slow_ms: Arc<AtomicU64>,
-    /// The log's disk does nothing at all.
+    /// The log's disk completes no operation.
     is_stalled: Arc<AtomicBool>,
-    /// When the log was last opened, something at its end was cut off; or it was as good as new, and was born again.
+    /// The last opening of the log truncated its tail, or created it anew.
     pub(crate) was_cut: bool,
-    /// How many frames it had then.
+    /// The number of frames that the last opening recovered.
     pub(crate) frames: u64,
     rng: Rng,
 }
 
-/// A machine's disks as they were at some moment.
+/// A copy of a machine's disks at one moment.
 pub(crate) struct DiskCopy {
     log: SimDisk,
     files: SimFiles,
 }
 
 impl DiskCopy {
-    /// The last entry of each group that is on it. Not what a node says it has: that may be on its way to the disk.
+    /// Each group's last entry on the copy. A running node may report later entries that are not
+    /// written yet.
     pub(crate) fn last_entries(&self, options: Options) -> Result<BTreeMap<u32, u64>, LogError> {
         let (wal, _) = Wal::open(self.log.fork(0).kill(), options, DiskId::default())?;
         let (log, _writer) = LogWriter::inline(wal, WriterOptions::default());
@@ -148,7 +151,6 @@ impl DiskCopy {
 }
 
 impl Machine {
-    /// A new one.
     pub(crate) fn new(mut rng: Rng, calendar: Calendar) -> Self {
         let clocks = Clocks::new(&mut rng, calendar);
         let (log, files) = (SimDisk::new(rng.draw()), SimFiles::default());
@@ -166,8 +168,8 @@ impl Machine {
         }
     }
 
-    /// What a node stands on here. Writing and syncing the log takes a time of the machine's own, within the life that is
-    /// running now.
+    /// Opens the machine's disks, clocks and network for a node. The log's writer runs in the
+    /// current simulated process, with this machine's latency.
     pub(crate) fn ground(
         &mut self,
         config: &NodeConfig,
@@ -213,7 +215,7 @@ impl Machine {
         })
     }
 
-    /// Lets the power go at one of the next operations of its disks.
+    /// Schedules a power cut at one of the disks' next operations.
     pub(crate) fn fail_soon(&mut self) {
         let soon = self.log.operations().saturating_add(self.rng.below(6));
         self.log.power_off_at(soon);
@@ -221,18 +223,18 @@ impl Machine {
         self.files.set_fault(self.files.ops().saturating_add(soon), Fault::PowerCut);
     }
 
-    /// Lets the next operation of this kind fail on the log's disk.
+    /// Makes the next operation of this kind fail on the log's disk.
     pub(crate) fn fail_log(&self, operation: Operation) {
         self.log.fail_next(operation);
     }
 
-    /// Lets one of the next operations fail on the checkpoints' disk.
+    /// Makes one of the next operations fail on the checkpoints' disk.
     pub(crate) fn fail_files(&mut self) {
         let soon = usize::try_from(self.rng.below(24)).unwrap_or(0);
         self.files.set_fault(self.files.ops().saturating_add(soon), Fault::Once);
     }
 
-    /// Whether that operation has not come yet.
+    /// Whether the failure set by [`Self::fail_log`] is still pending.
     pub(crate) fn awaits_failure(&self) -> bool {
         self.log.awaits_failure()
     }
@@ -242,17 +244,17 @@ impl Machine {
         self.log.operations()
     }
 
-    /// From now on the log's disk takes so long at the most.
+    /// Sets the maximum extra latency of the log's disk.
     pub(crate) fn slow_down(&self, most_ms: u64) {
         self.slow_ms.store(most_ms, Ordering::Relaxed);
     }
 
-    /// Stops the log's disk, or lets it go on.
+    /// Stalls or resumes the log's disk.
     pub(crate) fn set_stalled(&self, is_stalled: bool) {
         self.is_stalled.store(is_stalled, Ordering::Relaxed);
     }
 
-    /// Ends the process, and the power with it or not. Says how many bytes of the log are gone.
+    /// Kills the process, or cuts the power if `with_power`. Returns the number of log bytes lost.
     pub(crate) fn crash(&mut self, with_power: bool) -> usize {
         let before = size(&self.log);
         if with_power {
@@ -279,23 +281,24 @@ impl Machine {
         DiskCopy { log: self.log.fork(self.rng.draw()).reopened(), files }
     }
 
-    /// Puts a copy in the place of its disks, of which no process has hold.
+    /// Replaces the disks with a copy. No process may be using them.
     pub(crate) fn restore(&mut self, copy: &DiskCopy) {
         (self.log, self.files) = (copy.log.kill(), copy.files.kill());
     }
 
-    /// Puts empty disks in the place of its own.
+    /// Replaces the disks with empty ones.
     pub(crate) fn lose_disks(&mut self) {
         (self.log, self.files) = (SimDisk::new(self.rng.draw()), SimFiles::default());
     }
 
-    /// How many frames its log has, were it opened now. No process has hold of it.
+    /// The number of frames that opening the log would recover. No process may be using it.
     pub(crate) fn frames_kept(&self, options: Options) -> Option<u64> {
         let opened = Wal::open(self.log.fork(0).kill(), options, DiskId::default());
         opened.ok().map(|(_, recovered)| recovered.frames)
     }
 
-    /// Flips a bit of one byte of the log that says something. The file, if there was such a byte.
+    /// Flips one bit in a non-zero byte of the log. Returns the file's name, if there was such a
+    /// byte.
     pub(crate) fn flip_log(&mut self) -> Option<String> {
         let files = self.log.files();
         let names: Vec<&String> = files.keys().collect();
@@ -308,7 +311,7 @@ impl Machine {
         self.log.flip(&name, at, 1_u8.wrapping_shl(bit)).then_some(name)
     }
 
-    /// Flips a bit of one file of a shard's checkpoints. The file, if there is one.
+    /// Flips one bit in a file of a shard's checkpoints. Returns the file, if there is one.
     pub(crate) fn flip_checkpoint(&mut self) -> Option<PathBuf> {
         let content = self.files.content();
         let of_shards = content
@@ -324,28 +327,28 @@ impl Machine {
 /// Components of a shard's directory: the root, `node`, `shard-00`.
 const SHARD_DEPTH: usize = 3;
 
-/// Bytes on a disk that are not zero: what was prepared and not used does not count.
+/// The number of non-zero bytes on a disk, which excludes preallocated space.
 fn size(disk: &SimDisk) -> usize {
     let files = disk.files();
     files.values().map(|file| file.iter().filter(|byte| **byte != 0).count()).sum()
 }
 
-/// The furthest that any of these clocks shows, had none ever jumped.
+/// The latest time on any of these clocks, ignoring injected jumps.
 pub(crate) fn latest_ms(clocks: &[Clocks]) -> u64 {
     clocks.iter().map(Clocks::honest_ms).max().unwrap_or(0)
 }
 
-/// The clocks of all machines that there ever were. Clones share them.
+/// The clocks of all machines of a run, including removed ones. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Watchmaker(Arc<Mutex<Vec<Clocks>>>);
 
 impl Watchmaker {
-    /// One more.
+    /// Registers a machine's clocks.
     pub(crate) fn knows(&self, clocks: &Clocks) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(clocks.clone());
     }
 
-    /// The furthest that any shows, had none ever jumped.
+    /// The latest time on any clock, ignoring injected jumps.
     pub(crate) fn latest_ms(&self) -> u64 {
         latest_ms(&self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 use sim::{Draw, Lasting, Report, Summary};
 
-// A seventh of a simulation is memory taken and given back.
+// Allocation takes a seventh of a simulation's time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -66,9 +66,10 @@ fn duration(text: &str) -> Result<Duration, String> {
         "s" => 1,
         "m" => 60,
         "h" => 3_600,
-        _ => return Err("a number and s, m or h".to_owned()),
+        _ => return Err("expected a number followed by s, m or h".to_owned()),
     };
-    let number: u64 = number.parse().map_err(|_| "a number and s, m or h".to_owned())?;
+    let number: u64 =
+        number.parse().map_err(|_| "expected a number followed by s, m or h".to_owned())?;
     Ok(Duration::from_secs(number.saturating_mul(seconds)))
 }
 
@@ -90,7 +91,7 @@ fn main() -> ExitCode {
     let summary = match run_all(&flags, began) {
         Ok(summary) => summary,
         Err(error) => {
-            print(format_args!("cannot write what was run: {error}"));
+            print(format_args!("cannot write the run log: {error}"));
             return ExitCode::FAILURE;
         }
     };
@@ -124,10 +125,10 @@ fn run_all(flags: &Flags, began: Instant) -> std::io::Result<Summary> {
     let threads = flags.threads.unwrap_or(processors).max(1);
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..threads).map(|_| scope.spawn(|| shared.work())).collect();
-        let ended = workers.into_iter().map(|worker| worker.join().expect("it panics nowhere"));
+        let ended = workers.into_iter().map(|worker| worker.join().expect("a worker panicked"));
         ended.collect::<std::io::Result<Vec<()>>>()
     })?;
-    Ok(shared.summary.into_inner().expect("nobody panicked while it was held"))
+    Ok(shared.summary.into_inner().expect("the summary's lock is not poisoned"))
 }
 
 fn open_lines(dir: &Path) -> std::io::Result<fs::File> {
@@ -138,7 +139,7 @@ fn open_lines(dir: &Path) -> std::io::Result<fs::File> {
 impl Shared<'_> {
     fn work(&self) -> std::io::Result<()> {
         while let Some(seed) = self.next() {
-            // Where a run itself panics, its seed has to be known.
+            // Print the seed if the run itself panics.
             let draw = self.flags.draw_of(seed);
             let ran = std::panic::catch_unwind(|| sim::run(seed, &draw, false));
             match ran {
@@ -157,7 +158,7 @@ impl Shared<'_> {
         let is_wanted = match self.flags.within {
             Some(within) => {
                 self.began.elapsed() < within
-                    || self.summary.lock().expect("nobody panics here").counted
+                    || self.summary.lock().expect("the lock is not poisoned").counted
                         < self.flags.at_least
             }
             None => seed.saturating_sub(self.flags.from) < self.flags.seeds,
@@ -167,8 +168,8 @@ impl Shared<'_> {
 
     fn tell(&self, report: &Report) -> std::io::Result<()> {
         print(format_args!("{report}"));
-        self.summary.lock().expect("nobody panics here").add(report);
-        match self.lines.lock().expect("nobody panics here").as_mut() {
+        self.summary.lock().expect("the lock is not poisoned").add(report);
+        match self.lines.lock().expect("the lock is not poisoned").as_mut() {
             Some(lines) => writeln!(lines, "{}", report.to_json()),
             None => Ok(()),
         }

@@ -13,7 +13,7 @@ use runtime::simulated;
 use crate::cluster::Cluster;
 use crate::machine::Calendar;
 
-/// What begins at a midnight.
+/// The kind of day that begins at a midnight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Day {
     Billing,
@@ -50,7 +50,7 @@ const ADVANCE_EVERY: Duration = Duration::from_millis(50);
 pub(crate) struct Night {
     pub(crate) day: Day,
     pub(crate) midnight: Time,
-    /// The simulated time at which that comes.
+    /// The simulated time of that midnight.
     pub(crate) elapsed_ms: u64,
 }
 

@@ -1,7 +1,8 @@
-//! The operator: knows who is to keep each group, and changes memberships until it is so, one step at a time.
+//! The simulated operator. It has a planned placement for each group, and changes memberships one
+//! step at a time until they match.
 //!
-//! It keeps no other state: each step is computed from what the leaders say, as the tool for clusters does it, and is asked
-//! again when nobody answered.
+//! It keeps no other state. As in the real cluster commands, each step is computed from the
+//! leader's status, and is retried if there is no reply.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -18,16 +19,16 @@ use crate::faults::{Bites, Fault};
 use crate::host::address;
 use crate::invariants::Keepers;
 
-/// How long one step may take before it is asked again.
+/// The timeout after which a step is retried.
 const STEP_MAX: Duration = Duration::from_secs(4);
 
-/// Between two looks.
+/// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(150);
 
-/// A group that stays sealed for so long has too few nodes in common with the group that is to absorb it.
+/// A group that stays sealed this long shares too few nodes with the group that should absorb it.
 const STRANDED_AFTER: Duration = Duration::from_secs(8);
 
-/// An operator. Clones are the same one.
+/// A handle to the operator. Clones share its plan.
 #[derive(Clone)]
 pub(crate) struct Operator {
     cluster: Cluster,
@@ -37,9 +38,9 @@ pub(crate) struct Operator {
 
 struct Plan {
     keepers: Keepers,
-    /// Nodes that are switched off when they keep nothing any more.
+    /// Nodes to switch off once they have no replicas.
     leaving: BTreeSet<u64>,
-    /// What will have bitten when the plan is carried out.
+    /// The faults that count as having taken effect when the plan is complete.
     under_way: Vec<Fault>,
     is_done: bool,
     /// Whether replicas may be moved for a merge.
@@ -47,7 +48,7 @@ struct Plan {
 }
 
 impl Plan {
-    /// Gives these shards the keepers of the first.
+    /// Places these shards on the same nodes as the first of them.
     fn align(&mut self, shards: RangeInclusive<u16>) {
         let first = self.keepers.get(shards.start()).cloned().unwrap_or_default();
         for (_, keepers) in self.keepers.range_mut(shards).filter(|(_, keepers)| **keepers != first)
@@ -59,7 +60,6 @@ impl Plan {
 }
 
 impl Operator {
-    /// One who has nothing to do.
     pub(crate) fn new(cluster: Cluster, bites: Bites) -> Self {
         let keepers = Keepers::new();
         let (leaving, under_way) = (BTreeSet::new(), Vec::new());
@@ -67,12 +67,12 @@ impl Operator {
         Self { cluster, bites, plan: Arc::new(Mutex::new(plan)) }
     }
 
-    /// Who is to keep each shard.
+    /// The planned nodes of each shard.
     pub(crate) fn keepers(&self) -> Keepers {
         self.plan().keepers.clone()
     }
 
-    /// Who is to keep each group, by its first shard.
+    /// The planned nodes of each group, by its first shard.
     pub(crate) fn group_keepers(&self) -> Keepers {
         let (mut keepers, groups) = (self.keepers(), self.cluster.owners.current());
         keepers.retain(|shard, _| {
@@ -81,7 +81,8 @@ impl Operator {
         keepers
     }
 
-    /// Plans the same keepers for these shards, if nothing else is planned. Returns whether replicas have to move.
+    /// Plans the same nodes for these shards, if nothing else is planned. Returns whether replicas
+    /// have to move.
     pub(crate) fn align(&self, shards: RangeInclusive<u16>) -> bool {
         let mut plan = self.plan();
         if !plan.is_done || !plan.may_align {
@@ -95,12 +96,13 @@ impl Operator {
         self.plan().may_align = may_align;
     }
 
-    /// Whether everything is as it is to be.
+    /// Whether the cluster matches the plan.
     pub(crate) fn is_done(&self) -> bool {
         self.plan().is_done
     }
 
-    /// From now on a node keeps what another kept, in the group that begins with `shard`. When it is so, the fault that it is has bitten.
+    /// Plans to move a replica of the group that begins with `shard` from `old` to `new`. The fault
+    /// `why` counts once that is done.
     pub(crate) fn replace(&self, shard: u16, old: u64, new: u64, why: Option<Fault>) {
         let mut plan = self.plan();
         if let Some(keepers) = plan.keepers.get_mut(&shard)
@@ -113,12 +115,12 @@ impl Operator {
         self.follow_groups(&mut plan);
     }
 
-    /// A node is to be switched off when it keeps nothing any more.
+    /// Plans to switch a node off once it has no replicas.
     pub(crate) fn retire(&self, node: u64) {
         self.plan().leaving.insert(node);
     }
 
-    /// Takes a new cluster's placement as its plan, and works until the run ends.
+    /// Takes a new cluster's placement as the plan, and works until the run ends.
     pub(crate) async fn work(self) {
         self.plan().keepers = self.cluster.keepers();
         let mut sealed_since = BTreeMap::new();
@@ -138,7 +140,8 @@ impl Operator {
         }
     }
 
-    /// A group that must move to the nodes of a stranded donor before the plan can go on, as `paycore cluster scale` would move it.
+    /// A group that must move to the nodes of a stranded donor before the plan can continue, as
+    /// `paycore cluster scale` would move it.
     fn rescue(
         &self,
         sealed_since: &mut BTreeMap<GroupId, Duration>,
@@ -171,7 +174,7 @@ impl Operator {
         self.cluster.plan.trace.note(format_args!("the operator is done"));
     }
 
-    /// Does the next thing for one group, and says whether there was nothing to do.
+    /// Takes the next step for one group. Returns `true` if there was nothing to do.
     async fn step(&self, shard: u16, keepers: &BTreeSet<u64>) -> bool {
         let Some((host, replica)) = self.cluster.leader(shard) else { return false };
         let status = replica.group().status();
@@ -190,7 +193,8 @@ impl Operator {
         false
     }
 
-    /// A group's first shard decides for the others, also when a merge has overtaken a plan.
+    /// Gives all shards of a group the placement of its first shard, since a merge may have
+    /// overtaken the plan.
     fn follow_groups(&self, plan: &mut Plan) {
         self.cluster.owners.current().into_iter().for_each(|group| plan.align(group.shards()));
     }
@@ -202,7 +206,7 @@ impl Operator {
     }
 }
 
-/// What brings a group nearer to being kept by these nodes; nothing, when it is.
+/// The next change that moves a group towards `keepers`. `None` if it is there.
 fn next(status: &ReplicaStatus, keepers: &BTreeSet<u64>, leader: u64) -> Option<Change> {
     let voters: BTreeSet<u64> = status.voters.iter().copied().collect();
     let members: BTreeSet<u64> = status.members.keys().copied().collect();
@@ -210,7 +214,7 @@ fn next(status: &ReplicaStatus, keepers: &BTreeSet<u64>, leader: u64) -> Option<
         return Some(Change::AddLearner { node: *node, address: address(*node) });
     }
     let add = keepers.difference(&voters).next().copied();
-    // The leader goes last, so that it has an heir even if all voters change.
+    // The leader is removed last, so that it has a successor even if all voters change.
     let remove = voters.difference(keepers).copied().min_by_key(|node| *node == leader);
     if remove == Some(leader) {
         let matched: BTreeMap<u64, Option<u64>> = status.matched.iter().copied().collect();

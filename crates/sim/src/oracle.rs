@@ -1,7 +1,8 @@
-//! What clients were promised: every request, the one outcome that anybody heard of it, and what every read showed.
+//! The oracle records every request, its outcome, and what every read showed. It reports
+//! contradictions as they occur.
 //!
-//! Requests are kept by their key. Of several that share one, only one may ever have an effect; the others are told that
-//! the key was used.
+//! Requests are stored by key. Of several that share a key, only one may take effect, and the
+//! others must get `KeyReused`.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,16 +14,16 @@ use ledger::{
 use crate::accounts::is_spare;
 use crate::work::Work;
 
-/// What is wrong is said so many times at the most: the first few are what one reads.
+/// The maximum number of violations kept. Only the first few are useful.
 const BROKEN_MAX: usize = 64;
 
 /// A request, and what is known of it.
 #[derive(Clone, Debug)]
 pub(crate) struct Promise {
     pub(crate) request: Request,
-    /// Its outcome, once somebody was told.
+    /// Its outcome, once a client has received one.
     pub(crate) outcome: Option<Outcome>,
-    /// Its client was told each time that it was certainly not done, and asks no more.
+    /// Every attempt was reported as certainly not done, and the client abandoned the request.
     pub(crate) is_given_up: bool,
 }
 
@@ -32,8 +33,9 @@ impl Promise {
         self.outcome.is_none() && !self.is_given_up
     }
 
-    /// Whether its answer need not be written down: who comes too late for an envelope or an offer hears the same for ever, and so
-    /// does who releases what has left suspense, or is unclaimed no more. So does a request to a service order or a charge that has ended.
+    /// Whether the ledger may omit this outcome from its records, because a retry always gets the
+    /// same rejection anyway. That applies to a late action on an envelope, offer, service order or
+    /// charge, and to a release of money that is no longer in suspense or unclaimed.
     fn may_be_unwritten(&self) -> bool {
         let late = [Rejection::EnvelopeEmpty, Rejection::EnvelopeExpired, Rejection::OfferEnded];
         let is_repayment = |order: &OrderId| order.kind() == Some(AccountKind::Repayment);
@@ -52,7 +54,7 @@ impl Promise {
             || late.into_iter().any(|late| self.outcome == Some(Err(late)))
     }
 
-    /// Whether it was told that its key belongs to another request.
+    /// Whether it was rejected because its key belongs to another request.
     pub(crate) fn is_refused_its_key(&self) -> bool {
         self.outcome == Some(Err(Rejection::KeyReused))
     }
@@ -64,23 +66,23 @@ pub(crate) struct Sight {
     pub(crate) account: AccountId,
     /// The last entry that the ledger had applied.
     pub(crate) index: u64,
-    /// What the account had.
+    /// The account's posted balance.
     pub(crate) posted: i128,
 }
 
-/// What must show in a shard from now on.
+/// A lower bound for all later reads of a shard.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Floor {
-    /// An entry of which somebody was told.
+    /// The highest index that a client has seen.
     pub(crate) index: u64,
-    /// The log time of one.
+    /// The latest log time that a client has seen.
     pub(crate) time: Time,
 }
 
-/// What envelopes gave, by whom.
+/// The share that each envelope paid to each receiver.
 pub(crate) type Shares = BTreeMap<(OrderId, AccountId), u32>;
 
-/// The clients' memory of a run. Clones are the same one.
+/// A handle to the oracle. Clones share its state.
 #[derive(Clone, Default)]
 pub(crate) struct Oracle(Arc<Mutex<State>>);
 
@@ -99,7 +101,7 @@ struct State {
 }
 
 impl Oracle {
-    /// A client will ask for this.
+    /// Registers a request before it is sent.
     pub(crate) fn asks(&self, request: &Request) {
         let mut state = self.lock();
         let promises = state.promises.entry(request.scoped_key()).or_default();
@@ -109,7 +111,7 @@ impl Oracle {
         }
     }
 
-    /// An attempt brought an outcome.
+    /// Records an attempt's outcome, and compares it with earlier ones.
     pub(crate) fn heard(&self, request: &Request, outcome: Outcome, replayed: bool) {
         let mut state = self.lock();
         state.replayed = state.replayed.saturating_add(u64::from(replayed));
@@ -123,7 +125,7 @@ impl Oracle {
         let Some(promise) = promises.find(|promise| promise.request == *request) else { return };
         let first = *promise.outcome.get_or_insert(outcome);
         if promise.is_given_up {
-            let what = format!("A4: {key:?} was certainly not done, and then {outcome:?}");
+            let what = format!("A4: {key:?} was reported as not done, and then got {outcome:?}");
             state.broken.push(what);
         }
         if first != outcome {
@@ -131,17 +133,17 @@ impl Oracle {
         }
     }
 
-    /// An envelope was made and paid.
+    /// Records an envelope that was created and paid.
     pub(crate) fn sent(&self, envelope: OrderId) {
         self.lock().envelopes.push(envelope);
     }
 
-    /// Some of the latest envelopes.
+    /// Up to `most` of the newest envelopes.
     pub(crate) fn envelopes(&self, most: usize) -> Vec<OrderId> {
         self.lock().envelopes.iter().rev().take(most).copied().collect()
     }
 
-    /// An envelope gave somebody a share: one, whoever asks, and the same for ever (I5).
+    /// Records a receiver's share of an envelope. It must be the same for every claim (I5).
     pub(crate) fn gave(&self, request: &Request, share: u32) {
         let Command::Act { order, action } = &request.command else { return };
         if order.kind() != Some(AccountKind::Envelope) {
@@ -156,12 +158,13 @@ impl Oracle {
         }
     }
 
-    /// What envelopes gave.
+    /// All recorded shares.
     pub(crate) fn shares(&self) -> Shares {
         self.lock().shares.clone()
     }
 
-    /// Each attempt was answered with a failure that says: certainly not done. That is a promise too.
+    /// Records that a request was abandoned, after every attempt was reported as certainly not
+    /// done. It must never take effect.
     pub(crate) fn gives_up(&self, request: &Request) {
         let mut state = self.lock();
         let promises = state.promises.get_mut(&request.scoped_key()).into_iter().flatten();
@@ -170,12 +173,12 @@ impl Oracle {
         }
     }
 
-    /// What has to show in a shard.
+    /// The current lower bound for reads of a shard.
     pub(crate) fn floor(&self, shard: u16) -> Floor {
         self.lock().floors.get(&shard).copied().unwrap_or_default()
     }
 
-    /// A read that began above a floor showed this much.
+    /// Records a read that returned `after`, and checks it against the bound from when it began.
     pub(crate) fn saw(&self, shard: u16, before: Floor, after: Floor) {
         let mut state = self.lock();
         if after.index < before.index || after.time < before.time {
@@ -186,28 +189,28 @@ impl Oracle {
         floor.time = floor.time.max(after.time);
     }
 
-    /// A read showed an account.
+    /// Records a read of an account.
     pub(crate) fn saw_account(&self, sight: Sight) {
         self.lock().sights.push(sight);
     }
 
-    /// All that reads showed.
+    /// All recorded reads of accounts.
     pub(crate) fn sights(&self) -> Vec<Sight> {
         self.lock().sights.clone()
     }
 
-    /// Somebody was told that a disk is full.
+    /// Counts a `DISK_FULL` failure.
     pub(crate) fn heard_full(&self) {
         let mut state = self.lock();
         state.full = state.full.saturating_add(1);
     }
 
-    /// How often that was.
+    /// The number of `DISK_FULL` failures.
     pub(crate) fn full(&self) -> u64 {
         self.lock().full
     }
 
-    /// Something that must never happen did.
+    /// Records a violation.
     pub(crate) fn accuses(&self, what: String) {
         let mut state = self.lock();
         if state.broken.len() < BROKEN_MAX {
@@ -215,19 +218,19 @@ impl Oracle {
         }
     }
 
-    /// A piece of work has come to one of its ends, which no effect shows.
+    /// Counts an ending of a workload that the model cannot derive.
     pub(crate) fn ended(&self, work: Work, how: &str) {
         let mut state = self.lock();
         let count = state.ends.entry(format!("{work}:{how}")).or_default();
         *count = count.saturating_add(1);
     }
 
-    /// How often each was, under names like `password:locked`.
+    /// The count of each ending, under names like `password:locked`.
     pub(crate) fn ends(&self) -> BTreeMap<String, u64> {
         self.lock().ends.clone()
     }
 
-    /// The accounts that clients have opened for themselves.
+    /// The spare accounts that clients have opened.
     pub(crate) fn spares(&self) -> Vec<AccountId> {
         let state = self.lock();
         let opened = state.promises.values().flatten().filter_map(|promise| {
@@ -237,17 +240,18 @@ impl Oracle {
         opened.filter(|account| is_spare(*account)).collect()
     }
 
-    /// What must never have happened, and did.
+    /// The recorded violations.
     pub(crate) fn broken(&self) -> Vec<String> {
         self.lock().broken.clone()
     }
 
-    /// All requests, by their keys.
+    /// All requests, grouped by key.
     pub(crate) fn promises(&self) -> Vec<Vec<Promise>> {
         self.lock().promises.values().cloned().collect()
     }
 
-    /// Posted transfers that a reversal may undo: some of the latest. A spare account is left to the client who will close it.
+    /// Up to `most` posted transfers that may be reversed. Those of spare accounts are excluded,
+    /// because their clients will close them.
     pub(crate) fn posted(&self, most: usize) -> Vec<(Command, ledger::Posted)> {
         let state = self.lock();
         let promises = state.promises.values().rev().flatten();
@@ -263,7 +267,7 @@ impl Oracle {
         posted.take(most).collect()
     }
 
-    /// Some request that has an outcome of its own.
+    /// A request with a stored outcome of its own, selected by the random number `draw`.
     pub(crate) fn known(&self, draw: u64) -> Option<(Request, Outcome)> {
         let state = self.lock();
         let promises = state.promises.values().flatten();
@@ -277,28 +281,28 @@ impl Oracle {
         Some((promise.request.clone(), promise.outcome?))
     }
 
-    /// Requests that have an outcome.
+    /// The number of requests with an outcome.
     pub(crate) fn acknowledged(&self) -> u64 {
         self.count(|promise| promise.outcome.is_some())
     }
 
-    /// Requests that were given up.
+    /// The number of abandoned requests.
     pub(crate) fn given_up(&self) -> u64 {
         self.count(|promise| promise.is_given_up)
     }
 
-    /// Answers that repeated an outcome.
+    /// The number of replayed outcomes.
     pub(crate) fn replayed(&self) -> u64 {
         self.lock().replayed
     }
 
-    /// One of the SDK's sessions brought an outcome.
+    /// Counts an outcome that came through an SDK session.
     pub(crate) fn heard_in_session(&self) {
         let mut state = self.lock();
         state.in_sessions = state.in_sessions.saturating_add(1);
     }
 
-    /// Outcomes that came that way.
+    /// The number of outcomes that came through SDK sessions.
     pub(crate) fn in_sessions(&self) -> u64 {
         self.lock().in_sessions
     }

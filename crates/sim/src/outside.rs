@@ -1,4 +1,4 @@
-//! What leaders find outside the cluster: a bank, and somebody who is sent events.
+//! The targets of leaders' external calls: the bank and the webhook receiver.
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -11,7 +11,7 @@ use wire::proto::v1::Event;
 use crate::bank::Bank;
 use crate::receiver::Receiver;
 
-/// All of it. Clones are the same one.
+/// Handles to both. Clones share their state.
 #[derive(Clone, Debug)]
 pub(crate) struct Outside {
     pub(crate) bank: Bank,

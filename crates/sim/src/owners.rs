@@ -1,4 +1,5 @@
-//! Which group owned which shard, step by step. Every replica reports each step that it applies, also when it replays its log.
+//! Tracks which group owns each shard at each step (I17). Every replica reports each step that it
+//! applies, including during replay.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,7 +22,7 @@ struct State {
 }
 
 impl Owners {
-    /// A node runs a group. Groups that share a shard must differ in their epochs.
+    /// Records that a node runs a group. Groups that share a shard must have different epochs.
     pub(crate) fn opened(&self, group: GroupId) {
         let mut state = self.lock();
         let is_rival = |other: &GroupId| {
@@ -34,7 +35,8 @@ impl Owners {
         state.groups.insert(group);
     }
 
-    /// A replica takes a step. All replicas must take the same one, and a new step must be the shard's highest, by its newest group.
+    /// Records a replica's step. It must be equal on all replicas, and a new step must be the
+    /// shard's highest and come from its newest group.
     pub(crate) fn stepped(&self, step: ShardStep) {
         let mut state = self.lock();
         let ShardStep { shard, index, group, .. } = step;

@@ -1,5 +1,5 @@
-//! Whoever is sent the events of accounts: one for all endpoints. He is not always there, refuses some events, takes others without saying so,
-//! and remembers what he has taken.
+//! The simulated webhook receiver, shared by all endpoints. It is sometimes unreachable, refuses
+//! some events, and accepts others without replying. It records what it has accepted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,18 +12,19 @@ use wire::proto::v1::Event;
 
 use crate::rng::Rng;
 
-/// Of a thousand rounds, so many are never sent, and of so many the ledger does not hear.
+/// Per thousand delivery rounds: how many are never sent, and how many are never reported to the
+/// ledger.
 const UNSENT: u64 = 50;
 const UNHEARD: u64 = 50;
 
-/// Of a thousand events, so many are not taken, and so many are taken without an answer.
+/// Per thousand events: how many are refused, and how many are accepted without a reply.
 const REFUSED: u64 = 100;
 const UNANSWERED: u64 = 100;
 
-/// How long a round takes at the most, in milliseconds.
+/// The maximum duration of a round, in milliseconds.
 const ROUND_MS: u64 = 300;
 
-/// The receiver. Clones are the same one.
+/// A handle to the receiver. Clones share its state.
 #[derive(Clone, Debug)]
 pub(crate) struct Receiver(Arc<Mutex<State>>);
 
@@ -40,12 +41,13 @@ impl Receiver {
         Self(Arc::new(Mutex::new(State { rng, taken, rounds: 0 })))
     }
 
-    /// What he has taken of an endpoint's events.
+    /// The events of an endpoint that the receiver has accepted.
     pub(crate) fn taken(&self, endpoint: &OrderId) -> BTreeSet<EventPlace> {
         self.lock().taken.get(endpoint).cloned().unwrap_or_default()
     }
 
-    /// Runs a leader's errand: he is sent events, and the ledger perhaps hears how that went.
+    /// Performs a leader's external call: delivers the events, and usually returns the result for
+    /// the ledger.
     pub(crate) async fn run(
         self,
         order: &Order,
@@ -92,7 +94,7 @@ impl State {
         if self.rng.happens(UNHEARD) {
             return Vec::new();
         }
-        // Nobody has used this key.
+        // The round number makes the key unique.
         let key = wire::convert::key(&format!("{} {}", order.id, self.rounds));
         let action = Body::of(order).report(lane, attempts, 0).encode();
         key.ok().map(|key| ExternalResult { action, key }).into_iter().collect()

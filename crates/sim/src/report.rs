@@ -1,4 +1,4 @@
-//! What came of a run, and of many.
+//! The report of one run, and the summary of many.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,51 +7,50 @@ use std::time::Duration;
 use crate::draw::Draw;
 use crate::faults::Fault;
 
-/// What a run has to show before it counts: requests that have an outcome, and kinds of fault that have bitten.
+/// A run counts only with this many requests that have an outcome, and this many kinds of fault
+/// that took effect.
 const ACKNOWLEDGED_MIN: u64 = 300;
 const KINDS_MIN: usize = 3;
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// What it was run from.
     pub seed: u64,
-    /// What it was drawn to be.
     pub draw: Draw,
-    /// What does not hold; nothing, in a good run.
+    /// The violations. Empty if the run passed.
     pub broken: Vec<String>,
     /// Requests that have an outcome.
     pub acknowledged: u64,
-    /// Answers that repeated one.
+    /// Replies that replayed an outcome.
     pub replayed: u64,
-    /// Outcomes that the SDK's sessions brought.
+    /// Outcomes that came through SDK sessions.
     pub in_sessions: u64,
-    /// Requests that were certainly not done, and were given up.
+    /// Requests that were abandoned as certainly not done.
     pub given_up: u64,
-    /// Accounts that were read.
+    /// The number of account reads.
     pub reads: u64,
-    /// How often another leader followed one.
+    /// The number of leader changes.
     pub leader_changes: u64,
     /// How often a group was split.
     pub splits: u64,
     /// How often groups were merged.
     pub merges: u64,
-    /// How often each kind of fault has bitten.
+    /// How often each kind of fault took effect.
     pub bites: BTreeMap<Fault, u64>,
-    /// How often the later kinds of work came to each of their ends, under names like `top-up:done`.
+    /// The count of each ending of the later workloads, under names like `top-up:done`.
     pub ends: BTreeMap<String, u64>,
-    /// The hash of everything that happened.
+    /// The hash of the trace.
     pub trace: u128,
-    /// How much that was.
+    /// The number of events in the trace.
     pub events: u64,
-    /// How long it took, by the simulated clock.
+    /// The run's duration in simulated time.
     pub elapsed: Duration,
-    /// Under a lasting fault: the longest that a payment took.
+    /// Under a lasting fault: the duration of the slowest payment.
     pub longest_payment: Duration,
 }
 
 impl Report {
-    /// Whether enough was done, and enough went wrong, for the run to prove anything.
+    /// Whether the run had enough requests and faults to prove anything.
     #[must_use]
     pub fn counts(&self) -> bool {
         if self.draw.lasting.is_some() {
@@ -62,7 +61,7 @@ impl Report {
             && self.leader_changes > 0
     }
 
-    /// Everything about it, as one line of JSON.
+    /// The report as one line of JSON.
     #[must_use]
     pub fn to_json(&self) -> String {
         let bites: BTreeMap<&str, u64> =
@@ -119,32 +118,32 @@ impl fmt::Display for Report {
     }
 }
 
-/// What came of many runs.
+/// The totals of many runs.
 #[derive(Clone, Debug, Default)]
 pub struct Summary {
-    /// How many there were.
+    /// The number of runs.
     pub seeds: u64,
-    /// How many of them count.
+    /// The runs that count: see [`Report::counts`].
     pub counted: u64,
-    /// In how many something does not hold.
+    /// The runs with a violation.
     pub failed: u64,
     /// Requests that have an outcome.
     pub acknowledged: u64,
-    /// Outcomes that the SDK's sessions brought.
+    /// Outcomes that came through SDK sessions.
     pub in_sessions: u64,
     /// How often a group was split.
     pub splits: u64,
     /// How often groups were merged.
     pub merges: u64,
-    /// How often the later kinds of work came to each of their ends.
+    /// The count of each ending of the later workloads.
     pub ends: BTreeMap<String, u64>,
-    /// Of each kind of fault: in how many runs it was drawn, in how many it has bitten, and how often altogether.
+    /// For each kind of fault: the runs that enabled it, the runs in which it took effect, and its
+    /// total count.
     faults: BTreeMap<Fault, [u64; 3]>,
     simulated: Duration,
 }
 
 impl Summary {
-    /// One more.
     pub fn add(&mut self, report: &Report) {
         let more = |count: &mut u64, by: u64| *count = count.saturating_add(by);
         more(&mut self.seeds, 1);

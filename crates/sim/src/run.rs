@@ -1,4 +1,4 @@
-//! One run: a cluster is made, harmed, healed, and looked at.
+//! One run: creates a cluster, injects faults, heals them, and checks the invariants.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,29 +29,30 @@ use crate::trace::Trace;
 use crate::work::Work;
 use crate::{credit, nights};
 
-/// How long everything may take to be well, without harm: to begin with, and in the end.
+/// The timeout for progress without faults, at the start and at the end of a run.
 const LIVENESS: Duration = Duration::from_secs(60);
 
-/// The same for a credit line, which may wait for the bank once for each month that it is behind.
+/// The timeout for a credit line, which may wait for the bank once for each month that it is
+/// behind.
 const BANK_LIVENESS: Duration = Duration::from_secs(240);
 
-/// How often it is looked whether everything has come to rest.
+/// The polling interval while waiting for quiescence.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// How long after the last events were sent it is known what became of them.
+/// The time for the last webhook deliveries to be reported.
 const LAST_EVENTS: Duration = Duration::from_secs(2);
 
-/// Lines of a statement that are read at once.
+/// The page size for reading statements.
 const PAGE: usize = 1_000;
 
-/// An account's events of a whole run: there are never more.
+/// An upper bound on one account's events in a run.
 const EVENTS_MAX: usize = 100_000;
 
-/// Runs a cluster from a seed and what it was drawn to be; `prints` what happens while it does.
+/// Runs one simulation. With `prints`, the trace is printed as it happens.
 #[must_use]
 pub fn run(seed: u64, draw: &Draw, prints: bool) -> Report {
-    // Nobody reads what openraft writes of each step. Unless that is said, all of it looks for a reader of another kind. An error
-    // means that it was said before.
+    // Install a subscriber that discards everything. Without one, each of openraft's many tracing
+    // calls falls back to looking for a logger. An error means that a subscriber is already set.
     let _ = tracing::subscriber::set_global_default(NoSubscriber::new());
     simulated::run(seed, live(seed, draw.clone(), prints))
 }
@@ -129,7 +130,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     }
 }
 
-/// Brings about the run's faults.
+/// Injects the run's faults.
 async fn harm(nemesis: Nemesis, draw: &Draw, until: Duration) {
     match draw.lasting {
         Some(lasting) => nemesis.persist(lasting, until).await,
@@ -137,7 +138,7 @@ async fn harm(nemesis: Nemesis, draw: &Draw, until: Duration) {
     }
 }
 
-/// Passes on what the nodes report from the inside.
+/// Forwards the nodes' internal events to the ownership check and the nemesis.
 fn observe(owners: Owners, nemesis: Nemesis) {
     failpoint::observe(Some(Box::new(move |observed| match observed {
         Observed::Reached(step) => nemesis.reached(step),
@@ -146,7 +147,7 @@ fn observe(owners: Owners, nemesis: Nemesis) {
     })));
 }
 
-/// What follows from all that clients heard, and from what the bank did.
+/// Builds the model from the clients' outcomes and the bank's records.
 async fn effects(cluster: &Cluster, oracle: &Oracle, accounts: &[AccountId]) -> Option<Effects> {
     let known = (&oracle.shares(), &cluster.plan.outside.bank);
     let mut effects = Effects::of(&oracle.promises(), known, accounts, cluster.plan.shards)?;
@@ -156,11 +157,11 @@ async fn effects(cluster: &Cluster, oracle: &Oracle, accounts: &[AccountId]) -> 
     Some(effects)
 }
 
-/// Waits for the credit lines to come to rest, and reads them.
+/// Waits until the credit lines are quiescent, and reads them.
 async fn credit_lines(cluster: &Cluster, oracle: &Oracle) -> Option<Vec<credit::Statement>> {
     let lines = simulated::timeout(BANK_LIVENESS, credit::statements(cluster, oracle)).await;
     if lines.is_none() {
-        oracle.accuses("liveness: a credit line does not come to rest".to_owned());
+        oracle.accuses("liveness: a credit line does not become quiescent".to_owned());
     }
     lines
 }
@@ -179,7 +180,7 @@ async fn begin(cluster: &Cluster, oracle: &Oracle, draw: &Draw, first: &mut Clie
         oracle.accuses("liveness: no accounts in a new cluster".to_owned());
     }
     if simulated::timeout(LIVENESS, first_directory_message(cluster)).await.is_none() {
-        oracle.accuses("liveness: a new shard does not hear from the meta group".to_owned());
+        oracle.accuses("liveness: a new shard gets no message from the meta group".to_owned());
     }
     if draw.has(Work::Transaction)
         && simulated::timeout(LIVENESS, Box::pin(first.open_traders())).await.is_none()
@@ -188,7 +189,8 @@ async fn begin(cluster: &Cluster, oracle: &Oracle, draw: &Draw, first: &mut Clie
     }
 }
 
-/// Until a new shard has heard from the meta group, it rightly answers `TABLES_STALE`.
+/// Waits until every shard has had a message from the meta group. Before that, `TABLES_STALE` is a
+/// correct answer.
 async fn first_directory_message(cluster: &Cluster) {
     let has_heard = |shard| {
         cluster.leader(shard).is_some_and(|(_, replica)| {
@@ -200,7 +202,8 @@ async fn first_directory_message(cluster: &Cluster) {
     }
 }
 
-/// Lets the clients work while harm is done, and for a while after that. Says whether they have finished.
+/// Lets the clients work during the fault phase, and for a while after it. Returns whether they
+/// finished.
 async fn finish(
     harm: impl Future<Output = ()> + Send,
     working: impl Future<Output = Vec<()>> + Send,
@@ -208,7 +211,7 @@ async fn finish(
     let (healed, told) = tokio::sync::oneshot::channel();
     let harm = async {
         harm.await;
-        // Nobody waits any more when the clients were faster.
+        // The receiver is gone if the clients finished first.
         let _gone = healed.send(());
     };
     let patience = async {
@@ -225,29 +228,29 @@ async fn finish(
     join(harm, working).await.1
 }
 
-/// Asks for everything once more, has nothing more sent anywhere, and waits until all is quiet.
+/// Repeats every request, stops the webhooks, and waits for quiescence.
 async fn come_to_rest(
     (cluster, oracle, operator): (&Cluster, &Oracle, &Operator),
     first: &mut Client,
 ) {
     if simulated::timeout(LIVENESS, first.ask_again()).await.is_none() {
-        oracle.accuses("liveness: what is known is not told again".to_owned());
+        oracle.accuses("liveness: repeated requests get no outcome".to_owned());
     }
     if simulated::timeout(LIVENESS, first.stop_endpoints()).await.is_none() {
-        oracle.accuses("liveness: events cannot be stopped".to_owned());
+        oracle.accuses("liveness: webhook endpoints cannot be stopped".to_owned());
     }
-    // What is on its way to their receiver is still reported.
+    // Deliveries in flight still have to be reported.
     simulated::sleep(LAST_EVENTS).await;
     credit_lines(cluster, oracle).await;
     rest(cluster, oracle, operator).await;
     if simulated::timeout(LIVENESS, first.look_for_given_up()).await.is_none() {
-        oracle.accuses("liveness: nobody says what became of a request".to_owned());
+        oracle.accuses("liveness: a request's outcome cannot be read".to_owned());
     }
-    // A leader may have changed meanwhile, and the replicas have its first entry one after the other.
+    // A leader may have changed meanwhile, and its first entry must reach all replicas.
     rest(cluster, oracle, operator).await;
 }
 
-/// Waits until nothing is on its way any more, and the operator has nothing to do.
+/// Waits until the cluster is quiescent and the operator's plan is complete.
 async fn rest(cluster: &Cluster, oracle: &Oracle, operator: &Operator) {
     let resting = async {
         while !operator.is_done() || !invariants::is_at_rest(cluster, &operator.keepers()) {
@@ -256,12 +259,12 @@ async fn rest(cluster: &Cluster, oracle: &Oracle, operator: &Operator) {
     };
     if simulated::timeout(LIVENESS, resting).await.is_none() {
         let is_done = operator.is_done();
-        let what = format!("liveness: the cluster does not come to rest (operator: {is_done})");
+        let what = format!("liveness: the cluster does not become quiescent (operator: {is_done})");
         oracle.accuses(what);
     }
 }
 
-/// No node may have stopped by itself.
+/// Reports every node that has stopped itself or panicked.
 fn look_at_nodes(cluster: &Cluster, oracle: &Oracle) {
     for id in cluster.ids() {
         let Some(host) = cluster.host(id) else { continue };
@@ -274,7 +277,7 @@ fn look_at_nodes(cluster: &Cluster, oracle: &Oracle) {
     }
 }
 
-/// What each account's shard tells of it, oldest first.
+/// Reads each account's statement, oldest first.
 async fn statements(
     cluster: &Cluster,
     accounts: &[AccountId],
@@ -303,7 +306,7 @@ async fn statements(
     statements
 }
 
-/// The events of each account, as its shard tells it, oldest first.
+/// Reads each account's events, oldest first.
 async fn events(
     cluster: &Cluster,
     accounts: &[AccountId],
@@ -325,7 +328,7 @@ async fn events(
     events
 }
 
-/// The ledgers as they are in the end are part of the trace.
+/// Adds the final state of the ledgers to the trace.
 fn note_end(cluster: &Cluster, trace: &Trace) {
     for shard in cluster.plan.shards.groups() {
         for (node, replica) in cluster.replicas(shard) {

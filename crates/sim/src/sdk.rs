@@ -1,4 +1,4 @@
-//! Clients that speak the SDK: its own sessions, over lines to one gateway after the other.
+//! Clients that use the real SDK's sessions, over simulated connections to the gateways.
 
 use std::time::Duration;
 
@@ -18,11 +18,11 @@ use crate::oracle::Oracle;
 use crate::rng::Rng;
 use crate::wires::answers;
 
-/// How long a client's frames may take at the least and at the most, in milliseconds: past the sum of what a line that
-/// breaks and an election take.
+/// The range of a session's timeout, in milliseconds. The maximum exceeds a broken connection plus
+/// an election.
 const TIMEOUT_MS: (u64, u64) = (200, 6_000);
 
-/// How much later than that the SDK may say so.
+/// How late the SDK may report a timeout.
 const LATE_MAX: Duration = Duration::from_millis(5);
 
 /// One client's session. Clones share it.
@@ -34,29 +34,30 @@ pub(crate) struct Sdk {
 }
 
 impl Sdk {
-    /// Begins one through these gateways.
+    /// Opens a session through these gateways.
     pub(crate) fn new(
         mut rng: Rng,
         (gateways, oracle): (Gateways, Oracle),
         through: Vec<u64>,
     ) -> Self {
         let (least, most) = TIMEOUT_MS;
-        // Whole milliseconds, as the wire has them.
+        // Whole milliseconds, as on the wire.
         let timeout = Duration::from_millis(rng.between(least, most));
         let session = client::Session::over(Switch { rng, gateways, through }, timeout);
         Self { session, timeout, oracle }
     }
 
-    /// Sends frames of requests, all at once. Gives what is said of each request, in order.
+    /// Sends all frames concurrently. Returns the reply to each request, in order.
     pub(crate) async fn send(&self, frames: impl Iterator<Item = Vec<&Request>>) -> Vec<Reply> {
         let results = frames.map(async |frame| {
             let requests: Vec<_> = frame.into_iter().map(wanted).collect();
             let begun = simulated::elapsed();
-            let pending = self.session.send(&requests).await.expect("a frame takes that many");
+            let pending =
+                self.session.send(&requests).await.expect("the requests fit into a frame");
             let results = pending.await;
             let took = simulated::elapsed().saturating_sub(begun);
             if took > self.timeout.saturating_add(LATE_MAX) {
-                let what = format!("the SDK has {:?}, and took {took:?}", self.timeout);
+                let what = format!("the SDK's timeout is {:?}, but it took {took:?}", self.timeout);
                 self.oracle.accuses(what);
             }
             results
@@ -65,7 +66,7 @@ impl Sdk {
     }
 }
 
-/// Leads each of a client's lines to some gateway.
+/// Connects each of a session's lines to a random gateway.
 struct Switch {
     rng: Rng,
     gateways: Gateways,
@@ -81,11 +82,11 @@ impl Dial for Switch {
     ) -> Result<Self::Answers, Status> {
         let gateway = self.rng.pick(&self.through).unwrap_or(0);
         let line = self.gateways.open_line(gateway, frames).await;
-        line.map(answers).ok_or_else(|| Status::unavailable("nobody takes it"))
+        line.map(answers).ok_or_else(|| Status::unavailable("no gateway answers"))
     }
 }
 
-/// A request in the SDK's words.
+/// Converts a ledger request into the SDK's type.
 fn wanted(request: &Request) -> client::Request {
     let wanted = match &request.command {
         Command::Transfer { debit, credit, amount, currency } => client::Request::transfer(
@@ -119,7 +120,8 @@ fn wanted(request: &Request) -> client::Request {
     wanted.with_key(format!("{:032x}", request.key.to_u128()))
 }
 
-/// What the SDK says, as a shard would have said it. What no shard says of a client's work counts as an invalid record.
+/// Converts the SDK's result into a shard's reply. An error that no shard would return counts as
+/// `InvalidRecord`.
 fn reply(result: Result<Posted, Error>) -> Reply {
     let (outcome, replayed) = match result {
         Ok(Posted { transfer, at, replayed, share, .. }) => {
@@ -138,7 +140,7 @@ fn reply(result: Result<Posted, Error>) -> Reply {
     Reply::Answer(Answer { outcome, replayed })
 }
 
-/// Like [`Error::rejection`], but includes the rejections that were added after the first release.
+/// Like [`Error::rejection`], but includes the newer rejections that it does not decode.
 fn rejection(error: &Error) -> Option<ledger::Rejection> {
     let Error::Rejected { code, metadata, .. } = error else { return None };
     wire::reply::rejection(code, |name| {

@@ -1,8 +1,9 @@
-//! A client's way to the shards, and the same again until there is an outcome: calls to gateways, the SDK's sessions through
-//! them (`sdk.rs`), or frames straight to whoever it believes to lead.
+//! Sends a client's requests, and retries until each has an outcome. A client calls gateways, uses
+//! an SDK session (`sdk.rs`), or sends frames directly to the presumed leader.
 //!
-//! A call to a gateway has a deadline of its own, and the next may go to another gateway with the same keys, while the first
-//! still has them on their way. Of what was certainly not done each time, a client may let go for ever.
+//! Each call to a gateway has its own deadline. A retry may go to another gateway while the first
+//! still has the same keys in flight. A client may abandon a request if every attempt was certainly
+//! not done.
 
 mod services;
 
@@ -31,31 +32,31 @@ use crate::oracle::Oracle;
 use crate::rng::Rng;
 use crate::sdk::Sdk;
 
-/// How long a client waits for an answer before it asks again.
+/// How long a client waits for a reply before it retries.
 const PATIENCE_MS: u32 = 2_500;
 
-/// The least time that a client gives a gateway, in milliseconds; the most is its patience.
+/// The shortest deadline of a call to a gateway, in milliseconds. The longest is [`PATIENCE_MS`].
 const WITHIN_MS_MIN: u64 = 60;
 
-/// How long after a gateway's deadline its answer may still come.
+/// How long after its deadline a gateway's reply is still accepted.
 const GRACE: Duration = Duration::from_millis(100);
 
-/// Of a thousand clients of a run with gateways, so many go to the nodes themselves.
+/// In a run with gateways, the clients per thousand that connect to the nodes directly.
 const DIRECT: u64 = 250;
 
-/// Of a thousand requests that were certainly not done, so many are given up.
+/// The probability of abandoning a request that was certainly not done, per thousand.
 const GIVES_UP: u64 = 300;
 
-/// As a node, for the weather: clients are nobody's peer.
+/// The id of all clients in the network's fault profile. No node has it.
 pub(crate) const NOBODY: u64 = 0;
 
-/// Of a thousand times that a session is asked for several requests, so many have a frame for each.
+/// The probability that an SDK session sends each request in its own frame, per thousand.
 const FRAME_EACH: u64 = 500;
 
-/// How often a read is tried before it is given up: it promises nothing.
+/// The number of attempts before a read is abandoned, which is always safe.
 const READS_MAX: u32 = 8;
 
-/// A client's way in. Clones are different streams of one client.
+/// A client's connection to the cluster. Clones are separate streams of the same client.
 #[derive(Clone)]
 pub(crate) struct Session {
     pub(crate) number: u64,
@@ -64,35 +65,34 @@ pub(crate) struct Session {
     pub(crate) rng: Rng,
     gateways: Gateways,
     way: Way,
-    /// Whether it ever lets go of what was certainly not done.
+    /// Whether it may abandon requests that were certainly not done.
     gives_up: bool,
-    /// Numbers that no other stream of the run has.
+    /// The run's counter for unique stream ids.
     streams: Arc<AtomicU64>,
-    /// Whom it last heard from, or of, for each shard.
+    /// The presumed leader of each shard.
     believes: BTreeMap<u16, u64>,
 }
 
 /// How a client's requests get to their shards.
 #[derive(Clone)]
 enum Way {
-    /// By frames of its own, straight to the nodes.
+    /// Frames sent directly to the nodes.
     Nodes,
-    /// By calls to these gateways.
+    /// Calls to these gateways.
     Calls(Vec<u64>),
-    /// By a session of the SDK.
+    /// An SDK session.
     Session(Sdk),
 }
 
-/// What came of a frame: a reply to each record, and who leads if not the one who was asked.
+/// The answer to a frame: a reply for each record, and a redirect to the leader, if any.
 type Heard = (Vec<Reply>, Option<Leader>);
 
-/// What an attempt has said of a request.
+/// The result of one attempt at a request.
 enum Word {
-    /// Its outcome.
     Outcome(Outcome),
-    /// It was certainly not done.
+    /// The request was certainly not done.
     NotDone,
-    /// It may have been done.
+    /// The request may have been done.
     Perhaps,
 }
 
@@ -100,7 +100,7 @@ enum Word {
 struct Asked {
     request: Request,
     outcome: Option<Outcome>,
-    /// Some attempt may have done it.
+    /// An earlier attempt may have been applied.
     perhaps: bool,
     is_given_up: bool,
 }
@@ -112,8 +112,8 @@ impl Asked {
 }
 
 impl Session {
-    /// A client with a number of its own, in a run with these gateways and so many clients that use sessions. All clients of
-    /// a run share `streams`.
+    /// Creates client `number`. `through` lists the run's gateways, and the first `sessions`
+    /// clients use the SDK. All clients of a run share `streams`.
     pub(crate) fn new(
         (seed, number): (u64, u64),
         (cluster, gateways, oracle): (Cluster, Gateways, Oracle),
@@ -137,24 +137,25 @@ impl Session {
         Self { number, cluster, oracle, rng, gateways, way, gives_up, streams, believes }
     }
 
-    /// Whether its keys have to be text that says them.
+    /// Whether this client uses the SDK, whose keys must be expressible as text.
     pub(crate) const fn is_sdk(&self) -> bool {
         matches!(self.way, Way::Session(_))
     }
 
-    /// Asks until there is an outcome.
+    /// Retries until the request has an outcome.
     pub(crate) async fn ask(&mut self, request: Request) -> Outcome {
         let outcomes = self.ask_all(vec![request]).await;
         outcomes.into_iter().next().expect("an outcome for each request")
     }
 
-    /// Asks until there is an outcome of each.
+    /// Retries until every request has an outcome.
     pub(crate) async fn ask_all(&mut self, requests: Vec<Request>) -> Vec<Outcome> {
         let asked = self.ask_until_heard(requests, false).await;
         asked.into_iter().filter_map(|asked| asked.outcome).collect()
     }
 
-    /// Asks until there is an outcome of each, or it is given up: nobody else may ask for it.
+    /// Retries until every request has an outcome or is abandoned. No other stream may send the
+    /// same requests.
     pub(crate) async fn ask_or_give_up(&mut self, requests: Vec<Request>) {
         let gives_up = self.gives_up;
         let _remembered = self.ask_until_heard(requests, gives_up).await;
@@ -197,7 +198,7 @@ impl Session {
         }
     }
 
-    /// Hands everything to one of its gateways, and waits for as long as it likes.
+    /// Sends the requests to a random gateway, with a random deadline.
     async fn ask_gateway(
         &mut self,
         through: &[u64],
@@ -223,7 +224,7 @@ impl Session {
         open.iter().map(word).collect()
     }
 
-    /// Leaves everything to the SDK, in one frame or several.
+    /// Sends the requests through the SDK, in one frame or several.
     async fn ask_session(&mut self, sdk: &Sdk, open: &[(usize, &Request)]) -> Vec<(usize, Word)> {
         let size = if self.rng.happens(FRAME_EACH) { 1 } else { open.len() };
         let frames = open.chunks(size).map(|frame| frame.iter().map(|(_, request)| *request));
@@ -238,7 +239,7 @@ impl Session {
         open.iter().zip(replies).map(hear).collect()
     }
 
-    /// Sends the requests of each shard in one frame to the node that it believes to lead.
+    /// Sends each shard's requests in one frame to its presumed leader.
     async fn ask_nodes(&mut self, open: &[(usize, &Request)]) -> Vec<(usize, Word)> {
         let mut frames: BTreeMap<u16, Vec<(usize, &Request)>> = BTreeMap::new();
         for asked in open {
@@ -270,7 +271,7 @@ impl Session {
         self.believes.get(&shard).copied().unwrap_or(1)
     }
 
-    /// Takes in what was said to a frame, by the requests' places.
+    /// Processes the answer to a frame. Returns the results with the requests' positions.
     fn hear_all(
         &mut self,
         shard: u16,
@@ -293,7 +294,7 @@ impl Session {
         words
     }
 
-    /// Takes in what was said of a request.
+    /// Processes the reply to one request.
     fn hear(&self, request: &Request, reply: Reply) -> Word {
         let (key, number) = (request.key.to_u128(), self.number);
         let trace = &self.cluster.plan.trace;
@@ -320,7 +321,7 @@ impl Session {
         if let Ok(posted) = answer.outcome
             && is_ahead(&self.cluster, posted.at)
         {
-            self.oracle.accuses(format!("A7: {posted:?}, and no clock is there yet"));
+            self.oracle.accuses(format!("A7: {posted:?}, which is ahead of every clock"));
         }
         let (outcome, replayed) =
             (if answer.outcome.is_ok() { "posted" } else { "rejected" }, answer.replayed);
@@ -328,11 +329,11 @@ impl Session {
         Word::Outcome(answer.outcome)
     }
 
-    /// A failure is to be borne, unless nothing that was done to the cluster explains it.
+    /// Reports a violation if no injected fault can explain this failure.
     fn take(&self, failure: Failure) {
         match failure {
             Failure::DiskFull => self.oracle.heard_full(),
-            // A shard skips days before it hears that the meta group has.
+            // A shard's clock may skip days before it learns that the meta group's has.
             Failure::TablesStale if self.cluster.plan.calendar.skips => {}
             Failure::NoLeader
             | Failure::Draining
@@ -350,18 +351,18 @@ impl Session {
             | Failure::RiskChallenged
             | Failure::ListsNotReady
             | Failure::RiskHeld => {
-                self.oracle.accuses(format!("a client was told {failure:?}"));
+                self.oracle.accuses(format!("a client got {failure:?}"));
             }
         }
     }
 
-    /// Somebody else leads: whoever was named, or anybody.
+    /// Switches to the named leader, or else to a random node.
     fn doubt(&mut self, shard: u16, named: Option<Leader>) {
         let anybody = self.rng.pick(&self.cluster.ids()).unwrap_or(1);
         self.believes.insert(shard, named.map_or(anybody, |leader| leader.node_id));
     }
 
-    /// Sends a frame. `None`: no answer came.
+    /// Sends a frame. `None` if no answer came.
     async fn attempt(&self, shard: u16, node: u64, requests: Vec<&Request>) -> Option<Heard> {
         let mut records = Vec::new();
         for request in &requests {
@@ -394,19 +395,19 @@ impl Session {
             Some(answer)
         };
         let answer = simulated::timeout(Duration::from_millis(PATIENCE_MS.into()), asking).await;
-        // A door that is gone has no streams any more.
+        // The driver may have ended.
         let _gone = inbox.try_send(Ask::End(stream));
         answer.flatten()
     }
 
-    /// How long a question takes to a node or a gateway, and its answer back.
+    /// The delays of a request to a node or a gateway, and of its reply. `None` means lost.
     fn ways(&self, node: u64) -> (Option<Duration>, Option<Duration>) {
         let sky = &self.cluster.sky;
         let there = sky.passage(NOBODY, node).copies.first().copied();
         (there, sky.passage(node, NOBODY).copies.first().copied())
     }
 
-    /// Reads from whoever leads, as far as it can find out. `None`: nobody answered for the ledger.
+    /// Reads from the shard's leader, with retries. `None` if every attempt failed.
     pub(crate) async fn read(&mut self, shard: u16, question: Question) -> Option<ReadReply> {
         for _ in 0..READS_MAX {
             let node = self.believed(shard);

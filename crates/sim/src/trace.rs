@@ -1,4 +1,4 @@
-//! What happened, in order: a hash of everything, and the lines themselves when somebody wants to read them.
+//! A run's trace: a hash of all its events in order, which can also be printed as lines.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use runtime::simulated;
 use xxhash_rust::xxh3::Xxh3;
 
-/// A run's trace. Clones are the same one.
+/// A handle to a run's trace. Clones share it.
 #[derive(Clone)]
 pub(crate) struct Trace(Arc<Mutex<State>>);
 
@@ -17,12 +17,12 @@ struct State {
 }
 
 impl Trace {
-    /// An empty one; `prints` its lines as they come.
+    /// An empty trace. With `prints`, each line goes to stderr.
     pub(crate) fn new(prints: bool) -> Self {
         Self(Arc::new(Mutex::new(State { hash: Xxh3::new(), events: 0, prints })))
     }
 
-    /// Something happened now.
+    /// Records an event at the current simulated time.
     pub(crate) fn note(&self, what: fmt::Arguments<'_>) {
         let line = format!("{:>10.6} {what}\n", simulated::elapsed().as_secs_f64());
         let mut state = self.lock();
@@ -34,7 +34,7 @@ impl Trace {
         }
     }
 
-    /// A message set out: too many for lines.
+    /// Records a sent message. Messages are hashed, but are too many to print.
     pub(crate) fn message(&self, from: u64, to: u64, copies: usize) {
         let now = simulated::elapsed().as_nanos().to_le_bytes();
         let mut state = self.lock();

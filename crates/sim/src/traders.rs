@@ -10,7 +10,6 @@ pub(crate) const FUNDS: u64 = 1_000;
 /// The traders' spare numbers start here, above those of all clients.
 const FIRST_NUMBER: u64 = 1 << 40;
 
-/// One such account.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Trader {
     pub(crate) id: AccountId,

@@ -1,4 +1,4 @@
-//! What the network does to messages: how long they take, which are lost, doubled or overtaken, and who is cut off.
+//! The network's fault profile: message delay, loss, duplication, reordering and partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,17 +9,17 @@ use consensus::simulated::{Passage, Weather};
 use crate::rng::Rng;
 use crate::trace::Trace;
 
-/// How bad the weather is. Shares are of a thousand messages.
+/// The current fault rates, per thousand messages.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Season {
     pub(crate) lost: u64,
     pub(crate) doubled: u64,
     pub(crate) overtaking: u64,
-    /// The longest delay of most messages, in milliseconds.
+    /// The maximum extra delay of most messages, in milliseconds.
     pub(crate) late_ms: u64,
 }
 
-/// What the weather has done.
+/// Counts of messages, and of the faults applied to them.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Bites {
     pub(crate) sent: u64,
@@ -29,14 +29,14 @@ pub(crate) struct Bites {
     pub(crate) cut: u64,
 }
 
-/// The weather of one run. Clones are the same one.
+/// A handle to a run's fault profile. Clones share it.
 #[derive(Clone)]
 pub(crate) struct Sky(Arc<Mutex<State>>, Trace);
 
 struct State {
     rng: Rng,
     season: Season,
-    /// Ways that carry nothing: from whom to whom.
+    /// The cut links, by sender and receiver.
     cut: BTreeSet<(u64, u64)>,
     /// Extra delays, by sender and receiver.
     slow: BTreeMap<(u64, u64), Duration>,
@@ -46,7 +46,7 @@ struct State {
 }
 
 impl Sky {
-    /// Good weather.
+    /// A healthy network.
     pub(crate) fn new(rng: Rng, trace: Trace) -> Self {
         let (season, cut, bites) = (Season::default(), BTreeSet::new(), Bites::default());
         Self(
@@ -62,17 +62,17 @@ impl Sky {
         )
     }
 
-    /// From now on.
+    /// Sets the fault rates.
     pub(crate) fn set(&self, season: Season) {
         self.lock().season = season;
     }
 
-    /// Nothing goes from one node to another any more.
+    /// Cuts the link in one direction.
     pub(crate) fn cut(&self, from: u64, to: u64) {
         self.lock().cut.insert((from, to));
     }
 
-    /// A node's port drops new connections.
+    /// Makes a node's port drop new connections.
     pub(crate) fn close_port(&self, node: u64) {
         self.lock().closed.insert(node);
     }
@@ -82,7 +82,7 @@ impl Sky {
         self.lock().slow.insert((from, to), by);
     }
 
-    /// Everything goes again, and the weather is good.
+    /// Heals all network faults.
     pub(crate) fn clear_up(&self) {
         let mut state = self.lock();
         (state.season, state.cut) = (Season::default(), BTreeSet::new());
@@ -90,7 +90,7 @@ impl Sky {
         state.closed.clear();
     }
 
-    /// What it has done.
+    /// The counts so far.
     pub(crate) fn bites(&self) -> Bites {
         self.lock().bites
     }
@@ -125,7 +125,7 @@ impl State {
         Passage { copies, overtakes }
     }
 
-    /// A fifth of a millisecond at the least; most take little more, some as long as it gets.
+    /// A base delay of 0.2 to 1.2 ms, plus up to `late_ms`.
     fn delay(&mut self, late_ms: u64) -> Duration {
         let usual = Duration::from_micros(self.rng.between(200, 1_200));
         usual.saturating_add(self.rng.time(0, late_ms))

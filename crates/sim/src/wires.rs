@@ -1,11 +1,12 @@
-//! The streams between gateways and nodes: they keep their order and double nothing, as TCP does, and they break.
+//! *Wires*: the simulated streams between gateways and nodes. Like TCP, they preserve order, never
+//! duplicate, and can break.
 //!
-//! A stream's frames come one after the other. What the weather loses is sent again after a while, or breaks the stream. It
-//! breaks too when its node dies or the nemesis wants it; and when the other end has given no sign of life for two seconds,
-//! as when the power is gone, the process stands still or a way is cut. Both ends learn of it, but not what had arrived
-//! before: of what was on its way, in half of all cases all still arrives, up to seconds late.
+//! A lost frame is retransmitted after a delay, or breaks the stream. A stream also breaks when its
+//! node dies or the nemesis breaks it. It breaks too after two seconds without a keepalive, as
+//! after a power cut, a pause or a partition. Both ends notice the break, but not which frames
+//! arrived. In half of all breaks, the frames in flight still arrive, up to seconds late.
 //!
-//! On the node's side of a stream is what the gRPC service does there: each frame goes to its shard's door.
+//! The node's end does what the real gRPC service does: it passes each frame to its shard's inbox.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,31 +25,32 @@ use crate::driver::{Ask, Inbox};
 use crate::host::Host;
 use crate::rng::Rng;
 
-/// How long until what was lost is sent again: each time longer. After the last the stream breaks.
+/// The retransmission delays. After the last one the stream breaks.
 const AGAIN_AFTER_MS: [u64; 3] = [200, 400, 800];
 
-/// Of a thousand losses, so many break a stream at once.
+/// The losses per thousand that break a stream at once.
 const LOSS_BREAKS: u64 = 250;
 
-/// How often the other end is asked for a sign of life, and how long it may give none.
+/// The keepalive interval, and the silence after which a stream breaks.
 pub(crate) const PING_EVERY: Duration = Duration::from_millis(500);
 pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(2);
 
-/// Of a thousand streams that break, on so many everything still arrives.
+/// The breaks per thousand after which the frames in flight still arrive.
 pub(crate) const AIR_ARRIVES: u64 = 500;
 
-/// How much later, in milliseconds.
+/// The maximum delay of those frames, in milliseconds.
 pub(crate) const AIR_LATE_MS: u64 = 2_500;
 
-/// Answers that one stream may have on their way: as many as a node's service takes frames.
+/// The maximum number of replies in flight on one stream, which is the real service's limit on
+/// frames.
 const ANSWERS_MAX: usize = 64;
 
-/// All streams of a run. Clones are the same ones.
+/// All streams of a run. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Wires(Arc<Shared>);
 
 struct Shared {
-    /// The network's own: what it carries outlives whoever sent it.
+    /// The network's own simulated process, so that frames in flight outlive their sender.
     life: Life,
     state: Mutex<State>,
 }
@@ -56,31 +58,31 @@ struct Shared {
 struct State {
     rng: Rng,
     opened: u64,
-    /// The streams that are open: their gateway, their node, and how each is broken.
+    /// The open streams, each with its gateway, its node, and the signal that breaks it.
     open: BTreeMap<u64, (u64, u64, Arc<Notify>)>,
 }
 
-/// One stream's ends.
+/// The gateway's end of a stream.
 pub(crate) struct Ends {
     pub(crate) frames: mpsc::Sender<Frame>,
     pub(crate) answers: mpsc::Receiver<Result<FrameAnswer, Status>>,
 }
 
 impl Wires {
-    /// None yet.
     pub(crate) fn new(rng: Rng) -> Self {
         let state = State { rng, opened: 0, open: BTreeMap::new() };
         Self(Arc::new(Shared { life: Life::default(), state: Mutex::new(state) }))
     }
 
-    /// Breaks every stream for which this holds, given its gateway and its node. Says how many.
+    /// Breaks every stream whose gateway and node satisfy `which`. Returns how many.
     pub(crate) fn break_all(&self, which: impl Fn(u64, u64) -> bool) -> usize {
         let state = self.lock();
         let broken = state.open.values().filter(|(gateway, node, _)| which(*gateway, *node));
         broken.map(|(_, _, wire)| wire.notify_one()).count()
     }
 
-    /// Opens a stream from a gateway to a node, on which so many frames may wait; `None` when nobody is there.
+    /// Opens a stream from a gateway to a node, with a queue of `frames`. `None` if the node is
+    /// unreachable.
     pub(crate) async fn open(
         &self,
         cluster: Cluster,
@@ -89,7 +91,7 @@ impl Wires {
     ) -> Option<Ends> {
         self.connect(&cluster, (gateway, node)).await?;
         let host = cluster.host(node)?;
-        // A process that stands still takes no stream.
+        // A paused process accepts no stream.
         host.life.live(std::future::ready(())).await;
         self.carry(&cluster, (node, gateway)).await?;
         let (frames, outgoing) = mpsc::channel(frames);
@@ -109,7 +111,7 @@ impl Wires {
         Some(Ends { frames, answers })
     }
 
-    /// Carries the start of a call. One to a port that drops connections waits until its caller gives up.
+    /// Carries the start of a call. A call to a port that drops connections times out.
     pub(crate) async fn connect(&self, cluster: &Cluster, (from, to): (u64, u64)) -> Option<()> {
         if !cluster.sky.accepts(to) {
             simulated::sleep(SILENCE_MAX).await;
@@ -118,7 +120,7 @@ impl Wires {
         self.carry(cluster, (from, to)).await
     }
 
-    /// Carries one thing one way, however often it must be sent. `None`: it never arrives.
+    /// Carries one message in one direction, with retransmissions. `None` if it never arrives.
     pub(crate) async fn carry(&self, cluster: &Cluster, (from, to): (u64, u64)) -> Option<()> {
         for again_after in AGAIN_AFTER_MS {
             if let Some(late) = cluster.sky.passage(from, to).copies.first() {
@@ -138,21 +140,21 @@ impl Wires {
     }
 }
 
-/// A stream that is open.
+/// The task of an open stream.
 struct Wire {
     wires: Wires,
     cluster: Cluster,
-    /// The process that took it.
+    /// The node process that accepted the stream.
     host: Arc<Host>,
     /// Its gateway and its node.
     way: (u64, u64),
     number: u64,
-    /// The doors of the shards that it has spoken to.
+    /// The inboxes of the shards to which it has sent frames.
     begun: BTreeMap<u32, Inbox>,
 }
 
 impl Wire {
-    /// Its whole life.
+    /// Runs the stream until it ends, and then possibly delivers the frames in flight.
     async fn keep(
         mut self,
         broken: Arc<Notify>,
@@ -188,12 +190,12 @@ impl Wire {
             }
         }
         for inbox in self.begun.values() {
-            // A door that is gone has no streams any more.
+            // The driver may have ended.
             let _gone = inbox.try_send(Ask::End(self.session()));
         }
     }
 
-    /// Ends when the node gives no sign of life.
+    /// Returns when the node has been unresponsive for too long.
     fn silence(&self) -> impl Future<Output = ()> + Send + use<> {
         let (cluster, host, (gateway, node)) =
             (self.cluster.clone(), Arc::clone(&self.host), self.way);
@@ -203,7 +205,7 @@ impl Wire {
                 simulated::sleep(PING_EVERY).await;
                 let sky = &cluster.sky;
                 let is_there = match cluster.host(node) {
-                    // Whoever is there now knows nothing of it.
+                    // A restarted node does not know this stream.
                     Some(other) if !Arc::ptr_eq(&other, &host) => return,
                     Some(_) => !host.life.is_paused(),
                     None => false,
@@ -214,7 +216,7 @@ impl Wire {
         }
     }
 
-    /// Carries answers to the gateway, until one does not arrive or nobody hears.
+    /// Carries replies to the gateway, until one is lost or either end closes.
     fn back(
         &self,
         mut answered: mpsc::Receiver<FrameAnswer>,
@@ -232,7 +234,7 @@ impl Wire {
         }
     }
 
-    /// Carries frames to the node, until one does not arrive or is not taken. What is on its way stands in `air`.
+    /// Carries frames to the node, until one is lost or refused. `air` holds the frames in flight.
     async fn there(
         &mut self,
         outgoing: &mut mpsc::Receiver<Frame>,
@@ -247,7 +249,7 @@ impl Wire {
             let Some(frame) = air.pop_front() else { return };
             if !self.hand_on(frame, out).await {
                 if self.cluster.host(self.way.1).is_none() {
-                    // The power is gone: nobody says so.
+                    // After a power cut there is no reset, only silence.
                     std::future::pending::<()>().await;
                 }
                 return;
@@ -255,7 +257,7 @@ impl Wire {
         }
     }
 
-    /// Hands a frame to its shard. `false`: nobody takes it here.
+    /// Passes a frame to its shard. Returns `false` if the node does not accept it.
     async fn hand_on(&mut self, frame: Frame, out: &mpsc::Sender<FrameAnswer>) -> bool {
         let host = self.cluster.host(self.way.1).filter(|host| Arc::ptr_eq(host, &self.host));
         let shard = frame.shard;
@@ -271,13 +273,13 @@ impl Wire {
         inbox.send(Ask::Frame(session, frame)).await.is_ok()
     }
 
-    /// A number that no stream of a client has.
+    /// A session id that no client's stream has.
     const fn session(&self) -> SessionId {
         SessionId(self.number | 1 << 63)
     }
 }
 
-/// A stream's answers, as whoever opened it reads them.
+/// Wraps a channel of replies as a stream.
 pub(crate) fn answers<T: Send + 'static>(
     mut of: mpsc::Receiver<T>,
 ) -> futures::stream::BoxStream<'static, T> {

@@ -1,84 +1,85 @@
-//! What clients do.
+//! The clients' workloads.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::rng::Rng;
 
-/// A kind of work. A run draws how much of each is done.
+/// A workload. Each run chooses a weight for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Work {
-    /// Money moves between random accounts, now and then by two copies of one request (W1).
+    /// Transfers between random accounts, sometimes with two copies of one request (W1).
     Transfer,
-    /// One account is the payee of everything (W8).
+    /// Transfers that all involve one hot account (W8).
     Hot,
     /// Copies of one request over several sessions at once, one in ten of them changed (W2).
     Storm,
-    /// Money is held, and then posted, voided, or left to expire (W4).
+    /// Holds that are posted, voided, or left to expire (W4).
     Hold,
-    /// Accounts and outcomes are read from whoever leads (W5).
+    /// Reads of accounts and outcomes from the leader (W5).
     Read,
     /// Transfers of several legs, all or nothing.
     Multi,
-    /// Transfers are undone.
+    /// Reversals of transfers.
     Reverse,
-    /// Envelopes are sent, and claimed by many at once, some of them twice (W3).
+    /// Envelopes with many concurrent claims, some of them repeated (W3).
     Envelope,
     /// Merchants are paid; refunds, shares and the settlement then race each other.
     Charge,
-    /// Cards are repaid at a bank that cannot be relied on (W7).
+    /// Card repayments at an unreliable bank (W7).
     Repayment,
     /// Customers pay others within their limits.
     Payment,
-    /// Money is offered, and then taken or returned.
+    /// Offers that are accepted or returned.
     Offer,
-    /// Transfers are refused under their own keys, while they are asked for.
+    /// Transfers that race their own denial under the same key.
     Denial,
-    /// Cards are repaid by themselves.
+    /// Autopay of cards.
     Autopay,
-    /// Accounts' events are sent to somebody who cannot be relied on.
+    /// Webhooks to an unreliable receiver.
     Endpoint,
-    /// Cards pay into accounts.
+    /// Top-ups from cards.
     TopUp,
-    /// Accounts pay out to cards, for a fee.
+    /// Withdrawals to cards, for a fee.
     Withdrawal,
     /// Cards are repaid from other cards, for a fee.
     CardRepayment,
-    /// Envelopes are sent to people who are named, and claimed by them and by strangers.
+    /// Directed envelopes, claimed by their named receivers and by others.
     Directed,
     /// Customers pay by merchants' printed codes, up to the day's limit and beyond it.
     StaticCode,
-    /// Merchants are paid as by [`Self::Charge`], and pay a fee, of which refunds give parts back.
+    /// Like [`Self::Charge`], with a fee that refunds partly return.
     Fee,
-    /// The bank has paid what it had declined, and an operator says so more than once.
+    /// The bank pays what it had declined, and an operator reports that more than once.
     Late,
-    /// The bank has paid what nobody asked for; that is written down, and mostly cleared.
+    /// The bank makes unrequested payments, which are booked to suspense and usually cleared.
     Suspense,
-    /// The bank's days are settled, each more than once.
+    /// Bank days are settled, each more than once.
     Settlement,
-    /// Accounts are frozen while they pay, thawed, and closed.
+    /// Accounts are frozen while they pay, unfrozen, and closed.
     Freeze,
-    /// Named batches are paid, each sent by several at once and in other orders.
+    /// Payrolls, each sent several times at once with its rows in different orders.
     Payroll,
-    /// Several merchants collect by one payment code at once, some of them when it is too old.
+    /// Several merchants collect with one payment code at once, some after its expiry.
     PaymentCode,
-    /// Payments race for a password that was shown once or for a protected wallet's authorizations, and guesses for its last tries.
+    /// Payments race for a password that was entered once, or for a protected wallet's
+    /// authorizations. Guesses race for the last attempts.
     Password,
     /// Customers are reminded of their cards' bills.
     Reminder,
-    /// Cards are labelled and unbound, levels and limits set.
+    /// Cards are labelled and unbound, and levels and limits are set.
     Settings,
     /// Envelopes expire while they are claimed.
     Expiry,
     /// Cards pay envelopes.
     CardEnvelope,
-    /// Accounts that are frozen or closed get shares, which operators release.
+    /// Frozen or closed accounts get envelope shares, which operators release.
     Unclaimed,
     /// Two accounts race for their owner's limit.
     Owner,
-    /// Transfers wait for a verdict, and are allowed.
+    /// Transfers are deferred for a risk decision, and then allowed.
     Risk,
-    /// Cards are repaid by themselves as their bills say, from another card where the account has too little.
+    /// Autopay by bill, from another card if the account has too little.
     BillAutopay,
     /// Transfers carry memos and metadata, which both statements must show.
     Annotation,
@@ -93,7 +94,6 @@ pub enum Work {
 }
 
 impl Work {
-    /// All of it.
     pub const ALL: [Self; 41] = [
         Self::Transfer,
         Self::Hot,
@@ -138,7 +138,7 @@ impl Work {
         Self::Transaction,
     ];
 
-    /// Its name, as it is written and read.
+    /// Its name in a draw's line and in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -186,17 +186,19 @@ impl Work {
         }
     }
 
-    /// The kinds that seeds draw.
+    /// The workloads that a seed can choose.
     pub(crate) fn drawn() -> impl Iterator<Item = Self> {
         Self::ALL.into_iter().filter(|kind| *kind != Self::Transaction)
     }
 
-    /// Whether it came later than the first kinds, and draws apart from them: so what seeds drew before stays as it was.
+    /// Whether its weight comes from a separate random stream, so that adding it did not change
+    /// existing seeds.
     pub(crate) fn draws_apart(self) -> bool {
         self > Self::Envelope
     }
 
-    /// Whether the first seeds go without it. Tests name those for what they find, which any other mix of work would change.
+    /// Whether the first seeds leave it out. Tests rely on what those seeds find, which a different
+    /// mix would change.
     pub(crate) fn is_later(self) -> bool {
         self > Self::Endpoint
     }
@@ -206,7 +208,7 @@ impl Work {
         matches!(self, Self::Transfer | Self::Storm | Self::Read | Self::Multi | Self::Credit)
     }
 
-    /// One kind, each as often as it weighs.
+    /// Picks a workload in proportion to the weights.
     pub(crate) fn pick(weights: &BTreeMap<Self, u64>, rng: &mut Rng) -> Self {
         let mut left = rng.below(weights.values().sum::<u64>().max(1));
         for (kind, weight) in weights {

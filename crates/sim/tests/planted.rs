@@ -1,6 +1,6 @@
-//! The suite is proven before it is trusted: each planted bug is caught by a seed.
+//! Tests the simulator itself: each planted bug must be caught by a seed.
 
-#![allow(clippy::unwrap_used, reason = "a test that panics has said what it had to say")]
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 #[path = "../../ledger/tests/sample/mod.rs"]
 mod sample;
@@ -12,8 +12,8 @@ use std::sync::Mutex;
 
 use ledger::Plant;
 
-/// Bugs, and a seed that catches each. When what seeds draw has changed it may be another's turn; then the first
-/// that catches it stands in the output.
+/// Each bug, and a seed that catches it. If that seed no longer does, the test tries others and
+/// prints the first that does.
 const CAUGHT: [(Plant, u64); 42] = [
     (Plant::SkipSync, 2),
     (Plant::AcknowledgeUnwritten, 2),
@@ -59,38 +59,40 @@ const CAUGHT: [(Plant, u64); 42] = [
     (Plant::AbortAlone, 1),
 ];
 
-/// What clusters are drawn to be for [`Plant::PlainRead`]: it takes many reads, and leaders that do not hear of the next one.
-/// Among everything else that seeds draw, only one in a hundred notices.
+/// The draw for [`Plant::PlainRead`], which needs many reads and deposed leaders. Only one ordinary
+/// seed in a hundred catches it.
 const READS: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=15000 work=transfer:3,read:10 \
                      faults=pause,cut-off,split,one-way,lead";
 
-/// The same for the bugs in service orders and scores, whose work the first seeds do not draw.
+/// The draw for the bugs in service orders and scores, whose workloads the first seeds do not
+/// choose.
 const PAY_LATER: &str = "nodes=3 shards=2 replicas=3 clients=24 harm=7000 work=service-order:3,appeal:1 \
                          faults=kill,cut-off,break";
 
-/// The same for [`Plant::LateAcknowledgement`].
+/// The draw for [`Plant::LateAcknowledgement`].
 const SLOW_LINKS: &str =
     "nodes=3 shards=1 replicas=3 clients=40 harm=60000 work=transfer:3,read:10 faults=slow-link";
 
-/// The same for the bugs of credit lines, which the first seeds do not draw.
+/// The draw for the bugs in credit lines, which the first seeds do not choose.
 const CREDIT: &str = "nodes=3 shards=2 replicas=3 clients=40 harm=25000 work=credit:1 faults=kill,cut-off,break,lead";
 
-/// The same for the bug in the gateway's charge-and-pay flow.
+/// The draw for the bug in the gateway's charge-and-pay flow.
 const CODES: &str = "nodes=3 shards=2 replicas=3 clients=8 gateways=2 harm=5000 work=payment-code:1 faults=kill,gateway-kill";
 
-/// The same for the bugs of groups.
+/// The draw for the bugs in splits and merges.
 const GROUPS: &str = "nodes=3 shards=4 replicas=3 clients=3 groups=2 harm=12000 work=transfer:1 \
                       faults=regroup,regroup-crash,torn-checkpoint,blackout";
 
-/// The same for [`Plant::ForgetChannels`]: the work must end with a merge, because any later payment wakes its channel.
+/// The draw for [`Plant::ForgetChannels`]. The work must end with a merge, because any later
+/// payment wakes the channel.
 const LAST_MERGE: &str =
     "nodes=3 shards=8 replicas=3 clients=40 harm=300 work=transfer:1 faults=regroup";
 
-/// The same for the bugs of transactions, which no seed draws by itself.
+/// The draw for the bugs in transactions, which no seed chooses by itself.
 const TRANSACTIONS: &str =
     "nodes=3 shards=3 replicas=3 clients=16 harm=4000 work=transaction:1 faults=kill,lead";
 
-/// A bug that so many seeds do not notice is missed.
+/// A bug counts as missed after this many seeds.
 const SEEDS_MAX: u64 = 100;
 
 #[test]
@@ -119,10 +121,10 @@ fn each_planted_bug_is_caught_by_a_seed() {
     };
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
-    assert_eq!(missed.into_inner().unwrap(), [], "nobody notices");
+    assert_eq!(missed.into_inner().unwrap(), [], "no seed catches these bugs");
 }
 
-/// The cluster and work that bring a bug out, if ordinary seeds rarely do.
+/// The draw that exposes a bug, if ordinary seeds rarely do.
 fn special_draw(plant: Plant) -> Option<&'static str> {
     match plant {
         Plant::CollectTwice
@@ -144,7 +146,7 @@ fn special_draw(plant: Plant) -> Option<&'static str> {
     }
 }
 
-/// What a seed finds wrong: the first line of it.
+/// Runs a seed, and returns its first violation.
 fn what_is_broken(sim: &Path, plant: Option<Plant>, seed: u64) -> Option<String> {
     let mut command = Command::new(sim);
     command.args(["--seed", &seed.to_string()]).env_remove("PAYCORE_PLANT");
@@ -155,6 +157,6 @@ fn what_is_broken(sim: &Path, plant: Option<Plant>, seed: u64) -> Option<String>
     let ran = command.output().unwrap();
     let said = String::from_utf8_lossy(&ran.stdout);
     let what = said.lines().find(|line| line.starts_with("  ")).map(|line| line.trim().to_owned());
-    let stopped = || format!("it ended by itself: {}", ran.status);
+    let stopped = || format!("the simulator exited: {}", ran.status);
     (!ran.status.success()).then(|| what.unwrap_or_else(stopped))
 }

@@ -1,4 +1,5 @@
-//! Seeds that must hold: some of them new to nobody, and every one that ever failed.
+//! Seeds that must pass: a sample of ordinary ones, targeted draws, and every seed that ever
+//! failed.
 
 #[path = "../../ledger/tests/sample/mod.rs"]
 mod sample;
@@ -8,19 +9,20 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use sim::{Draw, Fault, Lasting, Report, Summary, run};
 
-/// The seeds from which each run of the tests takes a sample; `make sim` runs more.
+/// Each test run samples from this many seeds. `make sim` runs more.
 const SEEDS: u64 = 24;
 
-/// How many of them need not count: a seed may draw little harm, or harm that leaves little time for work.
+/// How many of them need not count. A seed may have few faults, or faults that leave little time
+/// for work.
 const UNCOUNTED_MAX: u64 = 6;
 
 /// From this seed on, every run splits and merges groups.
 const FIRST_WITH_GROUPS: u64 = 101;
 
-/// Every seed that ever failed, one a line: the seed, what it was drawn to be, and after a `#` what was wrong.
+/// Every seed that ever failed, one per line: the seed, its draw, and the bug after a `#`.
 const FAILED_ONCE: &str = include_str!("failed-once.txt");
 
-/// The work that the first seeds do not draw, and the ends to which it has to come.
+/// The workloads that the first seeds do not choose, and the endings that they must reach.
 const LATER_WORK: &str = "top-up:1,withdrawal:1,card-repayment:1,directed:1,static-code:1,fee:1";
 const OPERATORS_WORK: &str = "late:4,suspense:1,settlement:1,freeze:1,card-repayment:1";
 const CUSTOMERS_WORK: &str =
@@ -85,7 +87,7 @@ const LATER_DONE: &[&str] = &[
     "appeal:rejected-after-freeze",
 ];
 
-/// Runs seeds on all processors: a run is one thread's.
+/// Runs seeds on all processors, one run per thread.
 fn run_all(runs: &[(u64, Draw)]) -> Vec<Report> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let next = AtomicUsize::new(0);
@@ -98,7 +100,7 @@ fn run_all(runs: &[(u64, Draw)]) -> Vec<Report> {
     };
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
-        let ended = workers.into_iter().map(|worker| worker.join().expect("a run panics nowhere"));
+        let ended = workers.into_iter().map(|worker| worker.join().expect("a run panicked"));
         ended.flatten().collect()
     })
 }
@@ -243,7 +245,7 @@ fn the_same_seed_gives_the_same_trace_in_every_process() {
     };
     let first = of_process();
     assert_eq!(first, of_process());
-    // In a process that has run another seed before, it is the same still.
+    // The trace is also the same in a process that has already run another seed.
     let _other = run(6, &Draw::of(6), false);
     let draw = Draw::of(seed);
     assert_eq!(first.trim_end(), format!("{draw}\n{}", run(seed, &draw, false)));

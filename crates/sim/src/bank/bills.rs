@@ -1,4 +1,4 @@
-//! What cards owe. A card's bill is the same whenever it is asked for, and whoever has bound it.
+//! The simulated card bills. A card's bill is the same on every request, for every customer.
 
 use ledger::Order;
 use products::BusinessDate;
@@ -8,21 +8,22 @@ use runtime::simulated;
 
 use super::{ANSWER_MS, BY_ITSELF, Bank, UNTOLD};
 
-/// How many days before a bill is due customers want to be reminded.
+/// How many days before the due date customers want a reminder.
 pub(crate) const NOTICE_DAYS: u8 = 3;
 
 /// The card whose bill is due on the last day of that notice.
 pub(crate) const NEAR: CardId = CardId(6);
 
-/// That, one whose bill is due a day later, and one that is repaid: each with what the bank calls it.
+/// The cards and their tokens: [`NEAR`], one whose bill is due a day later, and one that is already
+/// repaid.
 pub(crate) const CARDS: [(CardId, &str); 3] =
     [(NEAR, "bill_near"), (CardId(7), "bill_later"), (CardId(8), "bill_repaid")];
 
-/// All that a card asks for which is repaid by itself, and the least, in minor units.
+/// The full and the minimum amount of an autopay card's bill, in minor units.
 pub(crate) const AUTOPAID: (u64, u64) = (90, 20);
 
 impl Bank {
-    /// What it asks for a card, by what it calls that. A run lies within one day.
+    /// The bill of the card with this token. A run stays within one day.
     pub(crate) fn bill(&self, token: &str) -> Bill {
         let today = BusinessDate::at(self.due());
         let days = u32::from(NOTICE_DAYS).saturating_add((token == "bill_later").into());
@@ -36,7 +37,7 @@ impl Bank {
         Bill { full, minimum, due: today.plus_days(days) }
     }
 
-    /// Runs a leader's errand for a customer: the bank is asked for his cards' bills, and sends most of them.
+    /// Performs a leader's external call for a customer's card bills. Some replies are lost.
     pub(crate) async fn send_bills(self, record: &Order) -> Vec<ExternalResult> {
         let mut heard = Vec::new();
         for (card, asked_at) in customer::bills(record) {

@@ -1,24 +1,27 @@
-//! What the bank's files list, whatever it has answered: payments that it had declined, payments that nobody asked for, and what its days
-//! add up to. Only an operator reads them: whoever asks the bank still hears that it has declined.
+//! The bank's daily files, which may contradict its answers. They list payments that it had
+//! declined, payments that were never requested, and daily totals.
+//!
+//! Only the simulated operator reads them. An inquiry about such a payment still returns a decline.
 
 use ledger::{AccountId, AccountKind, OrderId};
 use products::repayment;
 
 use super::{Bank, Flow, NUMBER};
 
-/// Days that are settled of each side at the most: the ledger takes no older ones.
+/// The maximum number of days settled per direction. The ledger refuses older dates.
 const DAYS_MAX: u64 = 300;
 
 /// A payment that the ledger did not expect.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Surprise {
-    /// The repayment for which it was declined, if anybody has asked for it.
+    /// The repayment that the bank declined. `None` if the payment was never requested.
     pub(crate) declined: Option<OrderId>,
     /// The order that is to book it.
     pub(crate) booked_by: OrderId,
     pub(crate) flow: Flow,
     pub(crate) minor: u64,
-    /// Whose card it was taken from, if that is known: then it is his. Everything else goes to suspense.
+    /// The holder of the debited card, if known, who is then credited. All other payments go to
+    /// suspense.
     pub(crate) owner: Option<AccountId>,
 }
 
@@ -31,7 +34,7 @@ impl Flow {
         }
     }
 
-    /// Which of a repayment's banks makes them.
+    /// Which of a repayment's two banks makes such payments.
     pub(crate) const fn side(self) -> repayment::Bank {
         match self {
             Self::FromCard => repayment::Bank::Payers,
@@ -41,7 +44,7 @@ impl Flow {
 }
 
 impl Bank {
-    /// What it has declined and no file lists, and how much that was in minor units.
+    /// The declined payments that no file lists, with their amounts in minor units.
     pub(crate) fn declined(&self) -> Vec<(OrderId, Flow, u64)> {
         let state = self.lock();
         let payments = state.payments.iter();
@@ -51,7 +54,7 @@ impl Bank {
         declined.map(|((order, flow), payment)| (*order, *flow, payment.minor)).collect()
     }
 
-    /// A file lists a payment, unless one has done so before. Says whether it is new.
+    /// Adds a payment to a file. Returns `false` if it is already listed.
     pub(crate) fn list(&self, surprise: Surprise) -> bool {
         let (mut state, name) = (self.lock(), surprise.declined.unwrap_or(surprise.booked_by));
         if state.surprises.contains_key(&name) {
@@ -62,13 +65,14 @@ impl Bank {
         true
     }
 
-    /// All of those.
+    /// All unexpected payments that the files list.
     pub(crate) fn surprises(&self) -> Vec<Surprise> {
         self.lock().surprises.values().copied().collect()
     }
 
-    /// Ends a day of one side, if anything was moved since the last: gives its number, from 1, and its sum in minor units. A run is
-    /// over in a minute, so the bank's days are as short as its operator likes.
+    /// Closes a bank day in one direction, if any money moved since the last. Returns the day's
+    /// number, from 1, and its total in minor units. A run lasts about a minute, so the operator
+    /// decides when a day ends.
     pub(crate) fn end_day(&self, flow: Flow) -> Option<(u64, u64)> {
         let made: u64 = self.all_made(flow).values().sum();
         let mut state = self.lock();
@@ -84,7 +88,7 @@ impl Bank {
         Some((number, minor))
     }
 
-    /// What the days of one side that have ended add up to, each, in minor units.
+    /// The total of each closed day in one direction, in minor units.
     pub(crate) fn days(&self, flow: Flow) -> Vec<u64> {
         self.lock().days.get(&flow).cloned().unwrap_or_default()
     }

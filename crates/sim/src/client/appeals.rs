@@ -39,7 +39,8 @@ impl Client {
         self.expect_benefit(visit, expected, "after the appeal").await;
     }
 
-    /// A review without an appeal is rejected either way, but says whether the incident is known.
+    /// A review without an appeal is always rejected, but the rejection shows whether the incident
+    /// is known.
     async fn await_incident(&mut self, order: OrderId, incident: u32) {
         let probe = Command::Act { order, action: Action::Review { incident }.encode() };
         while let Err(Rejection::IncidentNotFound { .. }) = self.outcome_of(probe.clone()).await {

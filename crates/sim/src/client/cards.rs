@@ -1,4 +1,4 @@
-//! What customers do with their debit cards.
+//! Debit card workloads: top-ups, withdrawals and repayments by card.
 
 use ledger::{AccountId, AccountKind, Command, Currency, TenantId};
 use products::customer::{Action, CardId, Part, Portion, Schedule, Wanted};
@@ -9,15 +9,16 @@ use super::Client;
 use crate::accounts::OPENING;
 use crate::bank::{self, bills::AUTOPAID};
 
-/// How long a debit card's bank may take at the most, in milliseconds. It is over before the third inquiry, so that a second bank has
-/// its time too before a run has to be at rest.
+/// The maximum payment window of a debit card's bank, in milliseconds. It ends before the third
+/// inquiry, which leaves time for a second bank before the run must be quiescent.
 const WINDOW_MS_MAX: u64 = 12_000;
 
-/// What one card repays of another at the most, in minor units: a few of them use up the month's quota, and the day's limit.
+/// The largest repayment by card, in minor units. A few of them exhaust the monthly quota and the
+/// daily limit.
 const REPAID_MAX: u64 = 300_000;
 
 impl Client {
-    /// Somebody's card pays into his account.
+    /// Tops up an account from its card.
     pub(super) async fn top_up(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -27,7 +28,7 @@ impl Client {
         self.move_money(account, (Kind::TopUp, card, None), OPENING / 5).await;
     }
 
-    /// Somebody's account pays out to his card, for a fee: the least one, or a part of the amount.
+    /// Withdraws from an account to its card, for the minimum fee or a percentage.
     pub(super) async fn withdraw(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -37,7 +38,7 @@ impl Client {
         self.move_money(account, (Kind::Withdrawal, card, None), OPENING / 5).await;
     }
 
-    /// Somebody's debit card repays his credit card, for a fee. Either of the two payments may fail.
+    /// Repays a credit card from a debit card, for a fee. Either of the two payments may fail.
     pub(super) async fn repay_by_card(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -49,8 +50,8 @@ impl Client {
         self.move_money(account, (Kind::Repayment, card, Some(from)), REPAID_MAX).await;
     }
 
-    /// Somebody has his card's bill repaid by itself, in the minute of [`Self::autopay`]. He has enough for the least that it asks for; all of it
-    /// his other card has to pay.
+    /// Sets up autopay of a card's bill, in the same minute as [`Self::autopay`]. The wallet covers
+    /// the minimum, but the full amount must come from the other card.
     pub(super) async fn autopay_by_bill(&mut self) {
         let Some(minute) = self.autopay_minute() else { return };
         let slot = self.account().slot();
@@ -77,7 +78,7 @@ impl Client {
         BankCard { bank: bank::NUMBER, card, window_ms }
     }
 
-    /// Asks for up to three amounts at once. What the bank makes of them shows later.
+    /// Requests up to three card payments at once. The bank's decisions are checked later.
     async fn move_money(
         &mut self,
         account: AccountId,

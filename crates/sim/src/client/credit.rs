@@ -1,4 +1,5 @@
-//! Borrowers: each lives through three bills, and sends its requests as close to midnight as it can.
+//! Borrowers: each goes through three billing cycles, and sends its requests as close to midnight
+//! as possible.
 
 use std::time::Duration;
 
@@ -83,7 +84,8 @@ impl Client {
         self.request(Command::Act { order: borrower.line, action: action.encode() })
     }
 
-    /// Two payments race for one charge, and with a draw and another purchase for the limit.
+    /// Two payments race for one charge. They also race a draw and another purchase for the credit
+    /// limit.
     async fn shop(&mut self, borrower: &mut Borrower) {
         let (merchant, amount) = (self.account(), self.amount(AMOUNT_MAX));
         let charge = self.order(AccountKind::Charge, merchant.slot());

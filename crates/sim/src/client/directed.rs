@@ -1,4 +1,4 @@
-//! Envelopes for people who are named. Only their sender's client knows of them.
+//! Directed envelopes, which have named receivers. Only the sender's client claims them.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +8,12 @@ use products::envelope::{Share, Split, Terms};
 use super::Client;
 use crate::accounts::OPENING;
 
-/// Receivers of one at the most: fewer than there are accounts.
+/// The maximum number of receivers: fewer than there are accounts.
 const NAMED_MAX: u64 = 5;
 
 impl Client {
-    /// Sends one. Its receivers claim at once, some of them twice, and so does a stranger.
+    /// Sends a directed envelope. Its receivers claim at once, some of them twice, and so does an
+    /// account that is not named.
     pub(super) async fn directed_envelope(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -40,7 +41,7 @@ impl Client {
         }
         let strangers: Vec<AccountId> =
             self.accounts.iter().copied().filter(|account| !named.contains_key(account)).collect();
-        let stranger = self.session.rng.pick(&strangers).expect("not everybody is named");
+        let stranger = self.session.rng.pick(&strangers).expect("some account is not named");
         claims.push(self.claim_for(order, stranger));
         self.all_at_once(claims).await;
     }

@@ -1,4 +1,5 @@
-//! Envelopes whose money does not take the usual way: they expire, a card pays them, or their receiver cannot take his share.
+//! Unusual envelopes: those that expire, are paid by card, or have a receiver that cannot be
+//! credited.
 
 use std::time::Duration;
 
@@ -16,14 +17,14 @@ use super::Client;
 use crate::accounts::{self, OPENING, UNCLAIMED};
 use crate::work::Work;
 
-/// For how long an envelope can be claimed that is soon to expire, at the least and at the most, in milliseconds.
+/// The minimum and maximum lifetime of a short-lived envelope, in milliseconds.
 const BRIEF_MS: (u64, u64) = (200, 2_500);
 
 /// How often the operator looks for unclaimed money.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 impl Client {
-    /// Sends an envelope that expires soon. Some claim it before that, and some just then.
+    /// Sends a short-lived envelope. Some claims come early, and some right at its expiry.
     pub(super) async fn brief_envelope(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -49,7 +50,8 @@ impl Client {
         futures::join!(join_all(claims), simulated::sleep(Duration::from_millis(ttl_ms)));
     }
 
-    /// Somebody's card pays an envelope. Whether it has shows later. The money passes through his account, of which nobody else may take it.
+    /// Pays an envelope by card, and leaves the result to the final checks. The money passes
+    /// through a spare account, so that no other client can spend it.
     pub(super) async fn envelope_by_card(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -85,7 +87,8 @@ impl Client {
         )
     }
 
-    /// An account that is frozen or closed gets a share. Then several operators release that at once, each to somebody else.
+    /// Sends a share to a frozen or closed account. Several operators then release it at once, each
+    /// to a different account.
     pub(super) async fn unclaimed_share(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -99,7 +102,7 @@ impl Client {
         self.ask(if is_closed { Command::Close { account } } else { freeze }).await;
 
         let (sender, slot) = (self.account(), self.account().slot());
-        let total = Amount::from_minor(UNCLAIMED).expect("it is something");
+        let total = Amount::from_minor(UNCLAIMED).expect("the amount is positive");
         let terms = Terms { sender, total, shares: 1, split: Split::Even }.encode();
         let envelope = self.order(AccountKind::Envelope, slot);
         if !self.make_and_pay((envelope, terms), (sender, total)).await {
@@ -124,7 +127,8 @@ impl Client {
         self.oracle().ended(Work::Unclaimed, if is_closed { "released" } else { "owed" });
     }
 
-    /// Looks at the leaders' lists until one has the money that an account could not take. If none ever has, the run does not end in time.
+    /// Polls the leaders until one lists the account's unclaimed funds. If none ever does, the run
+    /// times out.
     async fn find_unclaimed(&self, account: AccountId) -> OrderId {
         let cluster = &self.session.cluster;
         loop {

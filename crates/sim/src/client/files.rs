@@ -1,5 +1,5 @@
-//! What an operator does with the bank's files: he books what the ledger did not expect, clears suspense, and settles days. He says
-//! everything under several keys, as one does who has forgotten the first.
+//! The operator's work on bank files: booking unexpected payments, clearing suspense, and settling
+//! days. Each command is sent under several keys, and must take effect once.
 
 use ledger::{Amount, Command, Currency, Key, Leg, Order, OrderId, Request, TenantId, Time, codec};
 use products::BusinessDate;
@@ -18,22 +18,25 @@ use super::Client;
 use crate::accounts::{self, OPENING};
 use crate::bank::{self, Bank, Flow, Surprise};
 
-/// What an operator calls the bank.
+/// The bank's name in API requests.
 const BANK: &str = "bank";
 
-/// Stands for a key in what is only converted: each request gets one of its own.
+/// A placeholder key for requests that are only converted into commands. Each real request gets its
+/// own key.
 const NO_KEY: &str = "none";
 
-/// Of a thousand payments in suspense, so many are left there.
+/// The payments per thousand that are left in suspense.
 const LEFT: u64 = 300;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 impl Client {
-    /// A file lists a payment that the bank had declined, and the ledger had believed it.
+    /// Lists a payment in a file that the bank had declined, and that the ledger recorded as
+    /// failed.
     ///
-    /// A repayment that has failed stays open for three days, which no run lasts. So half of them are told, as within those days; of the
-    /// others the operator takes it that they have ended, and makes the order that a gateway would make then.
+    /// A failed repayment stays open for three days, which is longer than any run. So half of these
+    /// are reported to the open repayment. For the rest, the operator treats the repayment as
+    /// ended, and creates the order that a gateway would create then.
     pub(super) async fn pay_late(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -59,7 +62,8 @@ impl Client {
         } else {
             let action = Action::Hear(side, Word::Paid).encode();
             self.tell(&Command::Act { order: id, action }).await;
-            // A gateway looks whether its word came too late. This one did not, so there must be nothing more to book.
+            // A gateway checks whether its report came too late. This one did not, so there must be
+            // nothing left to book.
             self.read_order(id).await.map(|(order, _)| order)
         };
         let book = ended.and_then(|ended| late_payment(Key::from_digest([0; 16]), &ended, side));
@@ -69,7 +73,7 @@ impl Client {
         self.clear(booked_by).await;
     }
 
-    /// Asks the bank for something that it may decline.
+    /// Starts a card payment, which the bank may decline.
     async fn give_cause(&mut self) {
         if self.session.rng.happens(500) {
             self.repayment().await;
@@ -78,7 +82,7 @@ impl Client {
         }
     }
 
-    /// A file lists a payment that nobody has asked for.
+    /// Lists a payment in a file that was never requested.
     pub(super) async fn pay_unasked(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -96,12 +100,13 @@ impl Client {
             amount: Some(money(minor)),
             is_funding: flow == Flow::FromCard,
         };
-        let book = unasked_payment(&asked, TenantId(0), &banks()).expect("its fields are sound");
+        let book = unasked_payment(&asked, TenantId(0), &banks()).expect("its fields are valid");
         self.tell(&book.request.command).await;
         self.clear(booked_by).await;
     }
 
-    /// Mostly clears what an order has booked to suspense, if it has: for several accounts at once, of which one may succeed.
+    /// Usually clears what an order has booked to suspense. Several accounts race, and at most one
+    /// may succeed.
     async fn clear(&mut self, booked_by: OrderId) {
         if self.session.rng.happens(LEFT) {
             return;
@@ -111,7 +116,7 @@ impl Client {
         let (order, currency) = (clearing_id(booked_by), Currency::CNY);
         let make = Command::Make { order, currency, terms: terms.encode(), seed: [0; 32] };
         let owed = terms.to.is_some().then_some(terms.amount);
-        // The second time it must not begin anew.
+        // The second attempt must not start the clearing again.
         for _ in 0..2 {
             self.ask(make.clone()).await;
             let count = self.session.rng.between(1, 3);
@@ -120,7 +125,7 @@ impl Client {
         }
     }
 
-    /// Somebody pays what is owed; or else he is given what the bank has taken in.
+    /// A random account pays what is owed, or else receives what the bank has collected.
     fn clearing(&mut self, order: OrderId, owed: Option<Amount>) -> Request {
         let account = self.account();
         self.request(match owed {
@@ -131,7 +136,7 @@ impl Client {
         })
     }
 
-    /// The bank ends a day, and it is settled. Then somebody settles it with another sum.
+    /// Closes a bank day and settles it. Then tries to settle it again with another total.
     pub(super) async fn settle_day(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -150,7 +155,7 @@ impl Client {
         self.ask(settlement((flow, date), minor.saturating_add(1), now)).await;
     }
 
-    /// Asks for the same under several keys at once, and then under one more.
+    /// Sends a command under several keys at once, and then under one more.
     async fn tell(&mut self, command: &Command) {
         let keys = self.session.rng.between(1, 3);
         let requests: Vec<Request> = (0..keys).map(|_| self.request(command.clone())).collect();
@@ -158,7 +163,7 @@ impl Client {
         self.ask(command.clone()).await;
     }
 
-    /// An order and the log time, if somebody answers and has it.
+    /// Reads an order and the log time. `None` if the read fails or the order does not exist.
     async fn read_order(&mut self, id: OrderId) -> Option<(Order, Time)> {
         let shard = self.session.cluster.plan.shards.shard(id.slot());
         let order = id.to_u128().to_be_bytes().to_vec().into();
@@ -177,7 +182,7 @@ impl Client {
     }
 }
 
-/// What a gateway asks the ledger when one side of a day is to be settled.
+/// The command that a gateway builds to settle one direction of a bank day.
 fn settlement((flow, date): (Flow, BusinessDate), minor: u64, now: Time) -> Command {
     let asked = v1::SettleBankDayRequest {
         idempotency_key: NO_KEY.to_owned(),
@@ -186,7 +191,7 @@ fn settlement((flow, date): (Flow, BusinessDate), minor: u64, now: Time) -> Comm
         amount: Some(money(minor)),
         is_funding: flow == Flow::FromCard,
     };
-    bank_settlement(&asked, &banks(), now).expect("its fields are sound").request.command
+    bank_settlement(&asked, &banks(), now).expect("its fields are valid").request.command
 }
 
 fn banks() -> Banks {

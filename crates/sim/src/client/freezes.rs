@@ -1,4 +1,5 @@
-//! Accounts that are frozen and closed. Each is opened for that: all other work counts on its accounts being able to pay.
+//! Freezes and closes accounts. It uses spare accounts, because other workloads need theirs to stay
+//! usable.
 
 use futures::future::join;
 use ledger::{
@@ -8,14 +9,16 @@ use ledger::{
 use super::{Client, HOLDS_MAX};
 use crate::accounts;
 
-/// What such an account is given, and what it pays at a time, in minor units: it never runs out.
+/// A spare account's balance and the size of each payment, in minor units. The balance never runs
+/// out.
 const GIVEN: u64 = 100;
 const PAID: u64 = 10;
 
 const AUTHORITIES: [Authority; 3] = [Authority::User, Authority::Risk, Authority::Judicial];
 
 impl Client {
-    /// An account is frozen while it pays, and tries again. Then it is thawed, emptied and closed, and tries once more.
+    /// Freezes an account while it pays, and tries more debits. Then unfreezes, empties and closes
+    /// it, and tries once more.
     pub(super) async fn freeze(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -43,7 +46,8 @@ impl Client {
         self.ask(accounts::transfer(pays)).await;
     }
 
-    /// Opens an account of the client's own, and has another give it so much, in minor units. Gives both, unless the other could not.
+    /// Opens a spare account, and funds it with `given` minor units from a regular one. Returns
+    /// both, or `None` if the funding failed.
     pub(super) async fn open_spare(
         &mut self,
         slot: Slot,
@@ -59,5 +63,5 @@ impl Client {
 }
 
 fn leg(debit: AccountId, credit: AccountId, minor: u64) -> Leg {
-    Leg { debit, credit, amount: Amount::from_minor(minor).expect("it is more than nothing") }
+    Leg { debit, credit, amount: Amount::from_minor(minor).expect("the amount is positive") }
 }

@@ -1,4 +1,4 @@
-//! Who somebody is, and what a risk engine thinks of him.
+//! Workloads for customer identities and risk decisions.
 
 use futures::future::join;
 use ledger::{
@@ -11,12 +11,13 @@ use super::Client;
 use crate::accounts;
 use crate::work::Work;
 
-/// What each of an owner's accounts is given, what he lets himself pay in a day, and what he pays at a time, in minor units.
+/// In minor units: the balance of each of an owner's accounts, the owner's daily limit, and each
+/// payment.
 const GIVEN: u64 = 100;
 const DAY_MAX: u64 = 50;
 const PAID: u64 = 10;
 
-/// How often each account tries: less than the limit allows, and both together more.
+/// Payments per account. One account's stay within the limit, but both together exceed it.
 const TRIES: usize = 4;
 
 impl Client {
@@ -42,11 +43,12 @@ impl Client {
         let exceeded = Err(Rejection::LimitExceeded { left: 0, limit: Limit::User });
         let paid = told.iter().flatten().fold(0, |sum: u64, _| sum.saturating_add(PAID));
         let fits = paid == DAY_MAX && told.iter().all(|told| told.is_ok() || *told == exceeded);
-        self.expect(fits, || format!("I8: {owner:?} may pay {DAY_MAX}, and was told {told:?}"));
+        self.expect(fits, || format!("I8: {owner:?} may pay {DAY_MAX}, but got {told:?}"));
         self.oracle().ended(Work::Owner, "over-limit");
     }
 
-    /// A transfer has to wait, which two gateways say at once; and then it is allowed, under the same key.
+    /// Two gateways defer a transfer at once for a risk decision. It is then allowed under the same
+    /// key.
     pub(super) async fn wait_for_verdict(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -66,9 +68,10 @@ impl Client {
     }
 }
 
-/// A payment out of the account, of so many minor units.
+/// A customer payment of `minor` minor units.
 pub(super) fn pay(payee: AccountId, minor: u64) -> Action {
-    let (amount, currency) = (Amount::from_minor(minor).expect("it is something"), Currency::CNY);
+    let (amount, currency) =
+        (Amount::from_minor(minor).expect("the amount is positive"), Currency::CNY);
     let (way, is_confirmed, from, until) = (Way::Online, false, None, None);
     Action::Pay(Payment { payee, amount, currency, way, is_confirmed, from, until })
 }

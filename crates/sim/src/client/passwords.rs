@@ -1,4 +1,4 @@
-//! Payment passwords. Each is that of an account which is opened for it: all other work counts on paying without one.
+//! Payment passwords. They are set on spare accounts, because other workloads pay without one.
 
 use ledger::{Command, OrderId, Outcome, Rejection, TenantId};
 use products::customer::{self, Action, Proof};
@@ -11,15 +11,17 @@ use crate::work::Work;
 const RIGHT: Proof = Proof([0xff; 32]);
 const NEXT: Proof = Proof([0xfe; 32]);
 
-/// The wrong guess that locks a password. It is said here once more, so that a wrong number in the products is not the right one.
+/// The number of wrong guesses that locks a password. It is deliberately not imported, so that a
+/// wrong value in `products` is caught.
 const LOCKS: u8 = 5;
 
-/// What the account is given, and what it pays at a time, in minor units: it never runs out.
+/// The account's balance and the size of each payment, in minor units. The balance never runs out.
 const GIVEN: u64 = 100;
 const PAID: u64 = 10;
 
 impl Client {
-    /// Somebody chooses a password, shows it once, and pays three times at once. Then others guess it, all at once.
+    /// Sets a password, enters it once, and pays three times at once. Then sends concurrent wrong
+    /// guesses.
     pub(super) async fn password(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -34,7 +36,7 @@ impl Client {
         let raced = self.ask_twice_each(record, vec![pay(other, PAID); 3]).await;
         let needed = raced.iter().filter(|told| **told == Err(Rejection::PasswordNeeded)).count();
         self.expect(needed == 2 && raced.iter().any(Result::is_ok), || {
-            format!("password: {account:?} has shown his once, and was told {raced:?}")
+            format!("password: {account:?} entered it once, and got {raced:?}")
         });
         self.oracle().ended(Work::Password, "paid");
 
@@ -43,19 +45,20 @@ impl Client {
         told.extend(self.ask_twice_each(record, vec![pay(other, PAID)]).await);
         let fits = |told: &Outcome| if is_locked { says_locked(told) } else { told.is_ok() };
         self.expect(told.iter().all(fits), || {
-            format!("password: {account:?} (locked: {is_locked}) has shown it, and paid: {told:?}")
+            format!("password: {account:?} (locked: {is_locked}) entered it, and paid: {told:?}")
         });
         if is_locked {
             self.ask_customer(account, Action::Password { old: None, new: Some(NEXT) }).await;
             let told = self.ask_twice_each(record, vec![Action::Prove(NEXT)]).await;
             self.expect(told.iter().all(Result::is_ok), || {
-                format!("password: an operator has given {account:?} another: {told:?}")
+                format!("password: an operator reset it for {account:?}: {told:?}")
             });
         }
         self.oracle().ended(Work::Password, if is_locked { "locked" } else { "spared" });
     }
 
-    /// Each wrong guess counts once, and those behind the fifth are not looked at. Says whether they were enough to lock it.
+    /// Checks that each wrong guess counts once, and that those after the fifth are not evaluated.
+    /// Returns whether the password is locked.
     async fn guess(&mut self, record: OrderId) -> bool {
         let count = u8::try_from(self.session.rng.between(3, 8)).expect("a few");
         let guesses = (0..count).map(|guess| Action::Prove(Proof([guess; 32])));
@@ -65,12 +68,12 @@ impl Client {
         let is_each_told = left.all(|left| told.contains(&Err(Rejection::PasswordWrong { left })));
         let locked = told.iter().filter(|told| says_locked(told)).count();
         self.expect(is_each_told && locked.saturating_add(wrong.len()) == told.len(), || {
-            format!("password: {count} wrong guesses at {record} were told {told:?}")
+            format!("password: {count} wrong guesses at {record} got {told:?}")
         });
         count >= LOCKS
     }
 
-    /// Asks for all of this at once, and for each over two streams under one key.
+    /// Sends all actions at once, each on two streams under one key.
     async fn ask_twice_each(&mut self, order: OrderId, actions: Vec<Action>) -> Vec<Outcome> {
         let act = |action: Action| Command::Act { order, action: action.encode() };
         let requests = actions.into_iter().map(|action| self.request(act(action)));

@@ -1,4 +1,5 @@
-//! Payrolls, as a gateway reads them: the same batch is sent by several at once, each with other rows and in another order.
+//! Payrolls, converted as a gateway converts them. Several copies of a batch are sent at once, with
+//! differing rows and in different orders.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +12,12 @@ use super::Client;
 use crate::accounts::{self, OPENING};
 use crate::work::Work;
 
-/// Rows of a batch at the most.
+/// The maximum number of rows in a batch.
 const ROWS_MAX: u64 = 6;
 
 impl Client {
-    /// One account pays a batch. A row is paid once, whichever copy brings it: all that bring it as it was hear the same.
+    /// One account pays a batch. Each row is paid once, and all unchanged copies of it get the same
+    /// outcome.
     pub(super) async fn payroll(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -44,16 +46,17 @@ impl Client {
         }
     }
 
-    /// One in ten is for nobody.
+    /// One row in ten pays an account that does not exist.
     fn row(&mut self, payer: AccountId, id: u64) -> v1::PayrollRow {
         let receiver = self.other_than(payer);
         let is_nobody = self.session.rng.happens(100);
         let receiver = if is_nobody { accounts::nobody(receiver.slot()) } else { receiver };
-        let units_minor = i64::try_from(self.amount(OPENING / 20).minor()).expect("it is little");
+        let units_minor =
+            i64::try_from(self.amount(OPENING / 20).minor()).expect("the amount is small");
         v1::PayrollRow { id: id.to_string(), account: account_name(receiver), units_minor }
     }
 
-    /// The rows in any order, perhaps without one of them. One in ten was corrected meanwhile.
+    /// The rows in random order, possibly without one of them. One in ten has a changed amount.
     fn copy_of(&mut self, rows: &[v1::PayrollRow]) -> Vec<v1::PayrollRow> {
         let rng = &mut self.session.rng;
         let mut copy = rows.to_vec();
@@ -76,6 +79,6 @@ fn transfers(payer: AccountId, batch: &str, rows: &[v1::PayrollRow]) -> Vec<Requ
         amount: Some(v1::Money { currency_code: "CNY".to_owned(), units_minor }),
         rows: rows.to_vec(),
     };
-    let intents = new_payroll(&asked, TenantId(0).into()).expect("nothing is wrong with it");
+    let intents = new_payroll(&asked, TenantId(0).into()).expect("the payroll is valid");
     intents.into_iter().map(|intent| intent.request).collect()
 }

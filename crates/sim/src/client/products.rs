@@ -1,4 +1,4 @@
-//! What clients do with orders: envelopes, offers, charges, cards, and where events are sent.
+//! Workloads for orders: envelopes, offers, charges, cards and webhook endpoints.
 
 use std::collections::BTreeSet;
 
@@ -18,25 +18,27 @@ use super::{Client, HOLDS_MAX};
 use crate::accounts::{self, OPENING};
 use crate::bank;
 
-/// Shares of an envelope at the most.
+/// The maximum number of shares in an envelope.
 const SHARES_MAX: u64 = 8;
 
-/// Envelopes from which one is drawn to be claimed.
+/// The number of known envelopes from which one is chosen for claiming.
 const CLAIMED_OF: usize = 10;
 
-/// What falls due is set up so long before that, in milliseconds, or not at all.
+/// An autopay is set up at least this many milliseconds before it is due, or not at all.
 const SET_BEFORE_MS: u64 = 500;
 
-/// How often a merchant tries to refund what a card is to pay, a second or so apart: its bank takes some of them.
+/// The number of attempts, about a second apart, to refund a card-paid charge. The first ones come
+/// before the bank has paid.
 const CARD_REFUNDS: u64 = 7;
 
 /// Merchants' fees, in parts of a million: the usual one, and those that leave less for shares and refunds.
 const FEES_PPM: [u32; 3] = [6_000, 38_000, 250_000];
 
 impl Client {
-    /// Sends an envelope, or looks for one; then many claim at once, more of them than it has shares.
+    /// Sends an envelope, or picks a known one. Then sends concurrent claims, possibly more than it
+    /// has shares.
     pub(super) async fn envelope(&mut self) {
-        // The SDK leaves it to a gateway to make one.
+        // SDK sessions cannot create an envelope: that needs a gateway's service.
         let sent = if self.session.is_sdk() { None } else { self.send_envelope().await };
         let known = self.oracle().envelopes(CLAIMED_OF);
         let Some(order) = sent.or_else(|| self.session.rng.pick(&known)) else { return };
@@ -74,20 +76,20 @@ impl Client {
         self.request(Command::Act { order, action: Action::Open { receiver }.encode() })
     }
 
-    /// An id of an order that no other has.
+    /// A unique order id.
     pub(super) fn order(&self, kind: AccountKind, slot: Slot) -> OrderId {
         let number = self.session.number.saturating_mul(HOLDS_MAX).saturating_add(self.asked);
         OrderId::new(kind, u128::from(number) << 16, slot)
     }
 
-    /// Makes an order, of which nothing is left to chance.
+    /// Creates an order with a fixed random seed.
     pub(super) async fn make(&mut self, order: OrderId, terms: Vec<u8>) -> bool {
         let (currency, seed) = (Currency::CNY, [0; 32]);
         let make = self.request(Command::Make { order, currency, terms, seed });
         self.session.ask(make).await.is_ok()
     }
 
-    /// Makes an order and pays it. Says whether both were done.
+    /// Creates an order and pays it. Returns whether both succeeded.
     pub(super) async fn make_and_pay(
         &mut self,
         (order, terms): (OrderId, Vec<u8>),
@@ -101,7 +103,7 @@ impl Client {
         self.session.ask(pay).await.is_ok()
     }
 
-    /// Offers somebody money. Then he takes it, and somebody returns it, each perhaps more than once and all at once.
+    /// Sends an offer. Accepts and returns then race, each possibly several times.
     pub(super) async fn offer(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -124,20 +126,20 @@ impl Client {
         self.all_at_once(requests).await;
     }
 
-    /// Charges somebody, who pays. Then parts of it go back, others are shared, and the merchant wants the rest, all at once. Whoever has a
-    /// share may give some of it back.
+    /// Creates and pays a charge. Refunds, profit shares and the settlement then race. Partners may
+    /// return part of their shares.
     pub(super) async fn charge(&mut self) {
         self.charge_at(Rate::ZERO).await;
     }
 
-    /// The same with a fee, which the settlement takes and later refunds give back.
+    /// Like [`Self::charge`], with a fee that the settlement takes and later refunds give back.
     pub(super) async fn charge_with_fee(&mut self) {
         let fee = self.session.rng.pick(&FEES_PPM).and_then(Rate::from_ppm);
-        self.charge_at(fee.expect("each is a part of the whole")).await;
+        self.charge_at(fee.expect("each rate is below 100 %")).await;
     }
 
     async fn charge_at(&mut self, fee: Rate) {
-        // The SDK's sessions carry nothing of it.
+        // SDK sessions do not carry charges.
         if self.session.is_sdk() {
             return;
         }
@@ -148,7 +150,7 @@ impl Client {
             if is_shared { Rate::from_ppm(900_000).expect("most of it") } else { Rate::ZERO };
         let terms = merchant::Terms { merchant, amount, fee, share_cap }.encode();
         let order = self.order(AccountKind::Charge, merchant.bucket(self.asked.into()).slot());
-        // What a card pays is not settled, so no fee would be taken.
+        // Card-paid charges are not settled here, so no fee would be taken.
         if fee == Rate::ZERO && self.session.rng.happens(200) {
             if self.make(order, terms).await {
                 self.pay_by_card(order, (payer, amount)).await;
@@ -173,7 +175,7 @@ impl Client {
         let requests: Vec<Request> =
             actions.into_iter().map(|action| self.request(act(action))).collect();
         self.all_at_once(requests).await;
-        // The first share twice.
+        // The first share is returned twice.
         let returns = shares.iter().chain(shares.first());
         let mut legs: Vec<Leg> = returns
             .map(|&(debit, amount)| Leg { debit, credit: order.return_payee(), amount })
@@ -189,7 +191,8 @@ impl Client {
         }
     }
 
-    /// A card pays a charge, while its merchant refunds parts of it. Then he closes it, and so hears for certain whether it was paid.
+    /// Pays a charge by card while the merchant refunds parts of it. The merchant then closes it,
+    /// which shows for certain whether it was paid.
     async fn pay_by_card(&mut self, order: OrderId, (payer, amount): (AccountId, Amount)) {
         let card = self.bank_card(bank::paying_token_of(payer));
         let from = Some(self.bind(payer, CardId(3), card).await);
@@ -210,8 +213,9 @@ impl Client {
         let _remembered = self.session.ask(close).await;
     }
 
-    /// Partners give back shares of a charge, and its merchant funds refunds: each up to its leg's amount, and together often too much. He is
-    /// settled with before: where that money ends does not depend on what came first then.
+    /// Partners return shares of a charge, and the merchant funds refunds. Each pays up to its
+    /// leg's amount, and together they often pay too much. The charge is settled first, so that the
+    /// final balances do not depend on the order.
     async fn pay_settled(&mut self, order: OrderId, legs: &[Leg]) {
         let action = merchant::Action::Settle.encode();
         let settle = self.request(Command::Act { order, action });
@@ -226,7 +230,7 @@ impl Client {
         self.all_at_once(requests).await;
     }
 
-    /// Repays a card. What its bank makes of that shows later.
+    /// Repays a card. The bank's decision is checked later.
     pub(super) async fn repayment(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -238,7 +242,7 @@ impl Client {
             let card = self.bind(payer, CardId(1), to).await;
             let (kind, from, currency) = (Kind::Repayment, None, Currency::CNY);
             let wanted = Wanted { kind, card, from, amount, currency };
-            // His record makes the repayment and pays it, in one entry.
+            // The customer record creates the repayment and pays it, in one entry.
             return self.ask_customer(payer, customer::Action::Move(wanted)).await;
         }
         let (kind, fee, from, to) = (Kind::Repayment, 0, None, Some(to));
@@ -250,7 +254,7 @@ impl Client {
         let _remembered = self.make_and_pay((order, terms), (payer, amount)).await;
     }
 
-    /// Has a card repaid by itself in the one minute that begins while harm is done.
+    /// Sets up autopay for the one minute that begins during the fault phase.
     pub(super) async fn autopay(&mut self) {
         let Some(minute) = self.autopay_minute() else { return };
         let account = self.account();
@@ -272,7 +276,8 @@ impl Client {
         self.ask_customer(account, customer::Action::Autopay(card, Some(schedule))).await;
     }
 
-    /// That minute of the day; `None` when it is too late for it, or this client cannot ask for it.
+    /// The autopay's minute of the day. `None` if it is too late to set it up, or this client uses
+    /// an SDK session.
     pub(super) fn autopay_minute(&self) -> Option<u16> {
         let calendar = self.draw.calendar();
         let is_late = calendar.honest_ms().saturating_add(SET_BEFORE_MS) > calendar.due_ms;
@@ -286,10 +291,10 @@ impl Client {
         BankCard { bank: bank::NUMBER, card, window_ms }
     }
 
-    /// Has a customer's record know a card.
+    /// Binds a card, and creates the customer record if needed.
     pub(super) async fn bind(&mut self, account: AccountId, id: CardId, card: BankCard) -> CardId {
         let order = customer_of(TenantId(0), account);
-        // Another client may have been first.
+        // Another client may have created the record.
         let _known = self.make(order, customer::Terms { account }.encode()).await;
         let BankCard { bank, card: token, window_ms } = card;
         let (brand, last_four, is_others, label) = (String::new(), 0, false, String::new());
@@ -313,7 +318,8 @@ impl Client {
         self.ask(Command::Act { order, action: action.encode() }).await;
     }
 
-    /// Somebody pays others through his record, which counts it. One in ten of them is nobody, and the money comes back.
+    /// Pays through a customer record, which counts towards its limits. One payee in ten does not
+    /// exist, and that money is returned.
     pub(super) async fn pay_within_limits(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -335,7 +341,7 @@ impl Client {
         self.session.ask_or_give_up(requests).await;
     }
 
-    /// Has an account's events sent somewhere, and some of them once more.
+    /// Creates an account's webhook endpoint, or replays some events if it already exists.
     pub(super) async fn endpoint(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -350,7 +356,7 @@ impl Client {
         self.ask(Command::Act { order, action }).await;
     }
 
-    /// Has no more events sent: nothing would ever be at rest.
+    /// Stops all webhook endpoints, so that the cluster can become quiescent.
     pub(crate) async fn stop_endpoints(&mut self) {
         let promises = self.oracle().promises();
         let made = promises.iter().flatten().filter_map(|promise| {
@@ -362,7 +368,8 @@ impl Client {
         }
     }
 
-    /// Somebody pays, and is refused before the ledger looks at it, under one key: whatever comes first counts.
+    /// A payment races a gateway's denial of it under the same key. The first to arrive decides the
+    /// outcome.
     pub(super) async fn deny(&mut self) {
         if self.session.is_sdk() {
             return;

@@ -9,7 +9,7 @@ use runtime::simulated;
 use super::{Client, accounts};
 
 impl Client {
-    /// Asks for one refund under three keys. At most one of them may succeed.
+    /// Requests one refund under three keys. At most one of them may succeed.
     pub(super) async fn refund_by_number(
         &mut self,
         order: OrderId,

@@ -24,7 +24,7 @@ const RISK_FUND: u64 = 50;
 const TOTAL: u64 = 30;
 const LOWERED: u64 = 20;
 
-/// What the merchant is given, to top the customer up with. It covers all orders of a visit.
+/// The merchant's balance for topping up the customer. It covers all orders of a visit.
 const FLOAT: u64 = 6 * RISK_FUND;
 
 /// A new score passes this even after two defaults.
@@ -33,7 +33,7 @@ const THRESHOLD: u16 = 400;
 /// The latest start of a racing request: about as long as a few messages between shards take.
 const HEAD_START_MS: u64 = 25;
 
-/// The pause between two looks at something that takes its time.
+/// The polling interval for slow operations.
 pub(super) const POLL: Duration = Duration::from_millis(300);
 
 const CARD: CardId = CardId(1);
@@ -68,13 +68,13 @@ impl Client {
         let is_modified = self.session.rng.happens(500);
         let (name, rival) = if is_modified { ("modify", modify) } else { ("sync", Action::Sync) };
         if !has_score {
-            // The first deposit may still be on its way back.
+            // The first deposit may not have been returned yet.
             self.fill_wallet(visit).await;
         }
         self.against_collection(visit, name, &rival).await;
     }
 
-    /// A second confirmation is the witness that the first was under way when it was cancelled.
+    /// A second confirmation shows whether the first was in flight when it was cancelled.
     async fn cancel_against_confirm(&mut self, visit: Visit) {
         let order = self.create_order(visit, RiskFundKind::Deposit).await;
         let confirm = act(order, &Action::Confirm(visit.customer));
@@ -209,7 +209,7 @@ impl Client {
         self.session.ask(request).await
     }
 
-    /// Sends a command that nothing can stand in the way of.
+    /// Sends a command that must succeed.
     pub(super) async fn must(&mut self, command: Command) {
         let outcome = self.outcome_of(command.clone()).await;
         self.expect(outcome.is_ok(), || format!("{command:?} was {outcome:?}"));

@@ -1,4 +1,4 @@
-//! What customers set, and hear of: reminders, labels, levels and limits. None of it moves money.
+//! Customer settings: reminders, labels, levels and limits. None of them moves money.
 
 use ledger::{Command, TenantId};
 use products::customer::{Action, CardId};
@@ -8,11 +8,12 @@ use wire::convert::customer_of;
 use super::Client;
 use crate::bank::bills::{self, NOTICE_DAYS};
 
-/// The card that comes and goes.
+/// The card that is repeatedly bound and unbound.
 const PASSING: CardId = CardId(5);
 
 impl Client {
-    /// Somebody wants to be reminded of a card's bill, and says so more than once: each time its bank is asked anew.
+    /// Sets a reminder for a card's bill several times. Each time, the bank is asked for the bill
+    /// again.
     pub(super) async fn remind(&mut self) {
         if self.session.is_sdk() {
             return;
@@ -27,7 +28,8 @@ impl Client {
         }
     }
 
-    /// A card is called something else while it is unbound. Level and limit are set to what they are, for other work counts on them.
+    /// Relabels a card while it is being unbound. The level and limit are set to their current
+    /// values, because other workloads depend on them.
     pub(super) async fn change_settings(&mut self) {
         if self.session.is_sdk() {
             return;

@@ -119,7 +119,7 @@ impl Client {
         self.race(vec![rest.clone(), rest]).await;
     }
 
-    /// A payer is frozen while it has a held transaction, and while another is on its way.
+    /// A payer is frozen while it has a held transaction, and while another is in flight.
     async fn transact_while_frozen(&mut self) {
         let slot = self.account().slot();
         let Some((account, other)) = self.open_spare(slot, 100).await else { return };

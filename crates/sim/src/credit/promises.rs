@@ -1,4 +1,5 @@
-//! A line's statement has what clients were told and what the bank did: all of it, once, and nothing else.
+//! Checks that a line's statement has exactly the outcomes that clients received and the bank's
+//! payments, each once.
 
 use ledger::{AccountId, Command, OrderId, Outcome, Posted, Rejection, codec};
 use products::credit::order::{
@@ -21,7 +22,7 @@ fn sent_to(promises: &[Promise], id: OrderId) -> impl Iterator<Item = (&[u8], Ou
     })
 }
 
-/// The merchant behind a payee, and what that merchant was told it had refunded.
+/// The merchant behind a payee, and the total of its confirmed refunds.
 fn merchant_of(promises: &[Promise], payee: AccountId) -> (AccountId, u64) {
     let Some(charge) = OrderId::of_payee(payee) else { return (payee, 0) };
     let merchant = promises.iter().find_map(|promise| {
@@ -40,7 +41,7 @@ impl Statement {
         let promises = oracle.promises().concat();
         let (mut told, mut closings, mut refunded) = (Vec::new(), Vec::new(), 0_u64);
         for (action, outcome) in sent_to(&promises, self.order.id) {
-            match (Action::read(action).expect("a client wrote it").0, outcome) {
+            match (Action::read(action).expect("a client encoded it").0, outcome) {
                 (Action::Pay(Purchase { payee, amount, .. }), Ok(posted)) => {
                     let (merchant, back) = merchant_of(&promises, payee);
                     effects.moves(NOWHERE, merchant, amount.minor());

@@ -171,7 +171,7 @@ impl<'a> Replay<'a> {
         self.wallet = self.wallet.saturating_add(credit).saturating_sub(debit);
     }
 
-    /// Counts an activity that met a midnight at which the line had something at stake.
+    /// Counts an activity that raced a midnight at which the line had something due.
     fn count_race(&self, oracle: &Oracle, at: Time, activity: &Activity) {
         let near = nights::all().find(|night| night.midnight.0.abs_diff(at.0) <= RACE_MS);
         let (Some(night), ActivityId::Request(_), None) = (near, activity.id, activity.card) else {

@@ -1,4 +1,4 @@
-//! A line and its history, as its shard has them.
+//! Reads a credit line and its history from its shard.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 pub(crate) struct Statement {
     pub(super) order: Order,
     pub(super) body: Body,
-    /// In the order of the log, each with its place there.
+    /// In log order, each with its position.
     pub(super) activities: Vec<(Sequence, Activity)>,
     pub(super) bills: Vec<Dated>,
 }

@@ -1,4 +1,5 @@
-//! Money between customers' accounts and their cards. The client has heard that an order was made; how it ended, the bank alone says.
+//! Models money between customers' accounts and their cards. A client learns only that an order was
+//! created, so its result comes from the bank's records.
 
 use ledger::{AccountId, AccountKind, Command, Posted, Time, codec};
 use products::customer::{Action, Count, Part, Wanted};
@@ -11,13 +12,14 @@ use crate::bank::bills::AUTOPAID;
 use crate::bank::{Bank, Flow};
 use crate::work::Work;
 
-/// What could be repaid from cards for nothing in a month of 2018, in minor units, until August began in China.
+/// The free monthly quota for card repayments, in minor units. It ended on 1 August 2018, China
+/// time.
 const QUOTA: u64 = 500_000;
 const QUOTA_ENDS: Time = Time(1_533_052_800_000);
 
 impl Effects {
-    /// The order has its money from the account, or from a card if the bank has taken it. What no card is paid ends in the account,
-    /// with the fee.
+    /// Models one card order. It is funded from the account, or from a card if the bank debited it.
+    /// Money that no card receives goes to the account, including the fee.
     pub(super) fn move_with_card(
         &mut self,
         (account, posted): (AccountId, Posted),
@@ -57,7 +59,8 @@ impl Effects {
         self.ended(work, if is_from_card && fee == 0 { "free" } else { "done" });
     }
 
-    /// Nobody has heard of these orders: the bank knows by the cards' names whose they are.
+    /// Models the autopays. No client sees these orders, so the card tokens identify their
+    /// accounts.
     pub(super) fn repay_by_themselves(&mut self, done: &[(Posted, &Command)], bank: &Bank) {
         for (_, command) in done {
             if let Command::Act { order, action } = command
@@ -72,7 +75,7 @@ impl Effects {
         for (order, payer, taken) in bank.funded_by_itself() {
             self.moves(NOWHERE, payer, taken);
             if let Some(amount) = bank.made(order, Flow::ToCard) {
-                // His first repayment is within any quota.
+                // A customer's first repayment is always within the quota.
                 let has_quota = bank.due() < QUOTA_ENDS;
                 let fee = if has_quota { 0 } else { card_fee(amount) };
                 self.moves(payer, order.payee(), fee);
@@ -92,10 +95,11 @@ impl Effects {
         }
     }
 
-    /// What a repayment from a card costs, behind those of its customer that stand before it in the log.
+    /// The fee of a repayment by card, given the customer's earlier repayments in log order.
     ///
-    /// Those of them that were repaid have used his quota. Those that failed used it too until the ledger heard of that, and nobody outside
-    /// knows when: so the fee lies between two bounds, and within them it is what the bank was asked for beside the amount.
+    /// Successful ones have used the quota. Failed ones also used it until the ledger learned of
+    /// the failure, and the model cannot know when that was. So the fee has a lower and an upper
+    /// bound. Within them, it is what the bank was asked to debit beyond the amount.
     fn repayment_fee(
         &mut self,
         (account, at): (AccountId, Time),

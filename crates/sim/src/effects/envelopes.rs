@@ -1,4 +1,4 @@
-//! Envelopes: what they were made with, what they gave, and what went back.
+//! Models envelopes: their terms, their shares and their refunds.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,8 @@ use crate::oracle::{Promise, Shares};
 use crate::work::Work;
 
 impl Effects {
-    /// Each receiver has his share once, however often he was told of it. Spare accounts claim only when they cannot take it.
+    /// Credits each receiver's share once, however often it was claimed. Spare accounts claim only
+    /// while they cannot be credited.
     pub(super) fn open_envelopes(&mut self, promises: &[Vec<Promise>], given: &Shares) {
         let mut ttls: BTreeMap<OrderId, u64> = BTreeMap::new();
         for Promise { request, outcome, .. } in promises.iter().flatten() {
@@ -20,7 +21,7 @@ impl Effects {
                 && order.kind() == Some(AccountKind::Envelope)
             {
                 let (terms, Appended(ttl_ms)): (Terms, Appended<u64>) =
-                    codec::get_hot(terms).expect("a client wrote it");
+                    codec::get_hot(terms).expect("a client encoded it");
                 self.envelopes.insert(*order, terms);
                 ttls.extend((ttl_ms > 0).then_some((*order, ttl_ms)));
             }
@@ -42,7 +43,7 @@ impl Effects {
             {
                 self.moves(
                     NOWHERE,
-                    unclaimed::payee(action).expect("a client wrote it"),
+                    unclaimed::payee(action).expect("a client encoded it"),
                     UNCLAIMED,
                 );
                 self.unclaimed = self.unclaimed.saturating_sub(UNCLAIMED.into());
@@ -62,7 +63,7 @@ impl Effects {
         }
     }
 
-    /// What is left of those that had little time goes back.
+    /// Refunds the remainder of each short-lived envelope.
     pub(super) fn expire_envelopes(&mut self) {
         for order in self.brief.keys().copied().collect::<Vec<_>>() {
             let rest = self.balances.get(&order.payee()).and_then(|has| u64::try_from(*has).ok());

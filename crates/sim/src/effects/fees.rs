@@ -1,4 +1,4 @@
-//! What the service earns. It is reckoned here once more, so that a wrong fee in the products is not the right one.
+//! Models fees. They are computed independently of `products`, so that a wrong fee there is caught.
 
 use ledger::OrderId;
 use products::{PPM, merchant};
@@ -6,18 +6,19 @@ use products::{PPM, merchant};
 use super::{Effects, NOWHERE};
 use crate::work::Work;
 
-/// What moving money to a card costs at the least, in minor units.
+/// The minimum fee for moving money to a card, in minor units.
 const CARD_FEE_MIN: u64 = 10;
 
 impl Effects {
-    /// An order pays a fee out of what it has.
+    /// Takes a fee from an order's balance.
     pub(super) fn earn(&mut self, order: OrderId, fee: u64) {
         self.moves(order.payee(), NOWHERE, fee);
         let earned = self.fees.entry(order).or_default();
         *earned = earned.saturating_add(fee);
     }
 
-    /// A charge that has so much is settled: it pays the fee on what was not refunded, as far as it can, and the merchant has the rest.
+    /// Settles a charge whose balance is `has`. It pays the fee on the unrefunded amount, up to
+    /// that balance, and the merchant gets the rest.
     pub(super) fn settle_charge(&mut self, order: OrderId, terms: &merchant::Terms, has: u64) {
         let refunded = self.charges.get(&order).map_or(0, |(_, refunded)| *refunded);
         let whole = charge_fee(terms, terms.amount.minor());
@@ -29,7 +30,8 @@ impl Effects {
         }
     }
 
-    /// Counts a refund. Its part of the fee goes back to the merchant, as far as he has paid one: before the settlement he has not.
+    /// Counts a refund. Its part of the fee is returned to the merchant, if the settlement has
+    /// already taken the fee.
     pub(super) fn count_refund(&mut self, order: OrderId, terms: &merchant::Terms, minor: u64) {
         let (_, refunded) = self.charges.entry(order).or_default();
         let before = charge_fee(terms, *refunded);
@@ -45,18 +47,19 @@ impl Effects {
     }
 }
 
-/// What of a charge's fee falls to so much of its amount.
+/// The part of a charge's fee that corresponds to `minor` of its amount.
 fn charge_fee(terms: &merchant::Terms, minor: u64) -> u64 {
     let paid = terms.amount.minor();
     part_of(part_of(paid, (terms.fee.ppm().into(), PPM)), (minor, paid))
 }
 
-/// What it costs to move so much to a card: a thousandth. Nothing costs nothing.
+/// The fee for moving `minor` to a card: 0.1 %, at least the minimum, and zero for a zero amount.
 pub(super) fn card_fee(minor: u64) -> u64 {
     if minor == 0 { 0 } else { part_of(minor, (1, 1_000)).max(CARD_FEE_MIN) }
 }
 
-/// So many parts of an amount, to the nearest minor unit, halves up. A run's amounts are far too small to overflow.
+/// A fraction of an amount, rounded half up to a minor unit. A run's amounts are far too small to
+/// overflow.
 fn part_of(minor: u64, (parts, whole): (u64, u64)) -> u64 {
     let twice = minor.saturating_mul(parts).saturating_mul(2);
     twice.saturating_add(whole).checked_div(whole.saturating_mul(2)).unwrap_or(0)

@@ -1,4 +1,5 @@
-//! What the bank's files have listed. That is booked once, whatever the operator was answered; who has cleared it, his outcomes say.
+//! Models the payments in the bank's files. Each is booked once, whatever the operator's requests
+//! returned. The outcomes show which were cleared.
 
 use ledger::{Command, OrderId, Posted, codec};
 use products::repayment::Action;
@@ -9,7 +10,8 @@ use crate::bank::{Bank, Flow, Surprise};
 use crate::work::Work;
 
 impl Effects {
-    /// What was taken from somebody's card is his. The rest stays in suspense until it is cleared.
+    /// A debit of a known cardholder is credited to that account. The rest stays in suspense until
+    /// it is cleared.
     pub(super) fn book_files(&mut self, done: &[(Posted, &Command)], bank: &Bank) {
         for surprise in bank.surprises() {
             if let Some(declined) = surprise.declined {
@@ -35,7 +37,7 @@ impl Effects {
         }
     }
 
-    /// Follows a command that was done, if it has cleared this payment.
+    /// Applies a successful command, if it cleared this payment.
     fn clear(&mut self, (clearing, surprise): (OrderId, Surprise), command: &Command) {
         if let Command::Act { order, action } = command
             && *order == clearing

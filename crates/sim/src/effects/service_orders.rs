@@ -1,4 +1,4 @@
-//! What service orders must have cost, by the outcomes alone.
+//! Models the cost of service orders, from the outcomes alone.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use products::service_order::{Action, charge_of, is_service_order};
 use super::{Effects, NOWHERE};
 use crate::bank::Bank;
 
-/// What the clients heard of one order.
+/// What the outcomes show of one order.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ServiceOrder {
     customer: Option<AccountId>,
@@ -24,7 +24,7 @@ impl ServiceOrder {
     }
 }
 
-/// The orders that successful commands name. These are in log order.
+/// The orders that the successful commands refer to. `done` is in log order.
 pub(crate) fn service_orders(done: &[(Posted, &Command)]) -> BTreeMap<OrderId, ServiceOrder> {
     let mut orders = BTreeMap::<_, ServiceOrder>::new();
     for (_, command) in done {
@@ -32,7 +32,7 @@ pub(crate) fn service_orders(done: &[(Posted, &Command)]) -> BTreeMap<OrderId, S
             && is_service_order(*order)
         {
             let order = orders.entry(*order).or_default();
-            match Action::read(action).expect("a client wrote it") {
+            match Action::read(action).expect("a client encoded it") {
                 Action::Confirm(customer) => order.customer = Some(customer),
                 Action::Complete { total, .. } | Action::Modify { total, .. } => {
                     order.total = Some(total);

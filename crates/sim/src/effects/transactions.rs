@@ -1,4 +1,4 @@
-//! What transactions have moved, by the outcomes that clients heard.
+//! Models the money that transactions moved, from the clients' outcomes.
 
 use ledger::{
     Amount, Command, Portion, Rejection, Reversal, TransactionAction, TransactionLeg,
@@ -45,7 +45,7 @@ impl Effects {
                 Some(Err(_)) | None => {}
             }
         }
-        // Clients ask for the rest only when their other reversals have outcomes.
+        // Clients reverse the remainder only after their other reversals have outcomes.
         done.sort_by_key(|(_, action)| match action {
             TransactionAction::Create { .. } => 0,
             TransactionAction::Reverse(Reversal { portion: Portion::Rest, .. }) => 2,
@@ -61,7 +61,7 @@ impl Effects {
         }
     }
 
-    /// Takes a request that succeeded, and names its ending.
+    /// Applies a successful request, and returns the name of its ending.
     fn take_action(&mut self, id: TransferId, action: &TransactionAction) -> &'static str {
         match action {
             TransactionAction::Create { mode: TransactionMode::DryRun, .. } => "tried",

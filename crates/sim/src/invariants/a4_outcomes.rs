@@ -1,6 +1,9 @@
-//! A4: whoever was told an outcome is told the same for ever. The clients compare; here is what they found. Of several
-//! requests under one key one has an outcome of its own, and all others are told that the key was used. A request and its denial are one
-//! request: both are told what came first.
+//! A4: a key's outcome never changes. The clients compare outcomes during the run, and this module
+//! collects their findings.
+//!
+//! Of several requests under one key, exactly one has its own outcome, and the others get
+//! `KeyReused`. A request and its denial count as one request, and both get the outcome of
+//! whichever came first.
 
 use ledger::Command;
 
@@ -30,7 +33,7 @@ fn is_denial(promise: &Promise) -> bool {
     matches!(promise.request.command, Command::Deny { .. })
 }
 
-/// What was said of a denial and not of what it denies.
+/// Reports a denial whose outcome differs from that of the denied request.
 fn differ(promises: &[Promise]) -> Option<String> {
     let denial = promises.iter().find(|promise| is_denial(promise))?;
     let denied = promises.iter().find(|promise| !is_denial(promise))?;

@@ -1,4 +1,4 @@
-//! A5, I1, I2, I4: money is neither made nor lost, and each ledger agrees with itself.
+//! A5, I1, I2, I4: money is neither created nor lost, and each ledger passes its own audit.
 
 use ledger::AccountKind;
 
@@ -14,7 +14,8 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
             }
         }
     }
-    // What a bank has paid out for a card is no longer an account's, and owed to the bank; a fee is the service's.
+    // Money that a bank paid to a card has left the wallets and is owed to the bank. Fees belong to
+    // the operator.
     let has = view.total(|kind| {
         kind.control().is_some()
             || matches!(
@@ -25,7 +26,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
                     | AccountKind::Suspense
             )
     });
-    // What it has taken from a card came from outside, settled or not; what it has paid out late was no account's.
+    // Card debits came from outside, whether settled or not. Late payouts came from no wallet.
     let outside = view.total(|kind| {
         matches!(
             kind,

@@ -1,14 +1,15 @@
-//! A7: log time never runs backwards, and no clock that is wrong becomes log time while most clocks are right.
+//! A7: log time never runs backwards, and a wrong clock never becomes log time while most clocks
+//! are right.
 
 use ledger::Time;
 
 use super::View;
 use crate::cluster::Cluster;
 
-/// What is read of another machine's clock may be so far off: a message is late, and a mean of two clocks lies between them.
+/// The tolerance for clock samples, which suffer from message delay and from averaging two clocks.
 const SLACK_MS: u64 = 1_500;
 
-/// Whether a log time that somebody was told is one that no clock shows yet, had none ever jumped.
+/// Whether a log time is ahead of every machine's clock, ignoring injected jumps.
 pub(crate) fn is_ahead(cluster: &Cluster, at: Time) -> bool {
     let calendar = cluster.plan.calendar;
     let latest_ms =
@@ -24,7 +25,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
             let now = replica.with_ledger(ledger::Ledger::now);
             if is_ahead(view.cluster, now) || now < told {
                 broken.push(format!(
-                    "A7: shard {shard} on node {node} is at {now:?}; clients were told {told:?}"
+                    "A7: shard {shard} on node {node} is at {now:?}; clients saw {told:?}"
                 ));
             }
         }

@@ -1,5 +1,5 @@
-//! The events of an appeal that raced a freeze: each default counts once, nothing is frozen during the
-//! appeal, and the customer ends up frozen exactly if it was rejected.
+//! Checks the events of an appeal that raced a freeze: each default counts once, nothing is frozen
+//! during the appeal, and the customer ends up frozen if and only if the appeal was rejected.
 
 use products::EventKind;
 use products::score::AppealState::{Rejected, Submitted, Upheld};
@@ -19,7 +19,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         match ending(&story) {
             Some(how) => view.oracle.ended(Work::Appeal, how),
             None if story.is_empty() => {}
-            None => broken.push(format!("appeal: {account:?} has heard {story:?}")),
+            None => broken.push(format!("appeal: {account:?} has the events {story:?}")),
         }
     }
     broken

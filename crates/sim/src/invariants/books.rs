@@ -1,5 +1,7 @@
-//! The bank and the ledger agree: each shard's own accounts have what the bank has moved for its orders and has not settled, and the fees
-//! and the suspense that follow from what clients heard. Each line of a file and each day count once here, however often they were told.
+//! The bank and the ledger agree. Each shard's system accounts hold the bank's unsettled movements
+//! for its orders, and the fees and suspense that follow from the outcomes.
+//!
+//! Each line of a file and each settled day counts once, however often it was submitted.
 
 use ledger::{AccountKind, Currency, Slot};
 
@@ -42,7 +44,8 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     broken
 }
 
-/// By how many minor units each account has grown, and in which slot that was booked.
+/// The expected changes of system accounts: the kind, the slot of the booking, and the amount in
+/// minor units.
 fn lines(bank: &Bank, effects: &Effects) -> Vec<(AccountKind, Slot, i128)> {
     let mut lines = Vec::new();
     for flow in [Flow::FromCard, Flow::ToCard] {

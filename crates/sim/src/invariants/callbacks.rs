@@ -1,4 +1,5 @@
-//! Events arrive at least once: what an endpoint's record no longer means to send, its receiver has taken.
+//! Webhooks are delivered at least once: the receiver has accepted every event that an endpoint no
+//! longer plans to send.
 
 use std::collections::BTreeSet;
 

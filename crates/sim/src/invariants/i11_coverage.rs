@@ -1,6 +1,9 @@
-//! I11: what customers are owed is there, in the reserve, from opening balances, or at the bank until it settles. It falls short by exactly
-//! what the bank has paid out late or unasked and nobody has made good, less what it has taken in for nobody, and less the fees.
-//! Credit adds what was lent or written off, less its funding and its collected income.
+//! I11: customers' money is covered by the reserve, by opening balances, or by unsettled funds at
+//! the bank.
+//!
+//! The shortfall must equal the bank's late or unrequested payouts that were not recovered, less
+//! its unassigned receipts, and less the fees. Credit adds what was lent or written off, less its
+//! funding and its collected income.
 
 use ledger::{AccountKind, Side};
 

@@ -1,6 +1,11 @@
-//! I12: no exit from a final state. A hold is ended once, and touched by nobody after its time; no more is posted of it than
-//! was held; a transfer is undone once. An offer is taken or goes back. A card is repaid by itself once a month. A payment leaves
-//! suspense once. A payment code pays once.
+//! I12: a final state is never left.
+//!
+//! - A hold ends once, is not changed after its expiry, and never posts more than it held.
+//! - A transfer is reversed at most once.
+//! - An offer is either accepted or returned.
+//! - Autopay repays a card once a month.
+//! - A payment leaves suspense once.
+//! - A payment code pays once.
 
 use super::View;
 

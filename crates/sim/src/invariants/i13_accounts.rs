@@ -1,5 +1,5 @@
-//! I13 of accounts themselves: the first event says that one was opened, each line of its statement is an event, and what it hears of a hold adds
-//! up to what the hold has been. All in the order of the log, whatever lies in volumes by then.
+//! I13 for accounts. The first event is the opening, each statement line has an event, and a hold's
+//! events add up to its history. Events are in log order, whether they are in memory or in volumes.
 
 use ledger::{AccountId, Event, EventPlace, HoldChange, HoldId, JournalKind};
 use products::EventKind;
@@ -27,7 +27,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
             };
             Some((amount, balance, counter))
         });
-        // Events are read after statements, and something may have fallen due between.
+        // Events are read after statements, and a timer may have fired in between.
         let lines = statement.iter().map(|line| (line.amount, line.balance, line.counter));
         if !posted.take(statement.len()).eq(lines) {
             broken.push(format!("I13: the events of {account:?} are not its statement"));
@@ -46,7 +46,7 @@ fn holds(view: &View<'_>, account: AccountId, heard: &[EventKind]) -> Vec<String
     let wrong = all.filter(|(_, told)| told.debit == account).filter_map(|(id, told)| {
         let changes = changes(*id, heard);
         (!is_course(told, &changes))
-            .then(|| format!("I13: {id} was {told:?}, and said {changes:?}"))
+            .then(|| format!("I13: {id} was {told:?}, but its events are {changes:?}"))
     });
     wrong.collect()
 }
@@ -59,7 +59,8 @@ fn changes(id: HoldId, heard: &[EventKind]) -> Vec<(HoldChange, u64)> {
     of_it.collect()
 }
 
-/// Placed, posted in parts, and then perhaps ended with just what was left.
+/// Whether a hold's events are valid: placed, posted in parts, and possibly ended with exactly the
+/// remainder.
 fn is_course(told: &HoldEffect, changes: &[(HoldChange, u64)]) -> bool {
     let Some((placed, later)) = changes.split_first() else { return false };
     let posts = later.iter().take_while(|(change, _)| *change == HoldChange::Posted);

@@ -1,5 +1,8 @@
-//! I13: each change is reported by exactly one event to each who is to hear of it. (That events are then sent, `callbacks.rs` sees to.) A
-//! repayment's events tell its whole course, which ends once and is never left (I7, I12), also where the bank pays late.
+//! I13 for orders: each change gives exactly one event to each account concerned. `callbacks.rs`
+//! checks their delivery.
+//!
+//! A repayment's events show its whole history, which ends in one final state (I7, I12), even if
+//! the bank pays late.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +17,7 @@ use crate::bank::Flow;
 use crate::effects::Effects;
 use crate::oracle::Shares;
 
-/// What each order has reported, and to whom; to each account in the order in which it heard it.
+/// Each order's events, with the account that got each. Those of one account are in log order.
 struct Reported(BTreeMap<OrderId, Vec<(AccountId, EventKind)>>);
 
 impl Reported {
@@ -48,7 +51,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     broken
 }
 
-/// Of those that were ordered, that the bank has paid for, or that have reported anything.
+/// Checks the repayments that were requested, that the bank paid, or that have any event.
 fn repayments(view: &View<'_>, effects: &Effects, reported: &Reported) -> Vec<String> {
     let bank = &view.cluster.plan.outside.bank;
     let mut known: BTreeSet<OrderId> = effects.ordered.keys().map(|(order, _)| *order).collect();
@@ -65,7 +68,7 @@ fn repayments(view: &View<'_>, effects: &Effects, reported: &Reported) -> Vec<St
     wrong.map(|order| reported.blame(order, "has ended")).collect()
 }
 
-/// Whether a repayment can go through just these states.
+/// Whether this is a valid sequence of repayment states.
 fn is_course(states: &[State]) -> bool {
     use State::{Done, Funding, NotFunded, Paying, Refunded, UnderWay};
     matches!(
@@ -77,7 +80,7 @@ fn is_course(states: &[State]) -> bool {
     )
 }
 
-/// Whoever has a share of an envelope hears of it once, however often he has claimed it.
+/// Each receiver of an envelope share gets one event, however often it claimed.
 fn shares(given: &Shares, reported: &Reported) -> Vec<String> {
     let mut broken = Vec::new();
     for ((order, receiver), minor) in given {
@@ -85,7 +88,7 @@ fn shares(given: &Shares, reported: &Reported) -> Vec<String> {
             let EventKind::EnvelopeOpened { share } = event_kind else { return None };
             (to == receiver).then_some(share.minor())
         });
-        // A spare account could not take it.
+        // A spare account could not be credited, so it gets no event.
         if !heard.eq((!is_spare(*receiver)).then_some(u64::from(*minor))) {
             broken.push(reported.blame(*order, &format!("gave {receiver} {minor}")));
         }
@@ -93,7 +96,7 @@ fn shares(given: &Shares, reported: &Reported) -> Vec<String> {
     broken
 }
 
-/// A sender hears once that his envelope is made, once that it is paid, and once that it is empty or what has come back.
+/// A sender gets one event each when the envelope is created, paid, and emptied or refunded.
 fn envelopes(effects: &Effects, given: &Shares, reported: &Reported) -> Vec<String> {
     let mut broken = Vec::new();
     for (order, Terms { sender, total, shares, .. }) in &effects.envelopes {
@@ -116,7 +119,7 @@ fn envelopes(effects: &Effects, given: &Shares, reported: &Reported) -> Vec<Stri
     broken
 }
 
-/// Offers, charges, and what has cleared suspense.
+/// Checks offers, charges and suspense clearings.
 fn others(effects: &Effects, reported: &Reported) -> Vec<String> {
     let mut broken = Vec::new();
     for (&offer, &(is_taken, is_back)) in &effects.offers {
@@ -129,7 +132,7 @@ fn others(effects: &Effects, reported: &Reported) -> Vec<String> {
             reported
                 .count(offer, |event_kind| matches!(event_kind, EventKind::OfferReturned { .. })),
         ];
-        // Both sides hear how it has ended.
+        // Both parties get the final event.
         if found != [1, 1, if is_taken { 2 } else { 0 }, if is_back { 2 } else { 0 }] {
             broken.push(reported.blame(offer, "was paid and has ended"));
         }

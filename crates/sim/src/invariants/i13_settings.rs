@@ -1,5 +1,8 @@
-//! I13 of what moves no money: an account hears once of each change of its cards, its customer, its password and itself, and of each verdict;
-//! of no change that was refused. Whoever wants to be reminded of a bill that is near hears of it once, however often his bank sends it; of no other bill.
+//! I13 for changes that move no money. An account gets one event for each change of its cards,
+//! customer record, password or status, and for each risk decision. Rejected changes give none.
+//!
+//! An account with a reminder gets one event for a bill that is nearly due, however often the bank
+//! sends the bill, and none for other bills.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,18 +28,20 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         let asked = Asked::of(*account, &promises);
         let (due, found) = (counted(&asked.changes), counted(&heard));
         if due != found {
-            broken.push(format!("I13: {account:?} was to hear {due:?}, and has heard {found:?}"));
+            broken.push(format!(
+                "I13: {account:?} should have the events {due:?}, but has {found:?}"
+            ));
         }
         broken.extend(reminders(view, *account, asked.is_reminded, &heard));
     }
     broken
 }
 
-/// What was done to one account.
+/// The successful changes to one account.
 #[derive(Default)]
 struct Asked {
     changes: Vec<EventKind>,
-    /// Whether it wants to hear of the bill that is near.
+    /// Whether it set a reminder for the bill that is nearly due.
     is_reminded: bool,
 }
 
@@ -67,7 +72,7 @@ impl Asked {
 fn action(command: &Command) -> Option<Action> {
     let Command::Act { order, action } = command else { return None };
     let is_customers = order.kind() == Some(AccountKind::Customer);
-    is_customers.then(|| codec::get_hot(action).expect("a client wrote it"))
+    is_customers.then(|| codec::get_hot(action).expect("a client encoded it"))
 }
 
 fn of_account(command: &Command, posted: Posted) -> Option<EventKind> {
@@ -115,7 +120,7 @@ fn of_customer(action: Action) -> Option<EventKind> {
     }
 }
 
-/// How often each of the changes is among these that are judged here.
+/// Counts the events of the kinds that this module checks.
 fn counted(all: &[EventKind]) -> BTreeMap<String, usize> {
     let judged = all.iter().filter(|event_kind| {
         matches!(
@@ -141,7 +146,8 @@ fn counted(all: &[EventKind]) -> BTreeMap<String, usize> {
     counts
 }
 
-/// A bank that has not sent the bill is asked again in some hours: till then the reminder may be missing, and the record knows that it waits.
+/// Checks an account's reminders. If the bank's reply was lost, it is retried hours later. The
+/// reminder may then be missing, provided that the record is waiting for the bill.
 fn reminders(
     view: &View<'_>,
     account: AccountId,
@@ -158,7 +164,7 @@ fn reminders(
         view.oracle.ended(Work::Reminder, "told");
         is_reminded && owes == [EventKind::CardOwes { card, full, minimum, due }]
     };
-    (!fits).then(|| format!("I13: {account:?} (reminded: {is_reminded}) has heard {owes:?}"))
+    (!fits).then(|| format!("I13: {account:?} (reminded: {is_reminded}) has the events {owes:?}"))
 }
 
 fn waits_for_bill(view: &View<'_>, account: AccountId, card: CardId) -> bool {

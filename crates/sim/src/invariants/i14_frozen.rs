@@ -1,7 +1,8 @@
-//! I14: an account pays nothing, and has nothing held, between the entry that freezes it and the one that thaws it, or after the one that
-//! closes it; and a closed one has nothing. (That what was refused has moved no money, I6 sees to.)
+//! I14: an account gets no debit or hold between its freeze and its unfreeze, or after it is
+//! closed. A closed account is empty. I6 checks that rejected requests moved no money.
 //!
-//! A transaction counts where it is prepared. Its outcome names that place only for the coordinator, so clients check the other shards.
+//! A transaction counts at the position where it is prepared. Its outcome gives that position only
+//! for the coordinator, so clients check the other shards.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use super::View;
 
 pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let Some(effects) = view.effects else { return Vec::new() };
-    // Clients do each of these once to an account. All places are in the log of its shard.
+    // Clients do each of these at most once per account. All positions are on the account's shard.
     let [mut frozen, mut thawed, mut closed]: [BTreeMap<AccountId, TransferId>; 3] =
         Default::default();
     let mut debits = Vec::new();

@@ -1,11 +1,12 @@
-//! I15: replicas' digests are equal at equal index; and at rest, their indexes are, and they are where they belong.
+//! I15: replicas have equal digests at equal indexes. At the end of a run their indexes are equal
+//! too, and they are on the planned nodes.
 
 use std::collections::BTreeSet;
 
 use super::{Keepers, View};
 use crate::cluster::Cluster;
 
-/// Where the replicas of a shard stand: node, index, digest.
+/// The node, index and digest of each replica of a shard.
 fn standing(cluster: &Cluster, shard: u16) -> Vec<(u64, u64, u128)> {
     let replicas = cluster.replicas(shard).into_iter();
     let stands = replicas.map(|(node, replica)| {

@@ -1,4 +1,5 @@
-//! I17: a shard never has two owners. [`crate::owners`] checks every step of the run; at rest, each shard has exactly one live group.
+//! I17: a shard never has two owners. [`crate::owners`] checks every step of the run. At the end,
+//! each shard has exactly one live group.
 
 use super::View;
 use crate::cluster::Cluster;

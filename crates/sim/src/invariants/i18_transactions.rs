@@ -1,5 +1,6 @@
-//! I18: a transaction is posted whole or not at all, ends once, and is never reversed for more than it paid.
-//! At rest none is prepared, and each currency without opening balances sums to zero.
+//! I18: a transaction is posted whole or not at all, ends once, and is never reversed for more than
+//! it paid. At the end of a run none is prepared, and each currency without opening balances sums
+//! to zero.
 
 use std::collections::BTreeMap;
 

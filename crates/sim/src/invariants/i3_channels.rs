@@ -1,7 +1,8 @@
-//! I3, at rest: what a shard wrote to another was applied there, and every payment is settled.
+//! I3, at the end of a run: every cross-shard message was applied by its receiver, and every
+//! payment is settled.
 //!
-//! The writer itself learns that its last messages were applied only from the next letter that comes back, so the two
-//! ledgers are compared.
+//! A sender learns that its last messages were applied only from the next batch in the other
+//! direction, so the check compares the two ledgers.
 
 use super::View;
 use crate::cluster::Cluster;
@@ -19,7 +20,7 @@ fn left(cluster: &Cluster) -> Vec<String> {
     let mut left = Vec::new();
     for peer in shards.groups() {
         let Some((_, there)) = cluster.replicas(peer).into_iter().next() else {
-            left.push(format!("nobody keeps shard {peer}"));
+            left.push(format!("no node has shard {peer}"));
             continue;
         };
         for shard in shards.groups().filter(|shard| *shard != peer) {

@@ -1,6 +1,8 @@
-//! I4, seen from outside: a hold that nobody ended is active until its time, with what the posts left of it; and one that
-//! was ended holds nothing. (That an account holds what its holds say, each ledger's own audit looks at.)
-//! No account ever goes below its limit, and no transaction leaves anything held.
+//! I4, as clients see it. A hold that no request ended is active until its expiry, with its
+//! unposted remainder, and an ended hold reserves nothing. No account ever goes below its limit,
+//! and no transaction leaves anything held.
+//!
+//! Each ledger's own audit checks that an account's held amount matches its holds.
 
 use ledger::HoldState;
 

@@ -1,6 +1,9 @@
-//! I5: no envelope gives more shares or more money than it was made with. A directed one gives whoever is named his amount, and nobody
-//! else anything. None gives a share once its time is over, and a share that cannot be taken waits as unclaimed money.
-//! (That a receiver always hears of the same share, the clients see to; that the rest is still there, I6.)
+//! I5: no envelope pays more shares or more money than its terms allow. A directed envelope pays
+//! each named receiver its amount, and pays no other account. An expired envelope pays no share,
+//! and a share that cannot be credited becomes unclaimed funds.
+//!
+//! The oracle checks that a receiver always gets the same share, and I6 checks the remaining
+//! balance.
 
 use std::collections::BTreeMap;
 
@@ -28,13 +31,14 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     broken.extend(too_late(&promises, effects, view.cluster.plan.shards));
     let (waits, expected) = (view.total(|kind| kind == AccountKind::Unclaimed), effects.unclaimed);
     if waits != expected {
-        broken.push(format!("I5: {waits} waits as unclaimed money, not {expected}"));
+        broken.push(format!("I5: unclaimed funds are {waits}, not {expected}"));
     }
     broken
 }
 
-/// Who has a share may hear so at any time: it is the first time that counts. Each shard has a log time of its own, so the payment's
-/// outcome says when an envelope expires only where the two are on one shard.
+/// Finds shares that were paid after the expiry. A repeated claim may succeed at any time, so only
+/// the first counts. Each shard has its own log time, so the check covers only envelopes on their
+/// sender's shard.
 fn too_late(promises: &[Vec<Promise>], effects: &Effects, shards: Shards) -> Vec<String> {
     let mut opened: BTreeMap<(OrderId, AccountId), Time> = BTreeMap::new();
     for Promise { request, outcome, .. } in promises.iter().flatten() {
@@ -55,7 +59,8 @@ fn too_late(promises: &[Vec<Promise>], effects: &Effects, shards: Shards) -> Vec
     .collect()
 }
 
-/// What is wrong with the answer to a claim of a directed envelope. Clients claim only those that are paid.
+/// Checks the outcome of a claim on a directed envelope. Clients claim only envelopes that are
+/// paid.
 fn misdirected(promise: &Promise, effects: &Effects, given: &Shares) -> Option<String> {
     let Command::Act { order, action } = &promise.request.command else { return None };
     let Split::Directed(named) = &effects.envelopes.get(order)?.split else { return None };

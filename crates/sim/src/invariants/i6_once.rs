@@ -1,5 +1,6 @@
-//! I6, exactly once: each account and each order has what it was opened with and what the outcomes say was moved, no more and no less. Looked
-//! at when every request has an outcome; that some have none is bad enough.
+//! I6, exactly once: the balance of each account and order equals its opening balance plus the
+//! movements in the outcomes. The check is skipped if a request has no outcome, which A4 already
+//! reports.
 
 use ledger::{AccountId, OrderId};
 
@@ -15,7 +16,7 @@ fn compare(view: &View<'_>, account: AccountId, expected: i128) -> Vec<String> {
     let replicas = view.cluster.replicas(shard);
     let differs = replicas.into_iter().filter_map(|(node, replica)| {
         let found = replica.with_ledger(|ledger| match OrderId::of_payee(account) {
-            // One that has ended has nothing, wherever it lies.
+            // An ended order has a zero balance, even if it has left memory.
             Some(order) => Some(ledger.order(&order).map_or(0, |order| order.balance.into())),
             None => ledger.account(&account).map(|one| one.posted),
         });

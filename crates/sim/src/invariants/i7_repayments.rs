@@ -1,5 +1,6 @@
-//! I7: each repayment ends once. Its money is with the card's bank or back with its payer, and nothing is left on its way. The bank
-//! has moved what was ordered or nothing, and no card was paid with money that never came.
+//! I7: each repayment ends once, with its money at the card's bank or back with its payer, and
+//! nothing in transit. The bank moved either the ordered amount or nothing, and no card was paid
+//! without funding.
 
 use ledger::{AccountKind, Ledger, OrderId};
 use products::repayment::Body;
@@ -22,7 +23,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     let by_bill = view.effects.iter().flat_map(|effects| &effects.by_bill);
     let other = by_bill.filter(|(_, (asked, paid))| *paid != 0 && paid != asked);
     let other = other.map(|(account, (asked, paid))| {
-        format!("I7: the bill of {account:?} was to be repaid with {asked}, and was with {paid}")
+        format!("I7: the bill of {account:?} should be repaid with {asked}, not {paid}")
     });
     differs.chain(other).chain(left(view.cluster)).collect()
 }
@@ -42,7 +43,7 @@ fn left(cluster: &Cluster) -> Vec<String> {
             left.extend(open.map(|id| format!("I7: a card still pays {id} on node {node}")));
             if on_its_way != 0 {
                 left.push(format!(
-                    "I7: {on_its_way} is still on its way to a bank, by shard {shard} on node {node}"
+                    "I7: {on_its_way} is still in transit to a bank, in shard {shard} on node {node}"
                 ));
             }
         }
@@ -50,7 +51,8 @@ fn left(cluster: &Cluster) -> Vec<String> {
     left
 }
 
-/// Whether a payment waits for its bank or its payee, or is about to send a refund on; or a customer waits for one to end.
+/// Whether an order is unfinished: a payment waits for its bank or its payee, or is about to
+/// forward a refund, or a customer record waits for a payment to end.
 fn goes_on(ledger: &Ledger, id: &OrderId) -> bool {
     ledger.order(id).is_some_and(|order| {
         if order.kind() == AccountKind::Customer {

@@ -1,4 +1,5 @@
-//! I8: what counts against a customer's limits is what he has paid, and nothing that came back; and it is within them.
+//! I8: a customer's limit counters equal the customer's payments, less those that were returned,
+//! and stay within the limits.
 
 use ledger::{AccountId, TenantId};
 use products::BusinessDate;
@@ -7,7 +8,8 @@ use wire::convert::customer_of;
 
 use super::View;
 
-/// What is counted, and how much of it a customer of the first level and class may have, in minor units. A run lies within one day.
+/// Each counter and its limit for a customer of the first level and class, in minor units. A run
+/// stays within one day.
 const LIMITS: &[(Count, u64)] = &[
     (Count::Ever, 100_000),
     (Count::Out, u64::MAX),

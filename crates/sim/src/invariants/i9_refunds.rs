@@ -1,5 +1,5 @@
-//! I9: of no charge more is refunded than was paid. What was shared before, the merchant then pays himself. Of its fee the service keeps
-//! what the refunds have left.
+//! I9: a charge's refunds never exceed its payment. The merchant covers refunds of money that was
+//! already shared. The operator keeps the part of the fee that was not refunded.
 
 use ledger::AccountKind;
 use products::merchant::Body;
@@ -14,7 +14,7 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
     broken.chain(to_cards(view)).chain(fees(view)).collect()
 }
 
-/// Each charge that was settled knows what is still to be given back of its fee.
+/// Each settled charge records the fee that is still refundable.
 fn fees(view: &View<'_>) -> Vec<String> {
     let fees = view.effects.iter().flat_map(|effects| &effects.fees);
     let mut broken = Vec::new();
@@ -32,7 +32,7 @@ fn fees(view: &View<'_>) -> Vec<String> {
     broken
 }
 
-/// No card gets more back than merchants have refunded of what it paid.
+/// No card receives more than merchants refunded of its payments.
 fn to_cards(view: &View<'_>) -> Vec<String> {
     let Some(effects) = view.effects else { return Vec::new() };
     let back = view.cluster.plan.outside.bank.refunded();

@@ -1,5 +1,5 @@
-//! What must hold when everything has come to rest, each in a file of its own, under the number that it has in
-//! ARCHITECTURE.md.
+//! The checks that run once the cluster is quiescent. A file that starts with a number checks that
+//! invariant of ARCHITECTURE.md.
 
 mod a4_outcomes;
 mod a5_money;
@@ -37,27 +37,27 @@ use crate::oracle::Oracle;
 
 pub(crate) use a7_time::is_ahead;
 
-/// Who is to keep each shard.
+/// The nodes that should have a replica of each shard.
 pub(crate) type Keepers = BTreeMap<u16, BTreeSet<u64>>;
 
-/// What there is to look at.
+/// The inputs of the checks.
 pub(crate) struct View<'a> {
     pub(crate) cluster: &'a Cluster,
     pub(crate) oracle: &'a Oracle,
     pub(crate) keepers: &'a Keepers,
     pub(crate) accounts: &'a [AccountId],
-    /// What clients heard, added up; nothing while something has no outcome.
+    /// The model built from the outcomes. `None` if a request has no outcome.
     pub(crate) effects: Option<&'a Effects>,
-    /// Each account's postings, oldest first; without those whose shard could not say.
+    /// Each account's postings, oldest first. Accounts that could not be read are left out.
     pub(crate) statements: &'a BTreeMap<AccountId, Vec<Posting>>,
     /// The orders that took a fee, by id and node.
     pub(crate) charged: &'a BTreeMap<(OrderId, u64), Order>,
-    /// The events of each account, spare ones included, in the same way.
+    /// Each account's events, including those of spare accounts, in the same form.
     pub(crate) events: &'a BTreeMap<AccountId, Vec<(EventPlace, Event)>>,
 }
 
 impl View<'_> {
-    /// What the accounts of some kinds have in yuan on all shards together, by one replica of each.
+    /// The total yuan balance of the wanted account kinds on all shards, from one replica of each.
     fn total(&self, is_wanted: impl Fn(AccountKind) -> bool) -> i128 {
         self.total_in(Currency::CNY, is_wanted)
     }
@@ -78,7 +78,7 @@ impl View<'_> {
     }
 }
 
-/// Everything that does not hold.
+/// Runs all checks, and returns the violations.
 pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
     let checks = [
         i17_owners::check,
@@ -110,8 +110,8 @@ pub(crate) fn broken(view: &View<'_>) -> Vec<String> {
     checks.into_iter().flat_map(|check| check(view)).collect()
 }
 
-/// Nothing is on its way any more: every replica is where it belongs, and has applied what the others have; every message
-/// was read, and every bank has said what it did.
+/// Whether the cluster is quiescent: all replicas are on their planned nodes and caught up, all
+/// channels are empty, and all bank payments and transactions have ended.
 pub(crate) fn is_at_rest(cluster: &Cluster, keepers: &Keepers) -> bool {
     i15_replicas::are_level(cluster, keepers)
         && i17_owners::are_settled(cluster)

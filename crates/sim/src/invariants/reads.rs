@@ -1,5 +1,6 @@
-//! Linearizable reads. Clients see to it that none shows less than what somebody was told before it began; here it is seen
-//! that what it showed is what the account had at the entry that it named.
+//! Linearizable reads. Clients check that no read is older than a write acknowledged before it
+//! began. This module checks that each read showed the account's true balance at the index that it
+//! reported.
 
 use super::View;
 

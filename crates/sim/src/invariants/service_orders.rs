@@ -41,7 +41,9 @@ pub(super) fn check(view: &View<'_>) -> Vec<String> {
         let taken = taken.get(&id.payee()).copied().unwrap_or(0);
         let paid = paid.get(&id).copied().unwrap_or(0);
         if taken > order.cost().into() || paid != u32::from(order.total.is_some()) {
-            broken.push(format!("service order: {id} took {taken}, said {paid} times that it is paid, and is {order:?}"));
+            broken.push(format!(
+                "service order: {id} took {taken}, was reported paid {paid} times, and is {order:?}"
+            ));
         }
     }
     broken

@@ -1,4 +1,4 @@
-//! A statement tells how an account came to have what it has: each line goes on from the one before.
+//! A statement explains its account's balance: each line continues from the previous one.
 
 use super::View;
 

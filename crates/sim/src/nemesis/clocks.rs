@@ -1,4 +1,4 @@
-//! Clocks that are wrong, on a minority of the machines.
+//! Clock faults on a minority of the machines.
 
 use std::time::Duration;
 
@@ -7,16 +7,15 @@ use runtime::simulated;
 use super::Nemesis;
 use crate::faults::Fault;
 
-/// An hour.
 pub(super) const JUMP_MS: i64 = 3_600_000;
 
-/// How long a node that takes part may need until its clock is settled: some beats.
+/// The time that a started node may need to settle its clock: a few heartbeats.
 const SETTLED: Duration = Duration::from_secs(1);
 
-/// How far a clock may drift, in millionths: a hundred times what a bad crystal does.
+/// The maximum drift in parts per million: a hundred times that of a bad crystal.
 const DRIFT_PPM: u64 = 20_000;
 
-/// A clock that is so far off by its drift alone has proved it.
+/// A drift counts as having taken effect once the clock is off by this much.
 const DRIFTED_MS: u64 = 20;
 
 impl Nemesis {
@@ -30,7 +29,8 @@ impl Nemesis {
         if most == 0 {
             return;
         }
-        // A clock that settles while many are wrong may hear those first: so several jump only when all are settled.
+        // A clock that is still settling could sample only the wrong ones. So several clocks jump
+        // only when all are settled.
         let most = if self.is_well() { most } else { 1 };
         simulated::sleep(SETTLED).await;
         let count = self.rng.between(1, most);
@@ -59,7 +59,7 @@ impl Nemesis {
         }
     }
 
-    /// One clock runs fast or slow from now on. Whose.
+    /// Makes one clock run fast or slow from now on. Returns its node.
     pub(super) fn drift(&mut self) -> Option<u64> {
         let id = self.victim();
         let ppm = i64::try_from(self.rng.between(DRIFT_PPM / 4, DRIFT_PPM)).ok()?;

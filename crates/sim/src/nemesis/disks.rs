@@ -1,4 +1,4 @@
-//! Disks that fail, fill up, rot, go backwards or are lost.
+//! Disk faults: IO errors, full disks, bit rot, rollbacks and lost disks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,40 +16,40 @@ use crate::faults::Fault;
 use crate::host::SEGMENT_BYTES;
 use crate::machine::Machine;
 
-/// How a node's log is opened.
+/// The options with which a node opens its log.
 pub(super) const LOG: Options =
     Options { segment_bytes: SEGMENT_BYTES, cache_bytes: SEGMENT_BYTES };
 
-/// How long a node may take to meet a fault that waits for its next write.
+/// How long to wait for a node to hit a fault that is armed for its next write.
 const MEET_MAX: Duration = Duration::from_secs(3);
 
-/// How long everything may take to be well before a disk is harmed, and how long it has to be so: what was promised is then
-/// known to others, by the rhythm of beats.
+/// How long to wait for a healthy cluster before a disk is damaged, and how long it must then stay
+/// healthy. The latter lets heartbeats spread the victim's promises.
 const PEACE_MAX: Duration = Duration::from_secs(4);
 const PEACE_MIN: Duration = Duration::from_millis(900);
 
-/// How long a node whose disk was harmed may take to be found out, or to take part.
+/// How long a node with a damaged disk may take to stop or to rejoin.
 const FOUND_MAX: Duration = Duration::from_secs(15);
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// Entries that a follower may lack in peace.
+/// The most entries that a follower may lack in a healthy cluster.
 const LAG_MAX: u64 = 32;
 
-/// What became of a node that was started on a harmed disk.
+/// The result of starting a node on a damaged disk.
 pub(super) enum Fate {
     /// It refused to open its disk.
     Refused(OpenError),
     /// It stopped.
     Stopped(StopReason),
-    /// It takes part.
+    /// It rejoined the cluster.
     TakesPart,
-    /// Neither, in all that time.
+    /// It neither stopped nor rejoined in time.
     Hangs,
 }
 
 impl Nemesis {
-    /// The log's disk fails once: its node stops, and does not touch it again.
+    /// Fails one operation of the log's disk. The node must stop, and must not write to it again.
     pub(super) async fn fail_log(&mut self, fault: Fault) {
         let id = self.victim();
         let Some(host) = self.cluster.host(id) else { return };
@@ -62,21 +62,21 @@ impl Nemesis {
         };
         let awaits = self.cluster.with_machine(id, |machine| machine.awaits_failure());
         let stopped = host.stopped();
-        // Its operator may have taken it away meanwhile, and the fault with it.
+        // The operator may have removed the node meanwhile.
         let is_there = self.cluster.host(id).is_some_and(|now| Arc::ptr_eq(&now, &host));
         if stopped.is_none() && is_there && awaits == Some(false) {
-            self.oracle.accuses(format!("node {id} goes on although its disk has failed"));
+            self.oracle.accuses(format!("node {id} keeps running although its disk has failed"));
         }
         if let Some(reason) = &stopped {
             self.note(format_args!("node {id} stops: {reason}"));
             if !matches!(reason, StopReason::Log(_)) {
                 self.oracle
-                    .accuses(format!("node {id} stopped otherwise than by its log: {reason}"));
+                    .accuses(format!("node {id} stopped, but not for a log error: {reason}"));
             }
             let before = operations(self);
             simulated::sleep(Duration::from_millis(300)).await;
             if operations(self) != before {
-                self.oracle.accuses(format!("node {id} went on writing to a log that had failed"));
+                self.oracle.accuses(format!("node {id} kept writing to a log that had failed"));
             }
             self.bites.bit(fault);
         }
@@ -87,7 +87,7 @@ impl Nemesis {
         self.come_back(&[id]).await;
     }
 
-    /// The disk fails once under a checkpoint: its node stops.
+    /// Fails one disk operation during a checkpoint. The node should stop.
     pub(super) async fn fail_checkpoint(&mut self) {
         let id = self.victim();
         let Some(host) = self.cluster.host(id) else { return };
@@ -106,17 +106,17 @@ impl Nemesis {
                 self.bites.bit(Fault::FailedCheckpoint);
             }
             Some(reason) => {
-                let what = format!("node {id} stopped otherwise than by its checkpoints: {reason}");
+                let what = format!("node {id} stopped, but not for a checkpoint error: {reason}");
                 self.oracle.accuses(what);
             }
-            // What failed did not matter, or was not reached: the fault is taken away with the process.
+            // The failure was harmless or was not reached. The crash below clears it.
             None => {}
         }
         self.cluster.crash(id, false);
         self.come_back(&[id]).await;
     }
 
-    /// Some disks, or all, have no room for a while.
+    /// Fills some or all disks for a while.
     pub(super) async fn fill_disks(&mut self) {
         let ids = self.cluster.ids();
         let share = self.rng.between(300, 1_000);
@@ -136,8 +136,8 @@ impl Nemesis {
         }
     }
 
-    /// A bit of the log flips. The node refuses its log and names the file; or, when what is damaged looks like the end of a
-    /// torn write, the others know what it promised.
+    /// Flips a bit of the log. The node must refuse its log and name the file. If the damage looks
+    /// like a torn tail, its peers must detect any lost promise instead.
     pub(super) async fn flip(&mut self) {
         let Some((id, _peace)) = self.peaceful_victim().await else { return };
         self.crash(id, false);
@@ -160,9 +160,10 @@ impl Nemesis {
                 self.check_cut(id, kept);
                 let was_cut = self.cluster.with_machine(id, |machine| machine.was_cut);
                 if was_cut != Some(true) {
-                    self.oracle.accuses(format!("node {id} has not noticed a bit in {file}"));
+                    self.oracle
+                        .accuses(format!("node {id} did not detect a flipped bit in {file}"));
                 }
-                // What was cut off, or what the node was born with before it kept anything, had promised nothing.
+                // The truncated part, or the recreated empty log, contained no promise.
                 return;
             }
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => self.wonder(id, &fate),
@@ -171,7 +172,7 @@ impl Nemesis {
         self.replace_dead(id);
     }
 
-    /// Only the last frame may have looked like a torn write: nothing sound came after it.
+    /// Checks that at most the last frame was cut, since only that can look like a torn write.
     fn check_cut(&self, id: u64, kept: Option<u64>) {
         let frames = self.cluster.with_machine(id, |machine| machine.frames).unwrap_or_default();
         let lost = kept.unwrap_or_default().saturating_sub(frames);
@@ -180,8 +181,8 @@ impl Nemesis {
         }
     }
 
-    /// A bit of a checkpoint flips. The node goes back to the checkpoint before, or refuses; its operator replaces it in any
-    /// case.
+    /// Flips a bit of a checkpoint. The node must fall back to the previous checkpoint or refuse to
+    /// start. The operator replaces it in either case.
     pub(super) async fn rot_checkpoint(&mut self) {
         let Some((id, peace)) = self.peaceful_victim().await else { return };
         drop(peace);
@@ -205,7 +206,7 @@ impl Nemesis {
         self.replace_dead(id);
     }
 
-    /// A disk comes back as it was some time ago: its node has forgotten what it promised, and is told so.
+    /// Rolls a disk back to an earlier state. The node must be refused for its lost promises.
     pub(super) async fn take_back_disk(&mut self) {
         let Some((id, _peace)) = self.peaceful_victim().await else { return };
         let Some(copy) = self.cluster.with_machine(id, Machine::copy) else { return };
@@ -219,7 +220,8 @@ impl Nemesis {
         let long = self.rng.time(300, 1_200);
         simulated::sleep(long).await;
         simulated::sleep(PEACE_MIN).await;
-        // What a leader has counted then, others know by now. Of a group whose log is empty, all is in a checkpoint.
+        // The peers will know these acknowledgements after the next pause. A group with an empty
+        // log is entirely in its checkpoint.
         let mut after = self.counted(id);
         simulated::sleep(PEACE_MIN).await;
         after.retain(|group, last| before.get(group).is_some_and(|was| *was < *last));
@@ -242,7 +244,7 @@ impl Nemesis {
         self.replace_dead(id);
     }
 
-    /// A disk is lost: the node that comes back empty is nobody, under the id that it had.
+    /// Replaces a disk with an empty one. The node must be refused under its old id.
     pub(super) async fn lose_disk(&mut self) {
         let Some((id, _peace)) = self.peaceful_victim().await else { return };
         self.crash(id, false);
@@ -258,7 +260,8 @@ impl Nemesis {
         self.replace_dead(id);
     }
 
-    /// Whether all these groups were split or merged. Nobody remembers what a node promised in a retired group.
+    /// Whether all these groups were split or merged. Peers forget a node's promises in a retired
+    /// group.
     pub(super) fn have_ended(&self, groups: &BTreeMap<u32, u64>) -> bool {
         !groups.keys().any(|group| self.cluster.owners.is_current(GroupId::from_bits(*group)))
     }
@@ -270,20 +273,22 @@ impl Nemesis {
             Fate::TakesPart => "takes part".to_owned(),
             Fate::Hangs => "neither takes part nor stops".to_owned(),
         };
-        self.oracle.accuses(format!("node {id}, whose disk was harmed, {what}"));
+        self.oracle.accuses(format!("node {id}, whose disk was damaged, {what}"));
     }
 
-    /// Some node, when everything is well and has been for a moment, and peace that lasts until the guard is dropped.
+    /// Picks a node once the cluster has been healthy for a moment. The guard blocks network faults
+    /// until it is dropped.
     async fn peaceful_victim(&mut self) -> Option<(u64, OwnedMutexGuard<()>)> {
         let peace = self.peace_comes().await?;
-        // Who keeps nothing has promised nothing, and nobody knows its disk.
+        // A node without replicas has promised nothing, and no peer knows its disk id.
         let keepers: BTreeSet<u64> = self.operator.keepers().into_values().flatten().collect();
         let keepers: Vec<u64> = keepers.into_iter().collect();
         let victim = self.rng.pick(&keepers)?;
         self.is_well().then_some((victim, peace))
     }
 
-    /// Waits until everything is well and has been for a moment; it stays so until the guard is dropped.
+    /// Waits until the cluster has been healthy for a moment. The guard blocks network faults until
+    /// it is dropped.
     pub(super) async fn peace_comes(&mut self) -> Option<OwnedMutexGuard<()>> {
         if !self.operator.is_done() {
             return None;
@@ -299,7 +304,8 @@ impl Nemesis {
         self.is_well().then_some(peace)
     }
 
-    /// Every node takes part, every group has a leader, and everybody has nearly all of it.
+    /// Whether every node has started, every group has a leader, and every follower is nearly
+    /// caught up.
     pub(super) fn is_well(&self) -> bool {
         let takes_part = |id: u64| {
             let host = self.cluster.host(id);
@@ -317,7 +323,8 @@ impl Nemesis {
             && self.cluster.plan.shards.groups().all(is_led)
     }
 
-    /// The last entry of each group that its leader counts a node for: until it hears so, nobody relies on more.
+    /// A node's match index in each group, as the leader knows it. No commit relies on later
+    /// entries.
     fn counted(&self, id: u64) -> BTreeMap<u32, u64> {
         let of = |shard: u16| {
             let (_, leader) = self.cluster.leader(shard)?;
@@ -328,7 +335,7 @@ impl Nemesis {
         self.cluster.plan.shards.groups().filter_map(of).collect()
     }
 
-    /// Starts a node on a harmed disk, once every group that it kept has a leader again, and sees what becomes of it.
+    /// Starts a node on a damaged disk once every group has a leader again, and returns the result.
     async fn try_start(&mut self, id: u64, has_to_stop: bool) -> Fate {
         let led = async {
             while !self
@@ -346,7 +353,7 @@ impl Nemesis {
         self.start_harmed(id, has_to_stop).await
     }
 
-    /// Starts a node on a harmed disk at once, and sees what becomes of it.
+    /// Starts a node on a damaged disk at once, and returns the result.
     pub(super) async fn start_harmed(&mut self, id: u64, has_to_stop: bool) -> Fate {
         if let Err(error) = self.cluster.start(id).await {
             return Fate::Refused(error);
@@ -355,7 +362,7 @@ impl Nemesis {
         let until = simulated::elapsed().saturating_add(FOUND_MAX);
         while simulated::elapsed() < until {
             if host.life.has_panicked() {
-                self.oracle.accuses(format!("node {id}, whose disk was harmed, panicked"));
+                self.oracle.accuses(format!("node {id}, whose disk was damaged, panicked"));
             }
             if let Some(reason) = host.stopped() {
                 return Fate::Stopped(reason);

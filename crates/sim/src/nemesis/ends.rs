@@ -1,8 +1,8 @@
-//! The end of a leader's log, lost with its process, and the node back at once.
+//! A leader dies, loses its log's tail, and restarts at once.
 //!
-//! A leader counts its own sync towards a majority, and answers clients on the strength of it. What it says beside its next
-//! message is all that the others know of that; so they are given the time that a message takes, and not more: no beat, no
-//! heartbeat, no election.
+//! A leader counts its own sync towards the majority, and answers clients on that basis. Its peers
+//! learn of that sync only from its next message. So this fault leaves time for one message, but
+//! not for a heartbeat or an election.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,17 +15,17 @@ use super::Nemesis;
 use super::disks::{Fate, LOG};
 use crate::faults::Fault;
 
-/// Between two looks at a leader.
+/// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(1);
 
-/// Looks without a new commit, after which everybody has heard of the last one: a message takes one and a fifth at the most
-/// when the weather is good.
+/// After this many polls without a new commit, all peers know of the last one. A message takes at
+/// most 1.2 ms on a healthy network.
 const QUIET_LOOKS: u32 = 3;
 
-/// How long such a moment may take to come.
+/// How long to wait for such a quiet moment.
 const QUIET_MAX: Duration = Duration::from_secs(2);
 
-/// What a leader has committed of one group, and what of it the others know that it has on its own disk.
+/// A leader's progress in one group. `told` is the last entry that its peers know it has synced.
 #[derive(Clone, Copy, Debug, Default)]
 struct Led {
     term: u64,
@@ -35,7 +35,7 @@ struct Led {
 }
 
 impl Led {
-    /// A look later: with each commit the others hear what was on the leader's disk before.
+    /// Updates it from the next poll. Each commit notice carries what the leader had synced before.
     fn next(self, status: Led) -> Self {
         if self.term != status.term {
             return Led { told: 0, ..status };
@@ -46,8 +46,8 @@ impl Led {
 }
 
 impl Nemesis {
-    /// A leader dies in the moment after a commit, and has forgotten what it had synced for it. It is back at once, and is
-    /// found out by those who are to vote next.
+    /// Kills a leader just after a commit, and drops what it had synced for that commit. It
+    /// restarts at once, and its peers must refuse it.
     pub(super) async fn lose_end(&mut self) {
         let Some(_peace) = self.peace_comes().await else { return };
         let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
@@ -80,8 +80,8 @@ impl Nemesis {
         self.replace_dead(id);
     }
 
-    /// Waits for a moment in which the others know of more on a node's disk than was there before, and nothing new has been
-    /// committed for as long as a message takes. What they know, by group.
+    /// Waits until the peers know of entries on a node's disk beyond `before`, and nothing was
+    /// committed for one message delay. Returns what they know, by group.
     async fn told_and_quiet(
         &self,
         id: u64,

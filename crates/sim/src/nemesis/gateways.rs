@@ -1,4 +1,4 @@
-//! Gateways that die, go away or do not reach nodes, and lines to them that break.
+//! Gateway faults: kills, pauses, drains, partitions from nodes, and broken client connections.
 
 use std::time::Duration;
 
@@ -7,11 +7,11 @@ use runtime::simulated;
 use super::Nemesis;
 use crate::faults::Fault;
 
-/// How often it is looked whether a gateway that goes away still has something to do.
+/// The polling interval while a gateway drains.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 impl Nemesis {
-    /// A gateway's process is killed. Its callers hear nothing, and what it has sent may still arrive.
+    /// Kills a gateway. Its callers get no reply, and what it has sent may still arrive.
     pub(super) async fn kill_gateway(&mut self) {
         let Some(id) = self.rng.pick(&self.gateways.ids()) else { return };
         self.look_at_gateway(id);
@@ -23,7 +23,7 @@ impl Nemesis {
         self.gateways.start(id).await;
     }
 
-    /// A gateway's process stands still. What its clients send it meanwhile waits in it.
+    /// Pauses a gateway. Requests that arrive meanwhile queue up in it.
     pub(super) async fn pause_gateway(&mut self) {
         let Some(id) = self.rng.pick(&self.gateways.ids()) else { return };
         let long = self.rng.time(100, 3_000);
@@ -36,7 +36,8 @@ impl Nemesis {
         }
     }
 
-    /// A gateway is told to go away. It has a while to answer what is under way; then it ends, and is back after another.
+    /// Drains a gateway. It gets some time to finish its requests, and is then killed and later
+    /// restarted.
     pub(super) async fn drain_gateway(&mut self) {
         let Some(id) = self.rng.pick(&self.gateways.ids()) else { return };
         self.look_at_gateway(id);
@@ -58,7 +59,8 @@ impl Nemesis {
         self.gateways.start(id).await;
     }
 
-    /// Lines between clients' sessions and gateways break. It has bitten when frames or answers were on their way.
+    /// Breaks connections between SDK sessions and gateways. It counts only if frames or replies
+    /// were in flight.
     pub(super) fn break_lines(&mut self) {
         let lost = self.gateways.lines.break_some(&mut self.rng);
         self.note(format_args!("lines break, {lost} frames go without an answer"));
@@ -67,7 +69,7 @@ impl Nemesis {
         }
     }
 
-    /// A gateway is cut off from some nodes, or from all of them; one time in three, one way only.
+    /// Cuts a gateway off from some or all nodes. One time in three, only one direction is cut.
     pub(super) async fn cut_gateway(&mut self) {
         let Some(id) = self.rng.pick(&self.gateways.ids()) else { return };
         let is_from_all = self.rng.happens(400);
@@ -90,7 +92,7 @@ impl Nemesis {
         self.until_over(Fault::GatewayCut, false).await;
     }
 
-    /// All gateways run.
+    /// Starts every gateway that is not running.
     pub(super) async fn mend_gateways(&mut self) {
         for id in self.gateways.ids() {
             self.look_at_gateway(id);

@@ -1,4 +1,4 @@
-//! An operator who splits and merges groups, beside the faults of the network and of the machines.
+//! Splits and merges groups, concurrently with the network and machine faults.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -18,11 +18,12 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// What to ask of a group's leader.
+/// A request to a group's leader.
 type Request = (GroupId, Regroup);
 
 impl Nemesis {
-    /// Keeps asking. Many requests are refused, because a replica is down or the last change has not settled.
+    /// Requests splits and merges until `until`. Many are refused, because a replica is down or the
+    /// last change has not settled.
     pub(super) async fn regroup(&mut self, draw: &Draw, until: Duration) {
         while draw.faults.contains(&Fault::Regroup) && simulated::elapsed() < until {
             simulated::sleep(self.rng.time(20, 400)).await;
@@ -42,7 +43,7 @@ impl Nemesis {
         }
     }
 
-    /// A split of one group at any places, or a merge of any run of groups.
+    /// A random split of one group, or a merge of a random range of groups.
     fn draw_request(&mut self) -> Option<Request> {
         let mut groups = self.cluster.owners.current();
         groups.retain(|group| group.first() != self.cluster.plan.shards.meta());
@@ -83,7 +84,7 @@ impl Nemesis {
             return false;
         }
         self.bites.bit(Fault::Regroup);
-        // A reader that still holds the old replica must be turned away.
+        // A reader that still holds the old replica must be refused.
         let (group, oracle) = (Arc::clone(replica.group()), self.oracle.clone());
         host.life.spawn(async move {
             if group.read_index().await.is_ok() {

@@ -1,4 +1,4 @@
-//! Brings about a [`Lasting`] fault, and keeps it up.
+//! Injects a [`Lasting`] fault, and keeps it in force.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,11 +13,11 @@ use crate::lasting::{LINKS, Lasting};
 /// How long connections over a cut link look alive, until their probes fail.
 const PROBES_FAIL_AFTER: Duration = Duration::from_millis(600);
 
-/// Of a thousand nodes outside the majority, so many have each kind of fault.
+/// The probability of each kind of fault on a node outside the majority, per thousand.
 const EACH_FAULT: u64 = 200;
 
 impl Nemesis {
-    /// Keeps a fault in force until a time has passed. Then everything is well again.
+    /// Keeps a fault in force until `until`, and then heals it.
     pub(crate) async fn persist(mut self, lasting: Lasting, until: Duration) {
         simulated::sleep(self.rng.time(1_000, 3_000)).await;
         match lasting {
@@ -98,7 +98,7 @@ impl Nemesis {
                 self.note(format_args!("the disk of node {id} stalls"));
                 self.cluster.with_machine(id, |machine| machine.set_stalled(true));
             }
-            // Two wrong clocks would outvote a node that hears only them.
+            // Two wrong clocks would outvote a node that reaches only them.
             if !has_wrong_clock && self.rng.happens(EACH_FAULT) {
                 has_wrong_clock = true;
                 let by_ms = if self.rng.happens(500) { JUMP_MS } else { JUMP_MS.wrapping_neg() };

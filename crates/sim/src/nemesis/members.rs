@@ -1,4 +1,4 @@
-//! Nodes that come and go, replicas that move, leaders that hand over: the operator's work, done in the middle of the rest.
+//! Membership changes and leadership transfers, concurrently with the other faults.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,17 +9,17 @@ use runtime::simulated;
 use super::Nemesis;
 use crate::faults::Fault;
 
-/// The most nodes that there are at the same time.
+/// The maximum number of nodes at one time.
 const NODES_MAX: usize = 9;
 
-/// Shards that are handed over one after the other.
+/// The maximum number of leadership transfers in a row.
 const HANDED_MAX: u64 = 4;
 
-/// How long a hand-over may take before nobody waits for it.
+/// The timeout of a leadership transfer.
 const LEAD_MAX: Duration = Duration::from_secs(2);
 
 impl Nemesis {
-    /// A new node joins, and takes a replica of each of some groups from somebody.
+    /// Adds a node, which takes over one replica in each of some groups.
     pub(super) fn join(&mut self) {
         if !self.operator.is_done() || self.cluster.ids().len() >= NODES_MAX {
             return;
@@ -36,7 +36,7 @@ impl Nemesis {
         }
     }
 
-    /// A replica moves to a node that keeps nothing of its group.
+    /// Moves a replica to a node that is not in its group.
     pub(super) fn move_replica(&mut self) {
         if !self.operator.is_done() {
             return;
@@ -53,7 +53,7 @@ impl Nemesis {
         }
     }
 
-    /// A node gives everything that it keeps to others, and leaves.
+    /// Moves all of a node's replicas to other nodes, and removes it.
     pub(super) fn leave(&mut self) {
         let ids = self.cluster.ids();
         let replicas = usize::try_from(self.cluster.plan.replicas).unwrap_or(usize::MAX);
@@ -74,7 +74,7 @@ impl Nemesis {
         }
     }
 
-    /// Some leaders are asked to hand over to another voter each.
+    /// Asks some leaders to transfer leadership to another voter.
     pub(super) async fn hand_over(&mut self) {
         let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
         for _ in 0..self.rng.between(1, HANDED_MAX) {

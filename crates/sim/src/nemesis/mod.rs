@@ -1,9 +1,10 @@
-//! What goes wrong: two things at a time, one of the network and one of the machines, each drawn from the seed. Beside them, an
-//! operator splits and merges groups.
+//! The nemesis injects faults chosen by the seed. One network fault and one machine fault run at a
+//! time, and groups are split and merged concurrently.
 //!
-//! Harm that no cluster could bear is not done. A disk that goes backwards while those who remember its promises lose their
-//! memory takes what it promised with it; so whoever harms a disk waits for *peace* first: nothing else goes wrong until the
-//! node has been found out. And one plan of the operator's is carried out at a time, so that a majority of each group stays.
+//! It stays within what the cluster promises to survive. A disk rollback is undetectable if the
+//! witnesses of the node's promises restart at the same time. So a disk is damaged only in a
+//! healthy cluster, and no other fault starts until the node has been refused. The operator also
+//! executes one plan at a time, so that each group keeps a majority.
 
 mod clocks;
 mod disks;
@@ -32,7 +33,7 @@ use crate::operator::Operator;
 use crate::oracle::Oracle;
 use crate::rng::Rng;
 
-/// Does harm. Clones share what they have done.
+/// The fault injector. Clones share their counts and locks.
 #[derive(Clone)]
 pub(crate) struct Nemesis {
     rng: Rng,
@@ -41,13 +42,12 @@ pub(crate) struct Nemesis {
     oracle: Oracle,
     operator: Operator,
     bites: Bites,
-    /// Held while something goes wrong with the network.
+    /// Held during a network fault. Disk faults take it to exclude those.
     peace: Arc<Mutex<()>>,
     trap: Arc<std::sync::Mutex<Option<traps::Trap>>>,
 }
 
 impl Nemesis {
-    /// One of a run.
     pub(crate) fn new(
         seed: u64,
         (cluster, gateways, oracle): (Cluster, Gateways, Oracle),
@@ -58,13 +58,13 @@ impl Nemesis {
         Self { rng, cluster, gateways, oracle, operator, bites, peace, trap: Arc::default() }
     }
 
-    /// Does harm until a time has passed; then everything is well again.
+    /// Injects faults until `until`, and then heals them.
     pub(crate) async fn rage(mut self, draw: &Draw, until: Duration) {
         let (of_network, mut of_nodes): (Vec<Fault>, Vec<Fault>) =
             draw.faults.iter().copied().partition(|fault| fault.is_of_the_network());
         of_nodes.retain(|fault| !matches!(fault, Fault::Regroup | Fault::RegroupRace));
         if draw.faults.contains(&Fault::RegroupCrash) {
-            // It has many steps to cover, so it gets three turns.
+            // This fault has many failpoints to cover, so it gets three times the weight.
             of_nodes.extend([Fault::RegroupCrash; 2]);
         }
         let drifting = draw.faults.contains(&Fault::Drift).then(|| self.drift());
@@ -127,7 +127,7 @@ impl Nemesis {
             Fault::RegroupCrash => self.crash_in_regrouping().await,
             Fault::RegroupMissed => self.miss_regrouping().await,
             Fault::TornCheckpoint => self.crash_at(Operation::RegroupCheckpointing, fault).await,
-            // The first three last for the whole run; the others are the network's.
+            // The first three last for the whole run, and the others are network faults.
             Fault::Drift
             | Fault::Regroup
             | Fault::RegroupRace
@@ -161,20 +161,21 @@ impl Nemesis {
         self.rng.pick(&self.cluster.ids()).unwrap_or(1)
     }
 
-    /// Starts a node whose disk nobody has harmed.
+    /// Starts a node whose disk is undamaged.
     async fn start(&mut self, id: u64) {
         if let Err(error) = self.cluster.start(id).await {
             self.oracle.accuses(format!("node {id} does not open: {error}"));
         }
     }
 
-    /// Ends a node that nobody expects to have stopped by itself. Says whether it ran, and whether something is lost.
+    /// Crashes a node that should still be running. Returns whether log bytes were lost, or `None`
+    /// if it was not running.
     fn crash(&mut self, id: u64, with_power: bool) -> Option<bool> {
         self.look_at(id, with_power);
         self.cluster.crash(id, with_power).map(|lost| lost > 0)
     }
 
-    /// Whether a node has panicked, or stopped by itself although nothing was done to it.
+    /// Reports a violation if a node has panicked, or has stopped itself unexpectedly.
     fn look_at(&self, id: u64, may_have_stopped: bool) {
         let Some(host) = self.cluster.host(id) else { return };
         if host.life.has_panicked() {
@@ -185,7 +186,7 @@ impl Nemesis {
         }
     }
 
-    /// A node has no disk that anybody may trust: a new one, under an id of its own, takes its place.
+    /// Replaces a node whose disk cannot be trusted with a new one, under a new id.
     fn replace_dead(&mut self, id: u64) {
         self.cluster.bury(id);
         let new = self.cluster.grow();
@@ -198,7 +199,7 @@ impl Nemesis {
         }
     }
 
-    /// Starts a new node.
+    /// Starts a new node in the background.
     fn start_soon(&self, id: u64) {
         let (cluster, oracle) = (self.cluster.clone(), self.oracle.clone());
         simulated::spawn(async move {

@@ -1,4 +1,4 @@
-//! Harm that comes over the network, and disks that are slow.
+//! Network faults, and slow disks.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::Nemesis;
 use crate::faults::Fault;
 use crate::weather::Season;
 
-/// The pause between two reads at a leader behind slow links, and how long one may take.
+/// The pause between two reads at a leader behind slow links, and the timeout of each.
 const READ_EVERY: Duration = Duration::from_millis(20);
 const READ_MAX: Duration = Duration::from_millis(1_100);
 
@@ -25,7 +25,7 @@ impl Nemesis {
             Fault::SlowDisk => self.slow_down().await,
             Fault::GatewayCut => self.cut_gateway().await,
             Fault::SessionBreak => self.break_lines(),
-            // These are the machines'.
+            // The rest are machine faults.
             _ => {}
         }
     }
@@ -36,7 +36,8 @@ impl Nemesis {
         self.cut(Fault::CutOff, |one, other| one == id || other == id).await;
     }
 
-    /// Two halves that hear nothing of each other; or a ring, in which each hears only the one before and the one after.
+    /// Partitions the nodes into two halves, or into a ring in which each reaches only its two
+    /// neighbours.
     async fn split(&mut self) {
         let ids = self.cluster.ids();
         if self.rng.happens(600) {
@@ -88,7 +89,8 @@ impl Nemesis {
         self.bites.bit(Fault::SlowLink);
     }
 
-    /// Reads at a node that clients have given up on. If it confirms the read, it must show all that any replica had applied.
+    /// Reads at a node that clients have abandoned. If it confirms the read, it must show
+    /// everything that any replica had applied.
     async fn read_at(&self, id: u64) {
         let Some(replica) = self.cluster.host(id).and_then(|host| host.node.replica(0)) else {
             return;
@@ -109,7 +111,7 @@ impl Nemesis {
         }
     }
 
-    /// Cuts all ways for which this holds, both directions, for a while.
+    /// Cuts both directions of every link that satisfies `is_cut`, for a while.
     async fn cut(&mut self, fault: Fault, is_cut: impl Fn(u64, u64) -> bool) {
         let ids = self.cluster.ids();
         for one in &ids {
@@ -122,7 +124,8 @@ impl Nemesis {
         self.until_over(fault, broken > 0).await;
     }
 
-    /// Waits, and lets everything go again. It has bitten when lanes broke, or something was to go where nothing went.
+    /// Waits, and then heals the network. The fault counts if lanes broke or a message hit a cut
+    /// link.
     pub(super) async fn until_over(&mut self, fault: Fault, has_broken: bool) {
         let before = self.cluster.sky.bites().cut;
         let long = self.rng.time(400, 2_800);

@@ -1,4 +1,4 @@
-//! Processes that die or stand still, and power that goes.
+//! Process kills, pauses and power cuts.
 
 use runtime::simulated;
 
@@ -15,7 +15,7 @@ impl Nemesis {
         self.come_back(&[id]).await;
     }
 
-    /// The power of one machine goes, or of all at once, in the middle of something.
+    /// Cuts the power of one machine or of all, in the middle of a disk operation.
     pub(super) async fn cut_power(&mut self, of_all: bool) {
         let victims = if of_all { self.cluster.ids() } else { vec![self.victim()] };
         for id in &victims {
@@ -25,7 +25,7 @@ impl Nemesis {
         if let Some(host) = victims.first().and_then(|id| self.cluster.host(*id)) {
             host.stops_within(soon).await;
         }
-        // It proves something when it came in the middle of an operation, or when something is lost.
+        // The fault counts if it interrupted an operation or lost data.
         let mut has_bitten = false;
         for id in &victims {
             let was_caught = self.cluster.host(*id).is_some_and(|host| host.stopped().is_some());
@@ -45,7 +45,7 @@ impl Nemesis {
         }
     }
 
-    /// A process stands still: a leader, one time in two, and sometimes until others have long elected another.
+    /// Pauses a process, half of the time a leader. The pause may outlast an election.
     pub(super) async fn pause(&mut self) {
         let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
         let shard = self.rng.pick(&shards).unwrap_or(0);

@@ -27,20 +27,20 @@ const STEPS: [Operation; 9] = [
     Operation::RegroupRetired,
 ];
 
-/// Who crashes when a node reaches the step.
+/// The nodes that crash when the failpoint is reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Victims {
     /// The first node to reach it.
     First,
-    /// Each node, as it gets there.
+    /// Each node, as it reaches it.
     Each,
     /// All nodes, wherever they are.
     All,
-    /// One node, whichever reaches the step.
+    /// This node, whichever node reaches it.
     Node(u64),
 }
 
-/// A crash that waits for a step.
+/// A crash that is armed for a failpoint.
 pub(super) struct Trap {
     step: Operation,
     victims: Victims,
@@ -93,7 +93,8 @@ impl Nemesis {
         self.trap().take().map(|trap| trap.crashed).unwrap_or_default()
     }
 
-    /// The running node has reached a failpoint. If it crashes here, the rest of its task's turn reaches neither disk nor network.
+    /// Called when the running node reaches a failpoint. If the node crashes here, the rest of its
+    /// task's current poll affects neither disk nor network.
     pub(crate) fn reached(&self, step: Operation) {
         if !STEPS.contains(&step) {
             return;
