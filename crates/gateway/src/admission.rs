@@ -53,7 +53,8 @@ impl Api {
         self.head(call).lend()
     }
 
-    /// As [`Self::authorize_write`], but admits the lender too. [`Grant::read`] then keeps it to its decisions.
+    /// Like [`Self::authorize_write`], but also admits the lender. [`Grant::read`] then restricts a
+    /// lender to lending decisions.
     pub(crate) fn authorize_lender_or_tenant<T>(
         &self,
         call: &Request<T>,
@@ -62,7 +63,8 @@ impl Api {
         head.count(head.lender_or_writer()?)
     }
 
-    /// The same for a call with many writes. The method counts them against the rate limit.
+    /// Like [`Self::authorize_lender_or_tenant`], for a batch. The method counts its requests
+    /// against the rate limit.
     pub(crate) fn authorize_lending_batch<T>(&self, call: &Request<T>) -> Result<Grant, Status> {
         self.head(call).lender_or_writer()
     }

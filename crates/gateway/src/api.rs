@@ -38,33 +38,33 @@ pub struct Api {
     pub(crate) draining: watch::Sender<bool>,
     /// The banks whose cards can be repaid.
     pub banks: Banks,
-    /// Who asks those banks about cards, if anybody here does.
+    /// The client for card queries to those banks, if configured.
     pub card_banks: Option<Arc<dyn CardBanks>>,
     pub(crate) findings: Arc<Findings>,
-    /// What merchants agree to.
     pub(crate) tariff: ChargeTariff,
-    /// What events are signed with that are sent to endpoints; they are sent nowhere, when absent.
+    /// The keys that sign webhooks. Without them, webhooks are disabled.
     pub(crate) callbacks: Option<Callbacks>,
-    /// Makes proofs of payment passwords; nobody has one, when absent.
+    /// Computes payment password proofs. Without it, payment passwords are disabled.
     pub(crate) passwords: Option<Passwords>,
     /// The rate limits of restricted credentials.
     pub(crate) token_limits: Arc<TokenLimits>,
     /// See [`crate::Options::public_url`].
     pub(crate) public_url: String,
-    /// Who judges payments before they are made, if anybody does.
+    /// The risk engine that checks payments before they are sent, if configured.
     pub(crate) risk: Option<RiskCheck>,
     /// Whether the cluster has a test clock.
     pub(crate) has_test_clock: bool,
-    /// Who watches events.
+    /// The open event streams.
     pub(crate) watchers: Arc<Watchers>,
-    /// Who has buckets, as far as anybody has charged here.
+    /// A cache of merchants' buckets, filled as charges pass through this gateway.
     pub(crate) merchants: Merchants,
-    /// Serializes the readers of everything: a shard keeps one whole cut, so two would take it from each other.
+    /// Serializes full exports. A shard keeps only one whole cut, so concurrent exports would evict
+    /// each other's.
     pub(crate) turns: Turns,
 }
 
 impl Api {
-    /// Carries out the one request of a call.
+    /// Authorizes and submits the single request of a unary call.
     pub(crate) async fn one<T: ToIntent>(
         &self,
         call: Request<T>,
@@ -73,7 +73,7 @@ impl Api {
         self.carry_out(grant.read(call.get_ref()), caller).await.map(Response::new)
     }
 
-    /// Carries out a lending decision, which is the one request of a call.
+    /// Authorizes and submits a lending decision.
     pub(crate) async fn decide<T: ToIntent>(
         &self,
         call: Request<T>,
@@ -83,7 +83,6 @@ impl Api {
         self.carry_out(intent, caller).await.map(Response::new)
     }
 
-    /// Carries one request out.
     pub async fn carry_out(
         &self,
         intent: Result<Intent, Refusal>,
@@ -101,11 +100,12 @@ impl Api {
         self.send(intent, caller).await
     }
 
-    /// What is left of a request once its payments are judged.
+    /// Runs the risk check on a request's payments, and returns the request to send.
     pub(crate) async fn judged(&self, intent: Intent, caller: &Caller) -> Result<Intent, Status> {
         let Some(risk) = &self.risk else { return Ok(intent) };
         let about = (caller.proof.as_ref(), caller.deadline);
-        // On the heap: every call would be as large as this, and be copied so, whether or not there is an engine.
+        // Boxed, because this future would otherwise enlarge every call, even without a risk
+        // engine.
         let judged = Box::pin(risk.judge(vec![Ok(intent)], about)).await.pop();
         judged.unwrap_or(Err(Halt::Failed(Failure::RiskHeld))).map_err(Status::from)
     }
@@ -133,7 +133,7 @@ impl Api {
         })
     }
 
-    /// A request in the form that the cluster's level takes.
+    /// Converts a request to the form that the cluster's feature level accepts.
     pub(crate) async fn fitted(&self, intent: Intent, deadline: Instant) -> Result<Intent, Status> {
         let mut intents = [Ok(intent)];
         self.reads.fit_to_level(&mut intents, deadline).await;
@@ -141,8 +141,9 @@ impl Api {
         intent.map_err(Status::from)
     }
 
-    /// Makes an order, then pays it. Whatever ends it between the two, a repetition goes on where it ended; what nobody pays is over
-    /// after a while, and has cost nothing. Nothing is made whose payment is not allowed yet.
+    /// Creates an order, then pays it. The payment's risk check runs first, so a blocked payment
+    /// creates no order. A retry with the same key resumes after the last completed step. An unpaid
+    /// order expires at no cost.
     pub(crate) async fn make_and_pay(
         &self,
         NewOrder { make, pay }: NewOrder,
@@ -156,7 +157,7 @@ impl Api {
         self.send(pay, caller).await
     }
 
-    /// Carries many requests out, each by itself.
+    /// Submits a batch of independent requests.
     pub async fn carry_out_all(
         &self,
         requests: impl ExactSizeIterator<Item = Result<Intent, impl Into<Halt>>>,
@@ -185,7 +186,7 @@ impl Api {
         self.draining.subscribe()
     }
 
-    /// Ends when the gateway starts to drain, or is gone.
+    /// Completes when the gateway starts to drain or is dropped.
     pub fn until_draining(&self) -> impl Future<Output = ()> + use<> {
         let mut draining = self.draining();
         async move { drop(draining.wait_for(|draining| *draining).await) }
@@ -199,17 +200,17 @@ impl Api {
 }
 
 /// The gRPC status of an invalid or forbidden request.
-#[expect(clippy::needless_pass_by_value, reason = "it is what `map_err` hands over")]
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
 pub fn refused(refusal: Refusal) -> Status {
     status::refusal(&refusal)
 }
 
-/// The gateway stopped before it heard.
+/// The status for a request whose reply did not arrive before the gateway stopped.
 fn unknown() -> Status {
     status::failure(Failure::OutcomeUnknown, None)
 }
 
-/// Whether so many requests may come at once.
+/// Checks the size of a batch.
 pub fn check_batch(requests: usize) -> Result<(), Refusal> {
     match requests {
         1..=BATCH_REQUESTS_MAX => Ok(()),

@@ -1,8 +1,9 @@
-//! Who calls, for which tenant, and what the caller may do.
+//! Authentication and authorization: identifies the caller, its tenant and its permissions.
 //!
-//! A listener asks [`Access::grant`] once for each call, with what the caller sent; nothing behind it knows of keys.
-//! What a [`Grant`] allows is checked before anything is proposed: a tenant's accounts are then the ledger's own affair,
-//! which knows no other tenant's.
+//! Each call's headers go through [`Access::grant`] once, which returns a [`Grant`]. Later code
+//! sees only the grant, never the API key. The grant's scopes are checked before a request is
+//! proposed. Account ownership is not checked here: every request carries its tenant, and the
+//! ledger enforces tenant isolation.
 
 mod attribution;
 mod restricted;
@@ -25,48 +26,51 @@ use crate::cached::Cached;
 use crate::keys::Keys;
 use crate::outer::Outer;
 
-/// Where a caller's key stands: `Bearer pk_…`.
+/// The header with the caller's credential: `Bearer pk_…`.
 pub const AUTHORIZATION: &str = "authorization";
 
-/// Where the operator says for which tenant a call is. Others need not say it, and may name themselves only.
+/// The header with which the operator acts for another tenant. Other callers may omit it, or name
+/// their own tenant.
 pub const TENANT: &str = "paycore-tenant";
 
-/// Whom a gateway lets in.
+/// Authenticates a gateway's callers.
 #[derive(Clone, Debug)]
 pub struct Access {
-    /// Who has one of these keys. Without keys whoever reaches the gateway is the operator: for one that only its own
-    /// machine reaches.
+    /// The valid API keys. With `None`, every caller is the operator, which is meant for a gateway
+    /// that only its own machine can reach.
     pub(crate) keys: Option<Keys>,
-    /// What callers' aliases stand for.
+    /// The directory, for resolving aliases.
     pub(crate) directory: Cached<Arc<Directory>>,
     /// Turns true after `directory` has been filled for the first time.
     pub(crate) is_directory_read: Cached<bool>,
 }
 
-/// What a caller may do.
+/// An authenticated caller, with its tenant, scopes and rate limit.
 #[derive(Clone, Debug)]
 pub struct Grant {
     /// The tenant for which the call acts.
     pub tenant: TenantId,
     scopes: Scopes,
-    /// The keyring that knew the API key, and its hash there.
+    /// The keyring that authenticated the API key, and the key's hash in it.
     key: Option<(Arc<Keyring>, KeyMac)>,
     /// The restricted credential that the caller has instead of a key.
     restriction: Option<Arc<Restriction>>,
     certificate: Option<Fingerprint>,
     reason: String,
     bucket: Option<Arc<Bucket>>,
-    /// `None` until the gateway has read it.
+    /// `None` until the gateway has read the directory.
     directory: Option<Arc<Directory>>,
 }
 
 impl Access {
-    /// What the caller may do who sent these headers.
+    /// Authenticates a caller from the values of its [`AUTHORIZATION`] and [`TENANT`] headers.
     ///
     /// # Errors
-    /// [`Refusal::Unauthenticated`] without a key that is good here, [`Refusal::PermissionDenied`] when it names a
-    /// tenant that is not its own or has a restricted credential, [`Refusal::InvalidField`] when what it names is no tenant, and
-    /// [`Refusal::DirectoryUnread`] for a key that may be in a directory that has not been read yet.
+    /// - [`Refusal::Unauthenticated`] if the key is missing, malformed, unknown or expired.
+    /// - [`Refusal::PermissionDenied`] for a restricted credential, or if a key without the admin
+    ///   scope names another tenant.
+    /// - [`Refusal::InvalidField`] if the tenant header is not a tenant id.
+    /// - [`Refusal::DirectoryUnread`] for an unknown key, if the directory has not been read yet.
     pub fn grant(
         &self,
         authorization: Option<&[u8]>,
@@ -94,7 +98,8 @@ impl Access {
         self.judge(keys, |keyring| keyring.mac(&key), named)
     }
 
-    /// The same grant again: for a stream that outlives a key, or a change of what it may do.
+    /// Checks a grant again against the current keys. Streams need this, because a key can expire,
+    /// be revoked or change its scopes while they are open.
     ///
     /// # Errors
     /// As [`Self::grant`].
@@ -118,7 +123,7 @@ impl Access {
         mac: impl FnOnce(&Keyring) -> KeyMac,
         named: Option<TenantId>,
     ) -> Result<Grant, Refusal> {
-        // In this order, so that the keyring is at least as new as the directory.
+        // Read the directory first, so that the keyring is at least as new.
         let (directory, keyring) = (self.known(), keys.now());
         let mac = mac(&keyring);
         let unknown = match directory {
@@ -133,7 +138,7 @@ impl Access {
         if tenant != key.tenant && !key.scopes.allow(Scope::Admin) {
             return Err(Refusal::PermissionDenied(Forbidden::OtherTenant));
         }
-        // Whoever sends is who uses up the gateway, on whosever behalf.
+        // The rate limit counts against the caller's own tenant, even when it acts for another.
         let bucket = keyring.bucket(key.tenant);
         let (scopes, key) = (key.scopes.clone(), Some((keyring, mac)));
         Ok(Grant {
@@ -177,10 +182,7 @@ impl Grant {
         }
     }
 
-    /// Whether the caller may ask for what changes something.
-    ///
-    /// # Errors
-    /// [`Refusal::PermissionDenied`].
+    /// Checks that the caller may write.
     pub fn check_moves(&self) -> Result<(), Refusal> {
         if self.scopes.allow(Scope::Tenant) {
             return Ok(());
@@ -193,10 +195,7 @@ impl Grant {
         }))
     }
 
-    /// Whether the caller may make the tenant's lending decisions.
-    ///
-    /// # Errors
-    /// [`Refusal::PermissionDenied`].
+    /// Checks that the caller may make the tenant's lending decisions.
     pub(crate) fn check_lends(&self) -> Result<(), Refusal> {
         if self.scopes.allow(Scope::Lender) {
             return Ok(());
@@ -204,10 +203,7 @@ impl Grant {
         Err(Refusal::PermissionDenied(Forbidden::Lenders))
     }
 
-    /// Whether the caller may ask what concerns the whole cluster.
-    ///
-    /// # Errors
-    /// [`Refusal::PermissionDenied`].
+    /// Checks that the caller is the operator.
     pub(crate) fn check_operates(&self) -> Result<(), Refusal> {
         if self.scopes.allow(Scope::Admin) {
             return Ok(());
@@ -215,16 +211,13 @@ impl Grant {
         Err(Refusal::PermissionDenied(Forbidden::Operators))
     }
 
-    /// Reads a request on the caller's behalf.
-    ///
-    /// # Errors
-    /// When it cannot be read, or the caller may not ask for it.
+    /// Validates a request, converts it to an [`Intent`], and checks that the caller may send it.
     pub fn read<T: ToIntent>(&self, wanted: &T) -> Result<Intent, Refusal> {
         self.allow(wanted.to_intent(self.context())?)
     }
 
-    /// Counts one request against the tenant's rate; or says how long to wait. An HTTP request counts once, whatever
-    /// methods it calls.
+    /// Counts one request against the rate limit. The error is the time to wait. An HTTP request
+    /// was counted on arrival, so the methods that it calls are not counted again.
     pub fn charge_one(&self) -> Result<(), Duration> {
         self.bucket
             .as_ref()
@@ -232,7 +225,7 @@ impl Grant {
             .map_or(Ok(()), |bucket| bucket.take_one())
     }
 
-    /// Counts requests against the tenant's rate. So many of them, the first ones, may go on.
+    /// Counts a batch against the rate limit. Returns how many of its first requests are admitted.
     pub fn charge(&self, requests: usize) -> usize {
         self.bucket.as_ref().map_or(requests, |bucket| bucket.take(requests))
     }

@@ -1,7 +1,7 @@
-//! What waits, counted: a full gateway says so instead of growing.
+//! Bounds the requests and bytes in flight. A full gateway refuses new requests instead of growing.
 //!
-//! All workers count in the same atomics. The gateway's bounds are exact. A tenant's share is checked before it is taken, so it
-//! can be exceeded by one request for each further worker.
+//! All workers share the same atomic counters. The gateway's bounds are exact. A tenant's share is
+//! checked before it is taken, so each additional worker can exceed it by one request.
 
 mod counter;
 
@@ -16,7 +16,7 @@ use crate::pool::PerTenant;
 /// A tenant may hold up to this many times what is still free, which is three quarters of what the other tenants leave.
 const HELD_PER_FREE: usize = 3;
 
-/// One worker's handle on what may wait in the whole gateway.
+/// One worker's handle on the gateway's budget.
 #[derive(Debug)]
 pub(crate) struct Budget {
     requests: Arc<Counter>,
@@ -27,7 +27,6 @@ pub(crate) struct Budget {
     seen: PerTenant<Arc<Usage>>,
 }
 
-/// What one tenant holds.
 #[derive(Debug, Default)]
 struct Usage {
     requests: AtomicUsize,
@@ -74,41 +73,42 @@ impl Budget {
         Some(Arc::clone(&*seen))
     }
 
-    /// Requests that wait.
+    /// The number of requests in flight.
     pub(crate) fn requests_taken(&self) -> usize {
         self.requests.taken()
     }
 
-    /// Whether so many more may wait now, or as many as ever can. Others may be faster.
+    /// Whether `requests` more would fit now. A batch above the bound counts as the bound. Nothing
+    /// is reserved, so the answer can become stale.
     pub(crate) fn has_room(&self, tenant: TenantId, requests: usize) -> bool {
         let max = self.requests.max;
         self.requests_taken().saturating_add(requests.min(max)) <= max
             && self.usage(tenant).is_none_or(|own| self.requests.is_fair(&own.requests, requests))
     }
 
-    /// Bytes that they count for.
+    /// The bytes in flight.
     pub(crate) fn bytes_taken(&self) -> usize {
         self.bytes.taken()
     }
 }
 
-/// One call's share of the budget; given back when it is dropped.
+/// One call's share of the budget, released on drop.
 #[derive(Debug)]
 pub(crate) struct Permit {
     budget: Arc<Budget>,
-    /// Of the tenant of the first request; a call is for one tenant.
+    /// The usage of the call's tenant, set by its first request.
     usage: Option<Arc<Usage>>,
     requests: usize,
     bytes: usize,
 }
 
 impl Permit {
-    /// A share of nothing.
     pub(crate) const fn empty(budget: Arc<Budget>) -> Self {
         Self { budget, usage: None, requests: 0, bytes: 0 }
     }
 
-    /// Takes one more request of so many bytes; `false` and nothing taken if the gateway or the tenant's share is full.
+    /// Reserves one more request of `bytes`. Returns `false` and reserves nothing if the gateway or
+    /// the tenant's share is full.
     #[must_use]
     pub(crate) fn grow(&mut self, tenant: TenantId, bytes: usize) -> bool {
         if self.requests == 0 {
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_given_back_can_be_taken_again() {
+    fn released_budget_can_be_taken_again() {
         let (budget, shop) = (Budget::new(3, 100), TenantId(1));
         let mut first = Permit::empty(Arc::clone(&budget));
         let mut second = Permit::empty(Arc::clone(&budget));

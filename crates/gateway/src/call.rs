@@ -1,4 +1,4 @@
-//! One call at a door: a place for each of its requests, until all have their replies.
+//! The state of one API call: a slot (`Place`) for each of its requests, until all have replies.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -20,20 +20,20 @@ use crate::trace::Traced;
 /// response over the 4 MiB message limit, and the caller would lose the outcomes of the valid ones.
 const VIOLATION_BYTES_MAX: usize = 512 << 10;
 
-/// What stands at one place of a call.
+/// The state of one request of a call.
 #[derive(Debug)]
 enum Place {
-    /// Nothing yet.
+    /// No reply yet.
     Waiting,
-    /// What came from the shard, or why nothing did.
+    /// The shard's reply, or a failure.
     Replied(Reply),
-    /// The edge's own refusal.
+    /// The gateway refused the request.
     Refused(Refusal),
     /// The shard's rejection, with details that the gateway added.
     Explained(Box<v1::Rejected>),
 }
 
-/// A multi-leg transfer of a call. If legs come back, its rejection is explained with this.
+/// A multi-leg transfer of a call. It is kept to explain the rejection if legs are returned.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Split {
     pub(crate) place: usize,
@@ -59,16 +59,15 @@ impl Place {
     }
 }
 
-/// Where a finished call goes.
+/// Where a finished call is delivered.
 #[derive(Debug)]
 pub(crate) enum Way {
-    /// To the one who waits for it.
+    /// To the task that awaits a unary or batch call.
     Once(oneshot::Sender<Finished>),
-    /// Onto a session's stream of answers.
+    /// To a session's response stream.
     Session {
-        /// The frame's number.
         id: u64,
-        /// The stream of answers; `room` bounds it.
+        /// The response stream, which `room` bounds.
         answers: mpsc::UnboundedSender<Result<(u64, Finished), Status>>,
         /// The frame's share of what its session may have in flight.
         room: OwnedSemaphorePermit,
@@ -84,21 +83,19 @@ impl Way {
     }
 }
 
-/// What a call's caller is owed besides the answer.
+/// The context of a call: its deadline, trace, payer verification and audit record.
 #[derive(Debug)]
 pub struct Caller {
-    /// When its caller stops waiting.
+    /// When the caller stops waiting.
     pub deadline: Instant,
-    /// Its trace, if it has one.
     pub trace: Option<Arc<Traced>>,
-    /// How the payer has proven who he is, for the risk engine.
+    /// How the payer's identity was verified, for the risk engine.
     pub proof: Option<Arc<str>>,
     /// Set if its writes go into the audit log.
     pub operator: Option<Box<OperatorWrite>>,
 }
 
 impl From<Instant> for Caller {
-    /// A caller whose call is not traced.
     fn from(deadline: Instant) -> Self {
         Self { deadline, trace: None, proof: None, operator: None }
     }
@@ -107,9 +104,8 @@ impl From<Instant> for Caller {
 /// A call whose requests wait for their replies.
 #[derive(Debug)]
 pub(crate) struct Call {
-    /// When its caller stops waiting.
+    /// When the caller stops waiting.
     pub deadline: Instant,
-    /// Its trace, if it has one.
     pub trace: Option<Arc<Traced>>,
     state: Mutex<State>,
 }
@@ -117,11 +113,11 @@ pub(crate) struct Call {
 #[derive(Debug)]
 struct State {
     places: Vec<Place>,
-    /// Places that wait, and one more while the call is being opened.
+    /// The number of places without a reply, plus one until [`Opening::close`].
     missing: usize,
     /// Bytes of validation errors so far.
     violation_bytes: usize,
-    /// What happens when nothing is missing; there once every request is on its way.
+    /// What to do once all replies are in. Set by [`Opening::close`].
     end: Option<End>,
 }
 
@@ -163,7 +159,8 @@ impl Opening {
         &self.call
     }
 
-    /// Whether its caller had stopped waiting when it was opened. Who stops later is found out by the link, before anything is sent.
+    /// Whether the deadline had already passed when the call was opened. The link checks it again
+    /// before sending.
     pub(crate) fn is_late(&self) -> bool {
         self.call.deadline <= self.end.begun
     }
@@ -174,7 +171,8 @@ impl Opening {
         self.end.permit.grow(tenant, bytes)
     }
 
-    /// Remembers what the request at this place makes. Places come in order.
+    /// Records the object that the request at `place` creates. Call it in ascending order of
+    /// places.
     pub(crate) fn makes(&mut self, place: usize, made: Option<Made>) {
         self.end.made.extend(made.map(|made| (place, made)));
     }
@@ -185,7 +183,7 @@ impl Opening {
         self.end.splits.push(Split { place, key, legs, deadline: self.call.deadline });
     }
 
-    /// The edge refuses the request at this place.
+    /// Refuses the request at `place`.
     pub(crate) fn refuse(&self, place: usize, refusal: Refusal) {
         let mut state = self.call.lock();
         let refusal = state.bound(refusal);
@@ -193,14 +191,14 @@ impl Opening {
         Call::finish(state);
     }
 
-    /// None of the requests goes on its way.
+    /// Fails all requests without sending them.
     pub(crate) fn fail(self, failure: Failure) {
         let places = self.call.lock().places.len();
         self.call.reply((0..places).map(|place| (place, Reply::Failure(failure))));
         self.close();
     }
 
-    /// Every request is on its way or refused.
+    /// Marks every request as queued or refused, so that the call can finish.
     pub(crate) fn close(self) {
         let mut state = self.call.lock();
         state.end = Some(self.end);
@@ -223,7 +221,7 @@ impl State {
         }
     }
 
-    /// The first word at a place stands.
+    /// Stores a reply, unless the place already has one.
     fn put(&mut self, place: usize, with: Place) {
         if let Some(at @ Place::Waiting) = self.places.get_mut(place) {
             *at = with;
@@ -253,7 +251,7 @@ impl Call {
         drop(state);
         meter.answered(way.kind(), begun.elapsed(), places.iter().map(Place::told));
         let finished = |room| Finished { places, made, splits, _held: (permit, room) };
-        // A receiver that is gone has hung up, and nobody needs the answer.
+        // A send fails only if the caller has disconnected.
         match way {
             Way::Once(to) => drop(to.send(finished(None))),
             Way::Session { id, answers, room } => {
@@ -270,7 +268,8 @@ impl Call {
 /// A shard's reply, or an outcome that the gateway wrote.
 type Said = Result<Reply, Box<v1::Outcome>>;
 
-/// A call that has every reply. Until it is dropped it counts as in flight: a slow reader's answers take memory too.
+/// A call that has all its replies. It holds its budget until it is dropped, because a slow
+/// reader's replies take memory too.
 #[derive(Debug)]
 pub(crate) struct Finished {
     places: Vec<Place>,
@@ -299,7 +298,7 @@ impl Finished {
         }
     }
 
-    /// What became of the only request of a unary call.
+    /// The result of a unary call's single request.
     pub(crate) fn posted(mut self) -> Result<v1::Posted, Status> {
         let made = self.made.first().map(|(_, made)| *made);
         match self.places.pop() {
@@ -328,19 +327,19 @@ impl Finished {
         self.posted().and(Err(status::failure(Failure::OutcomeUnknown, None)))
     }
 
-    /// Whether a ledger has said yes or no to each request.
+    /// Whether every request has a final outcome from the ledger.
     pub(crate) fn are_all_answered(&self) -> bool {
         self.places.iter().all(|place| matches!(place, Place::Replied(Reply::Answer(_))))
     }
 
-    /// What became of each request, in order, as a link would say it.
+    /// Each request's reply, in order, as a link delivers it.
     #[cfg(feature = "simulated")]
     pub(crate) fn replies(&self) -> Vec<Reply> {
         let invalid = Reply::Failure(Failure::InvalidRecord);
         self.said().map(|(said, _)| said.unwrap_or(invalid)).collect()
     }
 
-    /// What became of each request, in order.
+    /// Each request's outcome, in order.
     pub(crate) fn outcomes(&self) -> Vec<v1::Outcome> {
         let outcome = |(said, made): (Said, Option<Made>)| match said {
             Ok(reply) => convert::outcome(&reply, made),
@@ -349,7 +348,7 @@ impl Finished {
         self.said().map(outcome).collect()
     }
 
-    /// The same as the answer to a session's frame of this number.
+    /// The outcomes as the response to a session's frame.
     pub(crate) fn answer(&self, frame: u64) -> Outcomes {
         let mut outcomes = Outcomes::new(frame, self.places.len());
         for (said, made) in self.said() {
@@ -361,7 +360,7 @@ impl Finished {
         outcomes
     }
 
-    /// What was said to each request, in order, and what it made.
+    /// Each request's reply, in order, with the object that it created.
     fn said(&self) -> impl Iterator<Item = (Said, Option<Made>)> {
         let mut made = self.made.iter().peekable();
         self.places.iter().enumerate().map(move |(place, said)| {

@@ -35,7 +35,7 @@ const REPEAT_EVERY: Duration = Duration::from_secs(30);
 /// The shortest time between two comparisons.
 const REPEAT_AFTER_MIN: Duration = Duration::from_millis(250);
 
-/// What the nodes' records mean for the services.
+/// The results of the check that the services need.
 #[derive(Debug, Default)]
 pub struct Findings {
     is_drill: AtomicBool,
@@ -44,7 +44,8 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Whether no bank may be asked. It is known before the first request.
+    /// Whether the cluster is a drill, which must not call banks. It is known before the first
+    /// request.
     pub(crate) fn is_drill(&self) -> bool {
         self.is_drill.load(Ordering::SeqCst)
     }
@@ -54,7 +55,7 @@ impl Findings {
         self.lacks_password_secret.load(Ordering::SeqCst)
     }
 
-    /// Has the settings compared again at once.
+    /// Triggers another comparison at once.
     pub(crate) fn doubt(&self) {
         self.is_doubted.notify_one();
     }
@@ -63,7 +64,6 @@ impl Findings {
 /// What a gateway's topology says about its cluster.
 #[derive(Clone, Debug)]
 pub struct ClusterCheck {
-    /// The shard count.
     pub shards: Shards,
     /// Whether the cluster has a test clock.
     pub has_test_clock: bool,
@@ -71,7 +71,7 @@ pub struct ClusterCheck {
     pub settings: FixedSettings,
     /// The changes of them that the operator has accepted.
     pub accepted: FixedSettings,
-    /// Where the services hear of the result: [`crate::Options::findings`].
+    /// Where the results are published: [`crate::Options::findings`].
     pub findings: Arc<Findings>,
 }
 
@@ -105,7 +105,8 @@ impl ClusterCheck {
         }
     }
 
-    /// A gateway that keeps running must not undo a later change, so it only adds settings that a node has never heard of.
+    /// A running gateway must not undo a later change, so it only adds settings that a node does
+    /// not have yet.
     async fn compare_again(&self, answers: Vec<Answer>) {
         let own = self.settings.clone().into_iter().filter(|(key, _)| key == "passwords.secret");
         let (own, none) = (FixedSettings::from_iter(own), FixedSettings::default());

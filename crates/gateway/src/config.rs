@@ -1,13 +1,13 @@
-//! What a gateway is told: where the shards are, whom it serves, and its bounds.
+//! A gateway's configuration: the nodes' addresses, and its limits.
 
 use std::collections::BTreeMap;
 
 use ledger::Shards;
 
-/// Nodes that may have a replica of one shard: all nodes of the largest cluster.
+/// The most candidate nodes for one shard: all nodes of the largest cluster.
 const REPLICAS_MAX: usize = 128;
 
-/// Where the shards and the meta group are: for each its replicas, by node id, each with the `host:port` of its gRPC door.
+/// The candidate nodes of each shard and of the meta group, as node id and gRPC `host:port`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology {
     shards: Shards,
@@ -15,26 +15,25 @@ pub struct Topology {
 }
 
 impl Topology {
-    /// Any node may have a replica of any shard: who does is found out by asking.
+    /// A topology in which any node may have any shard. The gateway discovers the placement.
     #[must_use]
     pub fn everywhere(shards: Shards, nodes: &BTreeMap<u64, String>) -> Self {
         let replicas = shards.groups().map(|_| nodes.clone()).collect();
         Self { shards, replicas }
     }
 
-    /// Each shard has its own nodes, in the order of the shards; last comes the meta group.
+    /// A topology with a list of nodes for each shard in order, and then for the meta group.
     #[must_use]
     pub const fn placed(shards: Shards, replicas: Vec<BTreeMap<u64, String>>) -> Self {
         Self { shards, replicas }
     }
 
-    /// How many shards there are.
     #[must_use]
     pub const fn shards(&self) -> Shards {
         self.shards
     }
 
-    /// The replicas of each shard, in the order of the shards, and the meta group's.
+    /// The nodes of each shard in order, and then of the meta group.
     #[must_use]
     pub fn replicas(&self) -> &[BTreeMap<u64, String>] {
         &self.replicas
@@ -66,23 +65,25 @@ pub(crate) fn is_address(text: &str) -> bool {
     plain && port.parse::<u16>().is_ok_and(|port| port > 0)
 }
 
-/// What a gateway takes on at the most.
+/// A gateway's resource limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Requests that wait for their outcomes.
     pub requests_in_flight: usize,
-    /// Bytes of their records.
+    /// The total size of their records.
     pub bytes_in_flight: usize,
-    /// Frames on their way to one group. A few are enough to keep the leader busy; more make smaller frames.
+    /// Frames in flight to one group. A few keep the leader busy, and more only make the frames
+    /// smaller.
     pub frames_in_flight: usize,
-    /// Calls and sessions at once on one connection.
+    /// Concurrent calls and sessions on one connection.
     pub streams_per_connection: u32,
-    /// Connections at once.
+    /// Concurrent connections.
     pub connections: usize,
 }
 
 impl Default for Limits {
-    /// Sixteen full batches, 64 MiB of records, four frames, 1,024 calls a connection, 4,096 connections.
+    /// 16 full batches, 64 MiB of records, 4 frames, 1,024 calls per connection and 4,096
+    /// connections.
     fn default() -> Self {
         Self {
             requests_in_flight: 16 * wire::limits::BATCH_REQUESTS_MAX,
@@ -124,67 +125,49 @@ impl Limits {
     }
 }
 
-/// What a gateway is told.
+/// A gateway's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GatewayConfig {
-    /// Where the shards are.
     pub topology: Topology,
-    /// What it takes on at the most.
     pub limits: Limits,
 }
 
 impl GatewayConfig {
-    /// A gateway to these shards, with the usual bounds.
+    /// A configuration with the default limits.
     #[must_use]
     pub fn new(topology: Topology) -> Self {
         Self { topology, limits: Limits::default() }
     }
 
-    /// Whether a gateway can be made of it.
-    ///
-    /// # Errors
-    /// What is wrong with it, and which setting to change.
+    /// Checks the topology and the limits.
     pub fn validate(&self) -> Result<(), ConfigError> {
         self.topology.check()?;
         self.limits.check()
     }
 }
 
-/// What is wrong with a gateway's configuration.
+/// An invalid gateway configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
-    /// Place each shard once.
     #[error("{shards} shards and the meta group, but replicas of {placed} are placed")]
     Placement {
-        /// How many shards there are.
         shards: u16,
-        /// How many are placed.
         placed: usize,
     },
-    /// Give the shard 1 to 128 nodes.
     #[error("shard {shard} has {replicas} replicas; 1 to {REPLICAS_MAX} are possible")]
     Replicas {
-        /// The shard.
         shard: u16,
-        /// How many replicas it has.
         replicas: usize,
     },
-    /// Write the address as host:port.
-    #[error("node {node}: `{address}` is no host:port")]
+    #[error("node {node}: `{address}` is not host:port")]
     Address {
-        /// The node.
         node: u64,
-        /// What stands there.
         address: String,
     },
-    /// Choose a limit within its range.
     #[error("limits.{name} is {value}; 1 to {max} are possible")]
     Limit {
-        /// Which limit.
         name: &'static str,
-        /// What it is.
         value: usize,
-        /// What it may be at the most.
         max: usize,
     },
 }

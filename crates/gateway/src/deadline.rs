@@ -1,4 +1,4 @@
-//! When a caller stops waiting.
+//! Call deadlines.
 
 use std::time::Duration;
 
@@ -12,11 +12,11 @@ use crate::outer::Outer;
 /// The header that says how long a caller waits, on gRPC and HTTP.
 pub const TIMEOUT: &str = "grpc-timeout";
 
-/// How long before the caller stops waiting its answer goes out at the latest, a tenth of its time or this: an answer
-/// that says what is known is worth more than the caller's own time-out, and it takes a moment to arrive.
+/// The gateway answers a tenth of the timeout before the deadline, but at most this much. The
+/// answer needs time to arrive, and is more informative than the caller's own timeout.
 const MARGIN_MAX: Duration = Duration::from_millis(100);
 
-/// The deadline of a call: what its `grpc-timeout` says, 10 s when it says nothing, never more than a minute.
+/// The deadline from a call's `grpc-timeout`: 10 s by default, and at most a minute.
 pub(crate) fn of_call(metadata: &MetadataMap) -> Instant {
     if let Some(outer) = Outer::current() {
         return outer.deadline;
@@ -25,8 +25,8 @@ pub(crate) fn of_call(metadata: &MetadataMap) -> Instant {
     within(said.unwrap_or(DEADLINE_DEFAULT))
 }
 
-/// The deadline of a call over HTTP, by the same header with the same default and bound. No library wrote it: who wrote
-/// nonsense is told.
+/// The deadline of an HTTP call, from the same header with the same default and bound. HTTP callers
+/// write the header by hand, so an invalid value is an error.
 pub fn of_header(said: Option<&[u8]>) -> Result<Instant, Refusal> {
     let timeout = match said {
         Some(said) => read(said).ok_or_else(|| {
@@ -39,7 +39,7 @@ pub fn of_header(said: Option<&[u8]>) -> Result<Instant, Refusal> {
     Ok(within(timeout))
 }
 
-/// The deadline of a session's frame; 0 says nothing.
+/// The deadline of a session's frame. 0 selects the default.
 pub(crate) fn of_frame(timeout_ms: u32) -> Instant {
     match timeout_ms {
         0 => within(DEADLINE_DEFAULT),

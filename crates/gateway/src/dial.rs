@@ -1,7 +1,8 @@
-//! How a gateway reaches nodes: what links and reads need of a network, and nothing else.
+//! The network interface between a gateway and the nodes.
 //!
-//! In production the network is tonic's (`nodes.rs`); a simulation has one of its own. A stream keeps its order and doubles
-//! nothing; it may break at any moment, and what was on it may still arrive.
+//! Production implements it with tonic (`nodes.rs`), and the simulator has its own. A stream
+//! preserves order and never duplicates. It may break at any time, and messages in flight may still
+//! arrive.
 
 use std::fmt;
 
@@ -11,36 +12,35 @@ use tokio::sync::mpsc;
 use tonic::Status;
 use wire::proto::cluster::{Frame, FrameAnswer, Leader, ReadReply, ReadRequest};
 
-/// The ways to the nodes.
+/// Connections to the nodes.
 pub trait Dial: fmt::Debug + Send + Sync {
-    /// Every node that is known, in the order of their ids.
+    /// The ids of all known nodes, ascending.
     fn ids(&self) -> Vec<u64>;
 
-    /// Learns of a node that somebody named, unless it is known.
+    /// Adds a node from a leader hint, unless it is already known.
     fn learn(&self, named: &Leader);
 
     /// Forgets a node that has been retired.
     fn forget(&self, node: u64);
 
-    /// Asks a node one question. It may take for ever: whoever asks has a deadline.
+    /// Sends one read to a node. There is no timeout, so the caller must set one.
     fn ask(
         &self,
         node: u64,
         question: ReadRequest,
     ) -> BoxFuture<'static, Result<ReadReply, Status>>;
 
-    /// Opens a stream to a node, on which so many frames may wait to go out; `None` when it cannot be opened. It may take
-    /// for ever.
+    /// Opens a stream that buffers up to `frames` outgoing frames. `None` on failure. There is no
+    /// timeout.
     fn open(&self, node: u64, frames: usize) -> BoxFuture<'static, Option<Wire>>;
 }
 
 /// A stream to a node.
 pub struct Wire {
-    /// The node.
     pub node: u64,
-    /// Frames out.
+    /// Outgoing frames.
     pub frames: mpsc::Sender<Frame>,
-    /// Answers in: an error, or the end, when it breaks.
+    /// Incoming replies. The stream yields an error or ends when it breaks.
     pub answers: BoxStream<'static, Result<FrameAnswer, Status>>,
 }
 

@@ -1,10 +1,11 @@
-//! The directory as a gateway follows it: tenants, API keys, aliases, tables, and where everything is.
+//! The gateway's copy of the directory: tenants, API keys, aliases, tables and placement.
 //!
-//! The meta group keeps it. A gateway asks its leader every second for what has changed, with a read that shows everything
-//! decided before; and at once after a change that it was itself asked for, so that whoever changed something sees it here.
-//! While the meta group cannot be asked, what is known goes on being true: money does not wait for it.
+//! The meta group owns the directory. A gateway polls its leader for changes every second, with a
+//! linearizable read. It also polls right after a change that went through it, so that callers read
+//! their own writes. While the meta group is unavailable, the last copy stays in use and payments
+//! continue.
 //!
-//! Invariant: nothing here is kept (A9). A gateway that starts again reads it all again.
+//! Invariant: the copy is not persisted (A9). A restarted gateway reads it again.
 
 mod aliases;
 mod api;
@@ -27,13 +28,13 @@ use crate::reads::Reads;
 
 pub use api::DirectoryApi;
 
-/// How often the meta group is asked for what has changed: a key that was revoked elsewhere is void this much later.
+/// The polling interval, and so the delay until a key revoked through another gateway is refused.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// How long one look may take.
+/// The timeout of one poll.
 const LOOK_MAX: Duration = Duration::from_secs(2);
 
-/// How long the first one may take: it reads every page, and the gateway is not ready before it ends.
+/// The timeout of the first poll, which reads every page. The gateway is not ready until it ends.
 const FIRST_LOOK_MAX: Duration = Duration::from_secs(60);
 
 /// The one copy of the directory that all of a gateway's workers read and update.
@@ -70,7 +71,8 @@ impl Follower {
         Self { reads, nodes, shared }
     }
 
-    /// Learns of the nodes that other workers read. Reading `copy` also keeps an idle worker from holding an old directory.
+    /// Registers the nodes that other workers' polls found. Reading `copy` also keeps an idle
+    /// worker from holding an old directory.
     pub(crate) async fn follow_others(self: Arc<Self>, copy: Cached<Arc<Directory>>) {
         let mut changes = self.shared.subscribe();
         changes.mark_changed();
@@ -84,12 +86,12 @@ impl Follower {
         self.shared.is_read.subscribe()
     }
 
-    /// What is known now.
+    /// The current copy.
     pub(crate) fn known(&self) -> Arc<Directory> {
         Arc::clone(&self.shared.known.borrow())
     }
 
-    /// Looks again and again, until it is dropped.
+    /// Polls until it is dropped.
     pub(crate) async fn run(self: Arc<Self>) {
         loop {
             let next = runtime::sleep(LOOK_EVERY);
@@ -99,13 +101,13 @@ impl Follower {
             let looked = self.look(deadline).await;
             self.shared.is_cut_off.store(looked.is_err(), Ordering::Relaxed);
             if let Err(why) = looked {
-                tracing::debug!(%why, "the directory could not be read; what is known stays");
+                tracing::debug!(%why, "cannot read the directory; keeping the last copy");
             }
             next.await;
         }
     }
 
-    /// Reads what has changed: everything that was decided before this was called.
+    /// Updates the copy with every change committed before this call.
     pub(crate) async fn look(&self, deadline: Instant) -> Result<(), Status> {
         let asked = Instant::now();
         let turn = runtime::timeout_at(deadline, self.shared.looking.lock()).await;
@@ -125,7 +127,7 @@ impl Follower {
             let directory = Arc::make_mut(&mut known);
             for change in &page.changes {
                 let read = ledger::codec::get_cold::<(Name, u64, Record)>(change).ok();
-                // A change that this release cannot read is one of a newer one: better stay with what is known.
+                // An undecodable change comes from a newer release. Keep the current copy.
                 let (name, version, record) =
                     read.ok_or_else(|| status::failure(Failure::InvalidRecord, None))?;
                 after = after.max(version);
@@ -136,7 +138,7 @@ impl Follower {
                 break;
             }
         }
-        // Nothing was copied where nothing is new: then it is the same one.
+        // The directory is copied on write, so the same pointer means no change.
         if !Arc::ptr_eq(&known, &self.shared.known.borrow()) {
             self.learn_nodes(&known);
             self.shared.known.send_replace(known);
@@ -158,14 +160,14 @@ impl Follower {
     }
 }
 
-/// Whether a page says nothing new: a directory of a hundred thousand names is not copied every second for that.
+/// Whether a page has nothing new. This avoids copying a large directory every second.
 fn is_known(known: &Directory, page: &DirectoryPage) -> bool {
     page.changes.is_empty()
         && Time(page.told_ms) == known.told()
         && heard(page).eq(known.heard().iter().map(|(shard, heard)| (*shard, *heard)))
 }
 
-/// What each shard has said that it heard, in the order of the shards.
+/// The last directory update that each shard has acknowledged, in shard order.
 fn heard(page: &DirectoryPage) -> impl Iterator<Item = (u16, Heard)> {
     page.heard.iter().filter_map(|heard| {
         let (at, version) = (Time(heard.time_ms), heard.version);
@@ -180,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_known_is_not_taken_for_news_nor_news_for_what_is_known() {
+    fn a_page_is_known_only_if_nothing_in_it_changed() {
         let mut known = Directory::default();
         known.take(Name::Level, 3, Record::Level(1));
         known.follow(Time(9), [(0, Heard { at: Time(8), version: 3 })]);

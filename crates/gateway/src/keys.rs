@@ -1,7 +1,8 @@
-//! The keys that hold now: those of a file and those of the cluster's directory, as one keyring.
+//! The valid API keys: those of the key file and those of the directory, merged into one keyring.
 //!
-//! The keyring has the tenants' rate limiters, so all workers must use the same one. The first worker that sees a change builds
-//! it. Between changes, a worker reads only its own reference to it.
+//! The keyring has the tenants' rate limiters, so all workers must use the same one. The first
+//! worker that sees a change builds it. Between changes, a worker reads only its own reference to
+//! it.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -1,9 +1,10 @@
-//! The public API's services, and the routing of their requests over one stream to each group's leader. The listeners are in the
-//! `ingress` crate, and the network towards the nodes is a [`Dial`], so the simulator runs this code too.
+//! The public API's services, and the routing of their requests over one stream to each group's
+//! leader. The listeners are in the `ingress` crate, and the network towards the nodes is a
+//! [`Dial`], so the simulator runs this code too.
 //!
-//! Unary calls, batches, sessions and HTTP requests all lead to one router. A request is checked, encoded once, in
-//! the layout that the log keeps, straight into what waits for its group's leader, and forgotten: what comes back is 24
-//! bytes at the same place of the same frame.
+//! Unary calls, batches, sessions and HTTP requests all lead to one router. It validates a request
+//! and encodes it once, in the log's record format, directly into the queue for its group's leader.
+//! The leader returns a 24-byte reply at the same position of the same frame.
 //!
 //! ```text
 //! unary ──┐                 ┌─▶ link of group 0 ══ stream of frames ══▶ its leader
@@ -13,16 +14,17 @@
 //!              └── replies, each to its place in its call
 //! ```
 //!
-//! A link sends a frame whenever fewer than a few are in flight, and no timer waits: what arrives meanwhile is the next
-//! frame. When the leader changes, or the stream breaks, the same records go to the new leader with the same keys, until
-//! their callers' deadlines. That is safe because exactly-once is the ledger's work, not the network's.
+//! An idle link sends a request at once. Requests that arrive while a frame is in flight are
+//! batched into the next frame. When the leader changes or the stream breaks, the link resends the
+//! same records with the same keys until their deadlines. That is safe because the ledger, not the
+//! network, provides exactly-once.
 //!
 //! Invariants:
 //! - A gateway keeps nothing that a restart would miss (A9).
-//! - A request that may have been proposed is never answered as if it had not been: once a frame went out and its stream
-//!   broke, only the ledger's own answer or `OUTCOME_UNKNOWN` will do.
+//! - A request that may have been proposed is never reported as not proposed. If its stream broke
+//!   after it was sent, the reply is either the ledger's outcome or `OUTCOME_UNKNOWN`.
 //! - A caller is authenticated before anything else, and acts only within its tenant.
-//! - Everything that waits is counted against one budget, and the budget has a bound (A11).
+//! - All waiting requests count against one bounded budget (A11).
 
 mod admission;
 mod api;

@@ -1,9 +1,13 @@
-//! Links: for each group, a queue of requests and a task that takes them to the group's leader over one stream.
+//! Links carry requests to the leaders. Each Raft group has one link: a queue of requests, and a
+//! *driver* task that sends them in *frames* over one stream to the group's leader.
 //!
-//! A request is in exactly one place: a queue (not sent, or to be sent again), a driver's frames in flight, or settled at its call.
+//! A request is always in exactly one state: queued (for its first send or a resend), in a frame in
+//! flight, or answered.
 //!
-//! Every shard has a driver, but only that of a group's first shard is awake. A gateway starts with each shard as its own group, and
-//! learns the real groups from the nodes' answers. A wrong belief costs only time, because a node proposes no record of another group.
+//! Every shard has a driver, but only the driver of a group's first shard is active. A gateway
+//! first assumes that each shard is its own group, and learns the real groups from the nodes'
+//! replies. A stale mapping only costs time, because a node never proposes a record that belongs to
+//! another group.
 
 mod driver;
 mod frame;
@@ -37,16 +41,17 @@ pub(crate) struct Link {
     routes: Arc<Routes>,
 }
 
-/// A node told a read that it does not lead.
+/// A report that a node refused a read because it is not the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Suspicion {
-    /// The node that said so.
+    /// The node that refused.
     pub(crate) node: u64,
-    /// The leader that it named instead.
+    /// Its leader hint.
     pub(crate) instead: Option<Leader>,
 }
 
-/// Starts an independent set of links. Returns the shards' handles in order, and the meta group's.
+/// Starts an independent set of links. Returns the shards' handles in order, and the meta group's
+/// handle.
 pub(crate) fn begin(
     shards: Shards,
     dial: &Arc<dyn Dial>,
@@ -83,10 +88,10 @@ impl Link {
         self.shard
     }
 
-    /// Queues a request. Its reply is written at its place of the call.
+    /// Queues a request. Its reply will be stored at index `place` of `call`.
     ///
     /// # Errors
-    /// When it is too long to be a record; nothing was queued.
+    /// If the request is too large for a record. Nothing is queued then.
     pub(crate) fn push(
         &self,
         request: &Request,
@@ -96,12 +101,13 @@ impl Link {
         self.routes.submit(self.shard, |queue| queue.push(self.shard, request, call, place))
     }
 
-    /// The shard's leader, for readiness and metrics. A short hand-over leaves no gap in it.
+    /// The shard's leader, for readiness and metrics. It does not drop to `None` during a short
+    /// hand-over.
     pub(crate) fn leader(&self) -> watch::Receiver<Option<u64>> {
         self.routes.signals(self.shard).published.subscribe()
     }
 
-    /// The shard's leader, as soon as there is one.
+    /// Waits until the shard's leader is known, and returns its node id.
     pub(crate) async fn wait_for_leader(&self) -> u64 {
         loop {
             let found = self.routes.signals(self.shard).leader_found.notified();
@@ -112,7 +118,8 @@ impl Link {
         }
     }
 
-    /// Tells the driver that its leader may not lead any more, so that it looks before the next request does.
+    /// Reports that the leader may have changed, so that the driver finds the new one before the
+    /// next write needs it.
     pub(crate) fn suspect(&self, suspicion: Suspicion) {
         self.routes.submit(self.shard, |queue| queue.suspicion = Some(suspicion));
     }

@@ -1,7 +1,7 @@
-//! What a gateway measures, and how it stands.
+//! A gateway's metrics and readiness.
 //!
-//! A request costs nothing of its own: a call that ends looks at its places once and touches a few counters, a
-//! frame touches two. What can be looked at when somebody asks is not counted along the way ([`Vitals`]).
+//! No metric is updated per request. A finished call scans its replies once and updates a few
+//! counters, and a frame updates two. Gauges are computed on demand from [`Vitals`].
 
 use std::fmt;
 use std::sync::Arc;
@@ -22,21 +22,21 @@ const RESENT: &str = "paycore_gateway_requests_resent_total";
 const JUDGED: &str = "paycore_gateway_payments_judged_total";
 const CALLED: &str = "paycore_gateway_bank_callbacks_total";
 
-/// Every series that a gateway counts, and what it says.
+/// The name and help text of every series that a gateway counts.
 pub const SERIES: &[(&str, &str)] = &[
     (
         REQUESTS,
-        "Requests answered, by what their callers were told: posted, rejected, refused, failed or unknown.",
+        "Requests answered, by outcome: posted, rejected, refused, failed or unknown.",
     ),
     (
         CALL,
-        "How long callers waited: from when a call (of one request or a batch) or a session's frame was read to its last answer.",
+        "Time from receiving a call, a batch or a session's frame to its last reply.",
     ),
     (FRAMES, "Frames sent to the shards' leaders."),
     (FRAME, "How long a leader took to answer a frame."),
     (
         RESENT,
-        "Requests sent more than once, with the same key: a leader changed, was busy, or its stream broke.",
+        "Requests resent with the same key because a leader changed or was busy, or a stream broke.",
     ),
     (
         JUDGED,
@@ -44,7 +44,7 @@ pub const SERIES: &[(&str, &str)] = &[
     ),
     (
         CALLED,
-        "What banks have said by themselves about payments, by whether it was heard first or again: that changes nothing.",
+        "Payment callbacks from banks, by whether each was the first or a duplicate. A duplicate has no effect.",
     ),
 ];
 
@@ -56,18 +56,18 @@ const SECONDS: &[f64] = &[
 /// The buckets of its histograms, in seconds.
 pub const BUCKETS: &[(&str, &[f64])] = &[(CALL, SECONDS), (FRAME, SECONDS)];
 
-/// What a caller was told.
+/// The `outcome` label of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Told {
-    /// The ledger did it.
+    /// The ledger applied it.
     Posted,
-    /// The ledger said no.
+    /// The ledger rejected it.
     Rejected,
-    /// The edge said no: the request made no sense.
+    /// The gateway refused it.
     Refused,
     /// It was not proposed.
     Failed,
-    /// It may have been.
+    /// It may have been proposed.
     Unknown,
 }
 
@@ -89,13 +89,12 @@ impl Told {
 /// How a call arrived. The metric label is `door`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CallKind {
-    /// A call that waits for its answer.
+    /// A unary or batch call.
     Call,
     /// A session's frame.
     Session,
 }
 
-/// A gateway's handles.
 pub struct Meter {
     requests: [Counter; 5],
     call: Histogram,
@@ -109,7 +108,7 @@ pub struct Meter {
 }
 
 impl Default for Meter {
-    /// Handles that lead nowhere.
+    /// A meter that records nothing.
     fn default() -> Self {
         Self::new(&metrics::NoopRecorder)
     }
@@ -122,7 +121,7 @@ impl fmt::Debug for Meter {
 }
 
 impl Meter {
-    /// Handles of this recorder.
+    /// Registers the metrics with a recorder.
     #[must_use]
     pub fn new(recorder: &dyn Recorder) -> Self {
         metrics::with_local_recorder(recorder, || Self {
@@ -144,13 +143,13 @@ impl Meter {
         self.traffic.read()
     }
 
-    /// A bank has said what became of a payment, perhaps not for the first time.
+    /// Counts a bank's callback. `is_again` marks a duplicate.
     pub fn called_back(&self, is_again: bool) {
         let [first, again] = &self.called;
         if is_again { again } else { first }.increment(1);
     }
 
-    /// A call was answered.
+    /// Records a finished call.
     pub(crate) fn answered(
         &self,
         kind: CallKind,
@@ -175,14 +174,14 @@ impl Meter {
         }
     }
 
-    /// The risk engine has judged a payment.
+    /// Counts a verdict of the risk engine.
     pub(crate) fn judged(&self, verdict: Verdict) {
         if let Some(counter) = self.judged.get(verdict as usize) {
             counter.increment(1);
         }
     }
 
-    /// A frame went out, with so many requests that had gone out before.
+    /// Counts a sent frame, with `again` resent requests.
     pub(crate) fn sent(&self, again: usize) {
         self.frames.increment(1);
         if again > 0 {
@@ -190,13 +189,13 @@ impl Meter {
         }
     }
 
-    /// A frame was answered.
+    /// Records a frame's round-trip time.
     pub(crate) fn heard(&self, took: Duration) {
         self.frame.record(took);
     }
 }
 
-/// How a gateway stands, for whoever looks at it from outside.
+/// A gateway's live state, for health checks and gauges.
 #[derive(Clone, Debug)]
 pub struct Vitals {
     pub(crate) budget: Arc<Budget>,
@@ -204,19 +203,20 @@ pub struct Vitals {
     pub standing: watch::Receiver<Standing>,
 }
 
-/// How a gateway stands with its shards.
+/// A gateway's view of the leaders, and its readiness.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Standing {
-    /// Each shard's leader, as far as it is known, in the order of the shards.
+    /// Each shard's leader if known, in shard order.
     pub leaders: Vec<Option<u64>>,
-    /// Whether it takes nothing new any more.
+    /// Whether the gateway refuses new requests.
     pub draining: bool,
     /// Whether it has read the directory since it started.
     pub is_directory_read: bool,
 }
 
 impl Standing {
-    /// The standing of two workers together. A client may reach either, so a leader counts only if both know one.
+    /// Combines two workers' standings. A client may reach either, so a leader counts only if both
+    /// know one.
     pub(crate) fn and(self, other: &Self) -> Self {
         let pairs = self.leaders.into_iter().zip(&other.leaders);
         Self {
@@ -247,19 +247,18 @@ impl Standing {
 }
 
 impl Vitals {
-    /// How it stands now.
     #[must_use]
     pub fn standing(&self) -> Standing {
         self.standing.borrow().clone()
     }
 
-    /// Requests that wait for their answers, or whose answers are not read yet.
+    /// Requests that await a reply, or whose reply the caller has not read yet.
     #[must_use]
     pub fn requests_in_flight(&self) -> usize {
         self.budget.requests_taken()
     }
 
-    /// What they weigh in bytes.
+    /// The size of those requests in bytes.
     #[must_use]
     pub fn bytes_in_flight(&self) -> usize {
         self.budget.bytes_taken()

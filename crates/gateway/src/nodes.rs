@@ -1,5 +1,5 @@
-//! The nodes' addresses, and one connection to each: all shards' streams and reads share it. When the gateway has new
-//! certificates, what comes next goes over a new connection, and what is under way ends on the old one.
+//! The nodes' addresses, and one connection to each, which all streams and reads share. After a
+//! certificate change, new calls use a new connection, and calls in flight finish on the old one.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,21 +19,21 @@ use wire::proto::cluster::{Leader, ReadReply, ReadRequest};
 use crate::config::{Topology, is_address};
 use crate::dial::{Dial, Wire};
 
-/// How long a connection may take to be made.
+/// The connect timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
 
-/// How often a silent node is asked for a sign of life, and how long it may take to give one. A paused leader is then
-/// noticed within two seconds, and a busy one is not given up.
+/// The keep-alive interval and timeout. They detect a paused leader within two seconds, but
+/// tolerate a busy one.
 const PING_EVERY: Duration = Duration::from_millis(500);
 const PING_MAX: Duration = Duration::from_millis(1_500);
 
-/// Bytes that may be on their way to us unread: several whole answers.
+/// The flow-control window: several full replies.
 const WINDOW_BYTES: u32 = 4 << 20;
 
-/// Nodes that are known at the most: more than a cluster has, and hints cannot make us collect them for ever.
+/// The bound on known nodes. It exceeds any cluster's size, and keeps hints from growing the map
+/// without limit.
 const NODES_MAX: usize = 256;
 
-/// The nodes that are known.
 #[derive(Debug)]
 pub struct Nodes {
     known: Mutex<BTreeMap<u64, Node>>,
@@ -46,12 +46,12 @@ pub struct Nodes {
 struct Node {
     address: String,
     channel: Channel,
-    /// What the channel's connections show.
+    /// The TLS identity that the channel presents.
     shown: Option<Arc<Identity>>,
 }
 
 impl Nodes {
-    /// The configured nodes. Connections are made when they are needed.
+    /// Registers the configured nodes. Connections are opened lazily.
     pub fn new(topology: &Topology, identity: Option<watch::Receiver<Arc<Identity>>>) -> Self {
         let nodes = Self {
             known: Mutex::new(BTreeMap::new()),
@@ -75,7 +75,7 @@ impl Nodes {
         self.is_open.store(is_open, Ordering::Relaxed);
     }
 
-    /// Follows the addresses of a topology that is edited.
+    /// Applies address changes when the topology file is edited.
     pub async fn follow(self: Arc<Self>, mut addresses: watch::Receiver<BTreeMap<u64, String>>) {
         while addresses.changed().await.is_ok() {
             self.update(&addresses.borrow());
@@ -116,7 +116,7 @@ impl Nodes {
         self.identity.as_ref().map(|identity| Arc::clone(&identity.borrow()))
     }
 
-    /// Every node that is known: those configured, and those that were named since.
+    /// All known nodes, whether configured or learned.
     pub(crate) fn ids(&self) -> Vec<u64> {
         self.lock().keys().copied().collect()
     }
@@ -126,8 +126,8 @@ impl Nodes {
         self.lock().iter().map(|(id, node)| (*id, node.address.clone())).collect()
     }
 
-    /// Learns of a node that somebody named. What was known before wins: the configuration may name an address that
-    /// only we can reach.
+    /// Adds a node from a hint. A known address is kept, because the configured one may be the only
+    /// one that this gateway can reach.
     pub(crate) fn learn(&self, named: &Leader) {
         let mut known = self.lock();
         if known.contains_key(&named.node_id) || known.len() >= NODES_MAX {

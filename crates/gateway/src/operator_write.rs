@@ -161,7 +161,7 @@ fn payment(part: &Part) -> String {
     }
 }
 
-/// What [`payment`] does not know: a card, a refund's amount, or an alias's account.
+/// The details that [`payment`] does not cover: a card, a refund's amount, or an alias's account.
 fn particulars(command: &Command) -> Option<String> {
     if let Command::Direct { record: Record::Alias(account), .. } = command {
         return Some(format!(" to {account}"));

@@ -49,7 +49,8 @@ impl TenantPool {
         Self { all: Arc::new(Semaphore::new(max)), tenants: PerTenant::new(), tenant_max }
     }
 
-    /// Waits for a place, behind at most `tenant_max` waiters of each other tenant. The caller bounds the wait.
+    /// Waits for a place, behind at most `tenant_max` waiters of each other tenant. The caller
+    /// bounds the wait.
     ///
     /// # Panics
     /// Never: the semaphores are not closed.
@@ -59,8 +60,8 @@ impl TenantPool {
         TenantPermit { _permits: [shared, own] }
     }
 
-    /// Takes a place at once, unless the tenant already holds as many as are free. Each stalled tenant thus leaves half of what
-    /// it found.
+    /// Takes a place at once, unless the tenant already holds as many as are free. So a stalled
+    /// tenant takes at most half of the free places.
     pub fn try_acquire(&self, tenant: TenantId) -> Option<TenantPermit> {
         let own = self.own(tenant);
         if self.tenant_max.saturating_sub(own.available_permits()) >= self.all.available_permits() {

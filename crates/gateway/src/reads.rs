@@ -1,7 +1,7 @@
-//! Reads: one question to a shard's leader, or to any replica when a stale answer will do.
+//! Reads, which go to a shard's leader, or to any replica if a stale answer is allowed.
 //!
-//! A read changes nothing, so it is asked again, at whoever leads now, until somebody answers or its caller stops
-//! waiting.
+//! A read changes nothing, so it is retried at the current leader until it succeeds or its deadline
+//! passes.
 
 mod activity;
 mod annotations;
@@ -52,26 +52,26 @@ use crate::dial::Dial;
 use crate::link::{Link, Suspicion, pause, voters};
 use crate::router::Router;
 
-/// How often a question is asked at the most: as often as a request is sent.
+/// The most attempts of a read, the same as for a write.
 const ASKS_MAX: u32 = 48;
 
-/// How long one node may take to answer before another is asked: well above a loaded leader's, well below a caller's
-/// patience.
+/// The timeout of one attempt: well above a loaded leader's latency, and well below a call's
+/// deadline.
 const ASK_MAX: Duration = Duration::from_secs(2);
 
-/// Asks the shards.
+/// Sends reads to the shards.
 #[derive(Debug)]
 pub struct Reads {
     router: Arc<Router>,
     nodes: Arc<dyn Dial>,
-    /// The nodes that were configured to have a replica of each shard, in the order of the shards.
+    /// The configured nodes of each shard, in shard order.
     replicas: Vec<Vec<u64>>,
-    /// The directory, as far as it is known.
+    /// The gateway's copy of the directory.
     known: Cached<Arc<Directory>>,
     envelope_views: EnvelopeViews,
 }
 
-/// One question, and how it may be answered.
+/// One read, with its freshness and deadline.
 struct Ask {
     link: Arc<Link>,
     stale_ok: bool,
@@ -110,7 +110,7 @@ impl Reads {
         Ok(v1::Account { memo, metadata, ..shown })
     }
 
-    /// An account, and up to where that is true.
+    /// An account, and the log position of the read.
     pub(crate) async fn account_by_id(
         &self,
         account: (TenantId, AccountId),
@@ -165,7 +165,6 @@ impl Reads {
         Ok((bucket, convert::position(reply.index, Time(reply.time_ms))))
     }
 
-    /// Reads a hold.
     pub async fn hold(
         &self,
         context: TenantContext<'_>,
@@ -245,7 +244,7 @@ impl Reads {
             Ok((order, now, position)) => {
                 Ok(convert::customer((&order, now), position, (banks, &*self.known(context)?)))
             }
-            // Nobody has said anything of him yet; that the account is there is enough.
+            // There is no customer record yet. Any existing account has the default one.
             Err(status) if status.code() == Code::NotFound => {
                 let name = asked.account.clone();
                 let asked = v1::GetAccountRequest { name, stale_ok: asked.stale_ok };
@@ -255,7 +254,8 @@ impl Reads {
         }
     }
 
-    /// Whether anything is known of an account's customer: if so, that is for ever.
+    /// Whether an account has a customer record. A record is never removed, so a stale `true` is
+    /// safe.
     pub(crate) async fn has_customer(
         &self,
         context: TenantContext<'_>,
@@ -278,7 +278,7 @@ impl Reads {
         self.order(context, convert::customer_of(context.tenant, account), how).await
     }
 
-    /// A card that somebody has bound.
+    /// A card that is bound to the account.
     pub(crate) async fn card(
         &self,
         context: TenantContext<'_>,
@@ -287,14 +287,14 @@ impl Reads {
     ) -> Result<Card, Status> {
         let found = match self.customer_order(context, account, (false, deadline)).await {
             Ok((order, ..)) => Body::of(&order).card(card).cloned(),
-            // Nobody has bound anything to the account.
+            // Without a customer record, the account has no cards.
             Err(status) if status.code() == Code::NotFound => None,
             Err(status) => return Err(status),
         };
         found.ok_or_else(|| status::rejection(&Rejection::CardNotFound, false))
     }
 
-    /// An order, at which log time, and up to where that is true.
+    /// An order, with the log time and position of the read.
     pub(crate) async fn order(
         &self,
         context: TenantContext<'_>,
@@ -304,7 +304,7 @@ impl Reads {
         Ok(self.annotated_order(context, id, how).await?.0)
     }
 
-    /// The same with its memo and metadata.
+    /// Like [`Self::order`], with the memo and metadata.
     pub(crate) async fn annotated_order(
         &self,
         context: TenantContext<'_>,
@@ -343,7 +343,6 @@ impl Reads {
         read(ledger::codec::get_hot(&bytes).ok())
     }
 
-    /// An account's endpoint.
     pub(crate) async fn endpoint(
         &self,
         context: TenantContext<'_>,
@@ -356,7 +355,7 @@ impl Reads {
         Ok((order, position))
     }
 
-    /// A page of an account's events, and how many were asked for.
+    /// A page of an account's events, and the requested page size.
     pub(crate) async fn events(
         &self,
         context: TenantContext<'_>,
@@ -372,7 +371,7 @@ impl Reads {
             after_index: after.place.index,
             after_number: after.place.number,
             after_shard: after.shard.into(),
-            // Whoever has been told an event by this log need not prove it.
+            // A stale read continues from an id that this log issued, so its time is not checked.
             after_ms: if asked.stale_ok { 0 } else { after.at.0 },
             without_postings: asked.without_postings,
             limit,
@@ -435,7 +434,7 @@ impl Reads {
         })
     }
 
-    /// What a shard keeps under a key.
+    /// The stored outcome of a key.
     pub(crate) async fn kept_reply(
         &self,
         scoped: &ScopedKey,
@@ -532,7 +531,7 @@ impl Reads {
         }
     }
 
-    /// A page of what a shard keeps of a whole cut; `None` when it does not keep it.
+    /// A page of a shard's whole cut. `None` if the shard does not have that cut.
     pub(crate) async fn cut_page(
         &self,
         slot: Slot,
@@ -549,7 +548,7 @@ impl Reads {
         }
     }
 
-    /// What has changed in the directory after a version, a page of it: everything that was decided before this is asked.
+    /// A page of the directory's changes after a version. The read is linearizable.
     pub(crate) async fn directory(
         &self,
         after: u64,
@@ -598,7 +597,7 @@ impl Reads {
         reported.unwrap_or_else(configured)
     }
 
-    /// Asks until somebody answers.
+    /// Retries a read until a node answers or the deadline passes.
     async fn ask(&self, ask: Ask) -> Result<ReadReply, Status> {
         let link = &ask.link;
         let mut hint: Option<Leader> = None;
@@ -692,13 +691,13 @@ impl Reads {
     }
 }
 
-/// Why a node did not answer.
+/// Why an attempt failed.
 enum Miss {
-    /// It does not lead; whom it names instead.
+    /// The node is not the leader, and may have a hint.
     NotLeader(Option<Leader>),
-    /// It could not, now.
+    /// A temporary failure.
     Failed(Failure),
-    /// Nobody ever will.
+    /// A permanent error.
     Final(Box<Status>),
 }
 
@@ -733,7 +732,7 @@ fn show(
     })
 }
 
-/// An answer that this release cannot read is no answer: its node is newer.
+/// Fails on an answer that cannot be decoded, which means that the node runs a newer release.
 pub(crate) fn read<T>(answer: Option<T>) -> Result<T, Status> {
     answer.ok_or_else(|| status::failure(Failure::InvalidRecord, None))
 }

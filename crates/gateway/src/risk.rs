@@ -1,15 +1,15 @@
-//! The risk engine: somebody outside is asked before money moves.
+//! The risk check: an external engine judges payments before they are sent.
 //!
-//! What it denies, the ledger refuses, under the request's own key ([`ledger::Command::Deny`]): whoever repeats the request hears the same for
-//! ever, and whoever repeats one that was done hears that it was. What it wants a proof for, or has not decided, goes no further, unless it was
-//! done before: then its caller hears that.
-//!
-//! What it allows carries the verdict into the log ([`ledger::Command::Allow`]), where it becomes an event about the order. What it lets wait is
-//! noted there before its caller hears of it ([`ledger::Command::Defer`]).
+//! - A denied request is sent as [`ledger::Command::Deny`] under its own key, so the rejection is
+//!   final. If the key already has an outcome, that is replayed.
+//! - An allowed request carries the verdict into the log ([`ledger::Command::Allow`]), where it
+//!   becomes an event of the order.
+//! - A challenged or held request is not sent, unless its key already has an outcome to replay. The
+//!   deferral is logged ([`ledger::Command::Defer`]) before the caller gets the error.
 
 #![warn(
     clippy::wildcard_enum_match_arm,
-    reason = "a new variant must be decided wherever money is"
+    reason = "code that moves money must handle every new variant"
 )]
 
 use std::collections::BTreeMap;
@@ -35,57 +35,59 @@ use crate::meter::Meter;
 use crate::reads::Reads;
 use crate::router::{Halt, Router};
 
-/// Keys that are looked up at once, and how long that may take: others wait behind them.
+/// Concurrent key look-ups, and the timeout of each. It is short because other requests wait behind
+/// them.
 const LOOK_UPS: usize = 64;
 const LOOK_UP_MAX: Duration = Duration::from_millis(500);
 
-/// Where a caller says how the payer has proven who he is.
+/// The header that states how the payer's identity was verified.
 pub const PROOF: &str = "paycore-proof";
 
-/// Asks a risk engine.
+/// A client of a risk engine.
 pub trait RiskEngine: Debug + Send + Sync {
-    /// What it says to payments, in their order. What it says nothing to is held.
+    /// Returns a verdict for each payment, in order. A missing verdict counts as [`Verdict::Hold`].
     fn judge(&self, payments: Vec<Payment>) -> BoxFuture<'static, Vec<Verdict>>;
 }
 
-/// What a risk engine says to a payment: the later ones are stricter.
+/// A risk engine's verdict on a payment, ordered from least to most strict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// It may be made.
     Allow,
-    /// The engine said nothing in time, and the configuration allows it then. No engine says this.
+    /// The engine did not answer in time, and the configured default is to allow. An engine cannot
+    /// send this.
     #[serde(skip)]
     AllowByDefault,
-    /// The payer has to prove who he is first.
+    /// The payer must verify their identity first.
     Challenge,
-    /// Somebody has to look at it first.
+    /// The payment needs a manual review.
     Hold,
-    /// It may never be made.
+    /// The payment is rejected permanently.
     Deny,
 }
 
-/// Money that somebody wants to move, as a risk engine is told of it. A request has one for each account that pays.
+/// A payment as it is sent to the risk engine. A request has one for each paying account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Payment {
-    /// Whose request it is.
     pub tenant: u32,
-    /// Its key, as 32 hexadecimal digits: the same one, whenever it is asked about again.
+    /// The idempotency key as 32 hexadecimal digits. It is the same in every retry.
     pub key: String,
-    /// What moves the money: `transfer`, `payment` (counted against the payer's limits), `hold`, `card`, `autopay` (monthly, or a plan's total) or
-    /// `share` (of a charge), or `service` (consent to later debits).
+    /// The kind of payment, such as `transfer`, `payment` (counted against the payer's limits),
+    /// `hold`, `card`, `credit`, `autopay` (monthly, or a plan's total), `share` (of a charge) or
+    /// `service` (consent to later debits).
     pub by: &'static str,
-    /// Whose money it is: `accounts/acc_…`, or the charge of which parts go to others.
+    /// `accounts/acc_…`, or the charge that is being shared.
     pub payer: String,
-    /// Who is paid: accounts, or what is paid for, such as `charges/chg_…`. Nobody, when the money goes to a card or comes from one.
+    /// Accounts, or orders such as `charges/chg_…`. Empty for money to or from a card.
     pub payees: Vec<String>,
-    /// How much, in minor units; nothing, when a card's bill says so.
+    /// The amount in minor units. Absent if it is not known yet, as when a card's bill determines
+    /// it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub units_minor: Option<u64>,
-    /// In what; the charge's own currency, when absent.
+    /// Absent for a share, which is in the charge's currency.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub currency: Option<&'static str>,
-    /// How the payer has proven who he is, as the caller has it.
+    /// How the payer's identity was verified, as the caller states it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proof: Option<Arc<str>>,
 }
@@ -93,7 +95,7 @@ pub struct Payment {
 /// One payer's part of a request.
 pub(crate) struct Part {
     by: &'static str,
-    /// An account, or a charge as the payee that it is.
+    /// An account, or a charge's payee id.
     payer: AccountId,
     pub(crate) payees: Vec<AccountId>,
     pub(crate) minor: Option<u64>,
@@ -150,7 +152,7 @@ impl Part {
         Some(Self { by, payer, payees, minor: Some(amount.minor()), currency })
     }
 
-    /// What is asked of an order, where that moves money or will.
+    /// The payment that an action on an order makes or schedules, if any.
     fn of_action(order: OrderId, action: &[u8], payer: Option<AccountId>) -> Option<Self> {
         if order.product() == Some(ledger::SubKind::Closure.into()) {
             let payout = get_hot::<products::closure::Action>(action).ok()?.payout()?;
@@ -220,7 +222,7 @@ impl Part {
         }
     }
 
-    /// As the engine is told of it.
+    /// The form that is sent to the engine.
     fn payment(self, request: &Request, proof: Option<&Arc<str>>) -> Payment {
         let Self { by, payer, payees, minor, currency } = self;
         Payment {
@@ -235,7 +237,7 @@ impl Part {
         }
     }
 
-    /// What tells the payer that it waits.
+    /// The request that records the deferral on the payer's shard.
     fn deferred(self, &Request { key, tenant, .. }: &Request, deferral: Deferral) -> Intent {
         let Self { payer, payees, minor, .. } = self;
         let order = std::iter::once(payer).chain(payees).find_map(OrderId::of_payee);
@@ -245,8 +247,9 @@ impl Part {
     }
 }
 
-/// The payments that an intent would make. What only gives back (refunds, reversals) and what a hold was placed for is none; but a share that
-/// comes back to a charge is, because only the charge can tell it from its payment.
+/// The payments that an intent would make. Refunds, reversals and the posting of a hold are not
+/// payments. A share that is returned to a charge is, because only the charge can distinguish it
+/// from a payment.
 pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
     match request.command.bare() {
         Command::Transfer { debit, credit, amount, currency } => {
@@ -305,7 +308,7 @@ pub(crate) fn parts(Intent { request, payer, .. }: &Intent) -> Vec<Part> {
     }
 }
 
-/// The risk engine, who counts what it says, who knows what was done already, and who notes what waits.
+/// The risk engine, with what is needed to count verdicts, look up keys and record deferrals.
 #[derive(Clone, Debug)]
 pub(crate) struct RiskCheck {
     pub(crate) engine: Arc<dyn RiskEngine>,
@@ -315,7 +318,7 @@ pub(crate) struct RiskCheck {
 }
 
 impl RiskCheck {
-    /// What is left of requests once their payments are judged.
+    /// Judges the requests' payments. Returns each request as it should be sent, or why it is not.
     pub(crate) async fn judge(
         &self,
         requests: Vec<Result<Intent, Halt>>,
@@ -336,7 +339,7 @@ impl RiskCheck {
         }
         let mut verdicts = self.engine.judge(asked).await.into_iter();
         let judged = requests.into_iter().zip(counts).map(|(read, count)| {
-            // The strictest counts. What nothing was said to is held.
+            // The strictest verdict wins. A missing one counts as a hold.
             let verdict = (0..count).map(|_| verdicts.next().unwrap_or(Verdict::Hold)).max();
             (read, verdict)
         });
@@ -364,7 +367,7 @@ impl RiskCheck {
             }
             Verdict::Deny => {
                 let denied = intent.request.denied();
-                // One that is too long for a record is refused by the router.
+                // If the request is too large for a record, the router refuses it.
                 return Ok(match denied {
                     Ok(request) => Intent { request, ..intent },
                     Err(_) => intent,
@@ -373,7 +376,7 @@ impl RiskCheck {
             Verdict::Challenge => (Deferral::Challenge, Failure::RiskChallenged),
             Verdict::Hold => (Deferral::Review, Failure::RiskHeld),
         };
-        // What was done under this key is not done again: the ledger says what became of it.
+        // If the key is already known, send the request so that the ledger replays its outcome.
         let soon =
             Instant::now().checked_add(LOOK_UP_MAX).map_or(deadline, |soon| soon.min(deadline));
         match self.reads.is_known(&intent.request.scoped_key(), soon).await {
@@ -386,8 +389,8 @@ impl RiskCheck {
         }
     }
 
-    /// Has each payer's shard note that his payment waits, and says whether all have answered. Nothing is noted of a payer whom nobody knows,
-    /// or of another payment under the same key.
+    /// Records the deferral on each payer's shard. Returns whether all shards answered. Nothing is
+    /// recorded for an unknown payer, or for another payment under the same key.
     async fn note(&self, intent: &Intent, deferral: Deferral, deadline: Instant) -> bool {
         let notes = parts(intent).into_iter().map(|part| part.deferred(&intent.request, deferral));
         let finished = self.router.send(deadline, notes.map(Ok::<_, Refusal>));

@@ -1,4 +1,4 @@
-//! The one way from a door to a shard.
+//! The router, through which every write passes from the API to its shard's link.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,18 +15,18 @@ use crate::link::Link;
 use crate::meter::Meter;
 use crate::trace::Sampling;
 
-/// Bytes that a request without legs counts for: its record and what remembers it.
+/// The budget charge of a request without legs, in bytes: its record and its bookkeeping.
 const REQUEST_BYTES: usize = 128;
 
 /// Bytes that each leg adds.
 const LEG_BYTES: usize = 40;
 
-/// Why a request goes no further than its door.
+/// Why the gateway does not send a request.
 #[derive(Debug)]
 pub enum Halt {
-    /// It will be refused again.
+    /// A retry would be refused too.
     Refused(Refusal),
-    /// It may be sent again.
+    /// A retry may succeed.
     Failed(Failure),
     /// A read showed that the ledger would reject it. Nothing is recorded under its key.
     Rejected(Rejection),
@@ -61,7 +61,7 @@ pub struct Router {
 }
 
 impl Router {
-    /// A router to the shards' links, in their order, and the meta group's.
+    /// Takes the shards' links in order, and the meta group's link.
     pub(crate) fn new(
         shards: Shards,
         (links, meta): (Vec<Arc<Link>>, Arc<Link>),
@@ -71,12 +71,11 @@ impl Router {
         Self { shards, links, meta, budget, draining, meter, sampling: Sampling::default() }
     }
 
-    /// The same, counting what it does, and tracing some of it.
+    /// Adds metrics and trace sampling.
     pub(crate) fn watched(self, meter: Arc<Meter>, sampling: Sampling) -> Self {
         Self { meter, sampling, ..self }
     }
 
-    /// What counts for it.
     pub fn meter(&self) -> &Meter {
         &self.meter
     }
@@ -86,23 +85,24 @@ impl Router {
         self.sampling
     }
 
-    /// From now on nothing new is taken.
+    /// Refuses all new requests from now on.
     pub(crate) fn drain(&self) {
         self.draining.store(true, Ordering::Relaxed);
     }
 
-    /// Whether so many requests would be refused at once: the gateway or the tenant's share is full.
+    /// Whether this many requests would be refused because the gateway or the tenant's share is
+    /// full.
     pub(crate) fn is_too_full_for(&self, tenant: TenantId, requests: usize) -> bool {
         !self.budget.has_room(tenant, requests)
     }
 
-    /// Opens a call of so many requests.
+    /// Opens a call with this many requests.
     pub(crate) fn open(&self, caller: impl Into<Caller>, requests: usize, way: Way) -> Opening {
         let permit = Permit::empty(Arc::clone(&self.budget));
         Opening::new(caller, requests, (permit, Arc::clone(&self.meter)), way)
     }
 
-    /// Sends the requests of a call on their way; gives what will hear what became of them.
+    /// Routes a call's requests. The receiver yields the finished call.
     pub(crate) fn send(
         &self,
         caller: impl Into<Caller>,
@@ -117,7 +117,7 @@ impl Router {
         finished
     }
 
-    /// Sends one request of a call on its way, or writes at its place why not.
+    /// Queues one request of a call, or stores at its place why it is not sent.
     pub(crate) fn route(
         &self,
         call: &mut Opening,
@@ -152,7 +152,6 @@ impl Router {
         }
     }
 
-    /// How accounts are dealt out to shards.
     pub(crate) const fn shards(&self) -> Shards {
         self.shards
     }
@@ -163,7 +162,6 @@ impl Router {
         self.links.get(shard).expect("the configuration places every shard")
     }
 
-    /// The meta group's link.
     pub(crate) const fn meta(&self) -> &Arc<Link> {
         &self.meta
     }
@@ -203,7 +201,8 @@ mod tests {
 
     use super::*;
 
-    /// What becomes of two requests at once, one of which the edge refuses.
+    /// Sends a valid and an invalid request in one call, and checks that the valid one fails with
+    /// `code`.
     async fn check(router: &Router, left: Duration, code: &str) {
         let command = Command::Close { account: AccountId::from_u128(1) };
         let request = Request { key: Key::from_u128(1), tenant: TenantId(0), command };
@@ -218,7 +217,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_cannot_be_taken_is_refused_at_once() {
+    async fn a_request_that_cannot_be_admitted_fails_at_once() {
         let shards = Shards::new(1).expect("one");
         let link = || crate::link::handles(shards);
         let router = Router::new(shards, link(), Budget::new(0, 1_000));

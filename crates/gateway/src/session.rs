@@ -1,6 +1,6 @@
-//! The session door: frames of requests in, frames of outcomes out, many in flight.
+//! Streaming sessions: frames of requests in and frames of outcomes out, with many in flight.
 //!
-//! A session may outlive its caller's key: every frame is judged by the keyring of its moment.
+//! A session may outlive its caller's key, so every frame is checked against the current keyring.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -24,14 +24,14 @@ use crate::risk::RiskCheck;
 use crate::router::{Halt, Router};
 use crate::trace::{About, TRACEPARENT};
 
-/// Requests that one session may have in flight or unread: four full frames. Past that its next frame is not read, and
-/// its sender waits. One session alone cannot use up the gateway's budget.
+/// The most requests that one session may have in flight or unread: four full frames. Beyond that,
+/// its next frame is not read, so that one session cannot use up the gateway's budget.
 const REQUESTS_IN_FLIGHT_MAX: u32 = 32_768;
 
 /// A session's answers.
 pub(crate) type Answers = Pin<Box<dyn Stream<Item = Result<Outcomes, Status>> + Send>>;
 
-/// A session's frames, as a network brings them.
+/// A session's incoming frames.
 pub(crate) trait Frames:
     Stream<Item = Result<Frame, Status>> + Send + Unpin + 'static
 {
@@ -39,12 +39,11 @@ pub(crate) trait Frames:
 
 impl<S> Frames for S where S: Stream<Item = Result<Frame, Status>> + Send + Unpin + 'static {}
 
-/// Who judges a session's payments, and how their payer has proven who he is.
+/// The risk check, and how the session's payer was verified.
 type Judge = (RiskCheck, Option<Arc<str>>);
 
 type Told = mpsc::UnboundedSender<Result<(u64, Finished), Status>>;
 
-/// Opens a session.
 pub(crate) fn open(
     api: &Api,
     grant: Grant,
@@ -52,10 +51,10 @@ pub(crate) fn open(
     frames: impl Frames,
     draining: watch::Receiver<bool>,
 ) -> Answers {
-    // Unbounded in itself; what is in it holds room, and room is bounded.
+    // The channel is unbounded, but each item holds a permit of `room`, which is bounded.
     let (told, answers) = mpsc::unbounded_channel();
     let room = Arc::new(Semaphore::new(
-        usize::try_from(REQUESTS_IN_FLIGHT_MAX).expect("32,768 fit everywhere"),
+        usize::try_from(REQUESTS_IN_FLIGHT_MAX).expect("32,768 fits in usize"),
     ));
     let (router, reads, access) =
         (Arc::clone(&api.router), Arc::clone(&api.reads), api.access.clone());
@@ -77,7 +76,8 @@ async fn answer(
     Ok(finished.answer(id))
 }
 
-/// Reads requests on a caller's behalf. Those past the tenant's rate go no further.
+/// Validates and authorizes a batch of requests. Those over the rate limit fail with
+/// `RATE_LIMITED`.
 pub(crate) fn read_all(
     grant: &Grant,
     requests: Vec<impl ToIntent>,
@@ -94,7 +94,6 @@ pub(crate) fn read_all(
 struct Reader {
     router: Arc<Router>,
     risk: Option<Judge>,
-    /// Absent in the simulator, whose gateways do not read.
     reads: Arc<Reads>,
     access: Access,
     grant: Grant,
@@ -103,9 +102,10 @@ struct Reader {
 }
 
 impl Reader {
-    /// Reads frames until the caller ends, hangs up, or the gateway drains. What is in flight is still answered.
+    /// Reads frames until the caller closes the stream or disconnects, or the gateway drains.
+    /// Requests in flight are still answered.
     async fn run(self, mut frames: impl Frames, mut draining: watch::Receiver<bool>) {
-        // Who always has a frame ready is told to go too.
+        // Check on every pass, or a caller that always has a frame ready would never be drained.
         while !*draining.borrow() {
             let frame = tokio::select! {
                 biased;
@@ -130,7 +130,8 @@ impl Reader {
         Ok(grant)
     }
 
-    /// Sends a frame's requests on their way, once there is room for them; `None` when nobody listens any more.
+    /// Routes a frame's requests once the session has room for them. `None` if the caller has
+    /// disconnected.
     async fn take(&self, frame: Frame, grant: &Grant) -> Option<()> {
         let Frame { head, requests: wanted } = frame;
         let deadline = deadline::of_frame(head.timeout_ms);
@@ -147,7 +148,7 @@ impl Reader {
         let trace = self.router.sampling().begin(said, about);
         let caller = Caller { deadline, trace, proof: None, operator: None };
         let mut call = self.router.open(caller, wanted.len(), way);
-        // Refusing must cost little when there is most to refuse: nobody reads what the frame asks for.
+        // Refusing must be cheap under overload, so it comes before validating the requests.
         if self.router.is_too_full_for(grant.tenant, wanted.len()) {
             call.fail(Failure::Overloaded);
             return Some(());
@@ -190,7 +191,7 @@ impl Reader {
             _ = self.room.acquire_many(REQUESTS_IN_FLIGHT_MAX) => {}
             () = self.told.closed() => {}
         }
-        // Whoever hung up needs no error.
+        // The send fails only if the caller has disconnected.
         let _ = self.told.send(Err(status::refusal(refusal)));
     }
 }

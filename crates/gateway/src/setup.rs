@@ -74,7 +74,7 @@ pub struct Setup {
     role: Role,
 }
 
-/// What all workers use as it is.
+/// The state that all workers share.
 #[derive(Clone, Debug, Default)]
 struct Shared {
     directory: Arc<SharedDirectory>,
@@ -109,7 +109,8 @@ impl Setup {
         Self { config, options, budget, standing, keys, shared, role: Role::Only }
     }
 
-    /// Divides the gateway into workers, all of which must be started. [`Self::vitals`] taken before cover them all.
+    /// Divides the gateway into workers, all of which must be started. [`Self::vitals`] obtained
+    /// before the split cover all workers.
     #[must_use]
     pub fn split(self, workers: NonZeroUsize) -> Vec<Self> {
         if workers == NonZeroUsize::MIN {

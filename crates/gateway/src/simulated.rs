@@ -23,22 +23,22 @@ use crate::services::payments::PaymentCodes;
 use crate::session;
 use crate::setup::Setup;
 
-/// A gateway without listeners. Whoever reaches it is the operator.
+/// A gateway without listeners. Every caller is the operator.
 #[derive(Debug)]
 pub struct Edge {
-    /// Implements the gRPC services. Call them within the gateway's life.
+    /// Implements the gRPC services. Call them within the gateway's simulated process.
     pub api: Arc<Api>,
     vitals: Vitals,
-    /// Tells each session that the gateway drains. They do not share a channel, for it would wake them in an order that no
-    /// seed decides.
+    /// One drain signal for each session. A shared channel would wake them in an order that the
+    /// seed does not control.
     sessions: Mutex<Vec<watch::Sender<bool>>>,
 }
 
 impl Edge {
-    /// Begins one within the life that is running now.
+    /// Starts a gateway in the current simulated process.
     ///
     /// # Panics
-    /// Outside a run.
+    /// Outside a simulation.
     #[must_use]
     pub fn begin(setup: Setup, dial: &Arc<dyn Dial>) -> Self {
         let vitals = setup.vitals();
@@ -46,15 +46,15 @@ impl Edge {
         Self { api, vitals, sessions: Mutex::default() }
     }
 
-    /// Opens a session within the life that is running now: frames in, answers out.
+    /// Opens a session in the current simulated process.
     ///
     /// # Panics
-    /// Outside a run.
+    /// Outside a simulation.
     pub fn session(
         &self,
         frames: impl Stream<Item = Result<SessionRequest, Status>> + Send + Unpin + 'static,
     ) -> BoxStream<'static, Result<SessionResponse, Status>> {
-        let grant = self.api.access.grant(None, None).expect("without keys everybody is let in");
+        let grant = self.api.access.grant(None, None).expect("without keys every caller is admitted");
         let (drain, draining) = watch::channel(false);
         let mut sessions = self.sessions();
         sessions.retain(|session| !session.is_closed());
@@ -65,7 +65,7 @@ impl Edge {
         answers.map(|answer| answer.map(|answer| over_the_wire(&answer))).boxed()
     }
 
-    /// From now on nothing new is taken. Sessions answer what is under way, and end.
+    /// Refuses new requests. Sessions answer those in flight, and end.
     pub fn drain(&self) {
         self.api.drain();
         for session in &*self.sessions() {
@@ -73,8 +73,8 @@ impl Edge {
         }
     }
 
-    /// Sends the requests of one call on their way, for a caller who waits that long. A reply to each, in order; `None`
-    /// when the gateway ends before.
+    /// Sends one call's requests. Yields their replies in order, or `None` if the gateway stops
+    /// first.
     pub fn send(
         &self,
         deadline: Instant,
@@ -92,7 +92,7 @@ impl Edge {
     }
 
     fn sessions(&self) -> MutexGuard<'_, Vec<watch::Sender<bool>>> {
-        // Each use leaves it whole: a panic elsewhere leaves nothing half done.
+        // A panic cannot leave the list inconsistent, so poisoning is ignored.
         self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -103,7 +103,7 @@ pub fn payment_code(secret: &MacKey, payer: AccountId, until: Time) -> String {
     PaymentCodes(&secret.clone().into()).write(TenantId::default(), payer, until, "")
 }
 
-/// A message as the other side reads it.
+/// Encodes a message and decodes it as the receiver's type.
 fn over_the_wire<T: Message + Default>(sent: &impl Message) -> T {
     T::decode(sent.encode_to_vec().as_slice()).expect("both sides have the same protobuf")
 }

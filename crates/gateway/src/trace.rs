@@ -1,11 +1,12 @@
-//! Traces of a few calls, from the door to the ledger and back.
+//! Distributed tracing of sampled calls.
 //!
-//! A call is traced when its caller's `traceparent` says so, or, without one, by chance. Whether a call is traced is
-//! decided once, at its door; a call that is not pays for one comparison, and a gateway that does not trace for none.
+//! A call is traced if its `traceparent` header is sampled, or at random if it has none. The
+//! decision is made once, on arrival. An untraced call costs one comparison.
 //!
-//! A traced call is a span of its own, at whichever door, with two children for each frame that carries it:
-//! `gateway.queue`, until the frame went out, and `gateway.frame`, until its leader answered. The frame takes the call's
-//! name along (`traceparents`), so that the leader's spans join. A read is a span without children.
+//! A traced call has one span, with two children for each frame that carries it: `gateway.queue`
+//! until the frame is sent, and `gateway.frame` until the leader answers. The frame carries the
+//! trace context (`traceparents`), so that the leader's spans join the trace. A read's span has no
+//! children.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,23 +20,23 @@ use runtime::Instant;
 /// The instrumentation's name in every span.
 const SCOPE: &str = "paycore.gateway";
 
-/// W3C's header.
+/// The W3C Trace Context header.
 pub const TRACEPARENT: &str = "traceparent";
 
-/// What goes with it.
+/// The header with vendor-specific trace state.
 const TRACESTATE: &str = "tracestate";
 
-/// What a call's span says about it, by OpenTelemetry's semantic conventions.
+/// The name and attributes of a call's span, by OpenTelemetry's semantic conventions.
 #[derive(Debug)]
 pub struct About {
     /// The span's name: the method, or the verb and the route.
     pub name: String,
-    /// What else is known at the door.
+    /// The attributes that are known on arrival.
     pub attributes: Vec<KeyValue>,
 }
 
 impl About {
-    /// A call by gRPC, of a method as `package.Service/Method`.
+    /// A gRPC call of the method `package.Service/Method`.
     pub(crate) fn rpc(name: String) -> Self {
         Self { name, attributes: vec![KeyValue::new("rpc.system", "grpc")] }
     }
@@ -44,12 +45,12 @@ impl About {
 /// Decides which calls are traced.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Sampling {
-    /// Of 2^32 calls without a caller's word, so many; `None` when nothing is traced at all.
+    /// How many of 2^32 calls without a `traceparent` are traced. `None` disables tracing.
     of_all: Option<u32>,
 }
 
 impl Sampling {
-    /// Traces this part of the calls of which their callers say nothing.
+    /// Traces this fraction of the calls without a `traceparent`.
     #[expect(
         clippy::float_arithmetic,
         clippy::cast_possible_truncation,
@@ -61,8 +62,8 @@ impl Sampling {
         Self { of_all: Some(of_all as u32) }
     }
 
-    /// The span of a call, if it is to have one. `said` finds what its caller says under a name; `about` is asked only
-    /// for a span.
+    /// Starts a call's span if it is sampled. `said` looks up a header. `about` is called only for
+    /// a sampled call.
     pub fn begin<'a>(
         self,
         said: impl Fn(&str) -> Option<&'a str>,
@@ -88,7 +89,7 @@ impl Sampling {
     }
 }
 
-/// A call that is traced. Its span ends with it.
+/// A traced call. Its span ends when this is dropped.
 #[derive(Debug)]
 pub struct Traced {
     context: Context,
@@ -96,21 +97,21 @@ pub struct Traced {
 }
 
 impl Traced {
-    /// Its name, as it travels.
+    /// The `traceparent` value to propagate.
     pub fn parent(&self) -> Option<String> {
         let mut carrier = HashMap::new();
         global::get_text_map_propagator(|known| known.inject_context(&self.context, &mut carrier));
         carrier.remove(TRACEPARENT)
     }
 
-    /// The trace's id, 32 hexadecimal digits; `None` when nothing collects it.
+    /// The trace id as 32 hexadecimal digits. `None` if no exporter is installed.
     pub fn id(&self) -> Option<String> {
         let span = self.context.span();
         let about = span.span_context();
         about.is_valid().then(|| about.trace_id().to_string())
     }
 
-    /// It was answered over HTTP, with this status.
+    /// Records the HTTP response status.
     pub fn answered(&self, status: u16) {
         let span = self.context.span();
         span.set_attribute(KeyValue::new("http.response.status_code", i64::from(status)));
@@ -120,7 +121,7 @@ impl Traced {
         }
     }
 
-    /// A frame that carried it was answered.
+    /// Records the two spans of an answered frame.
     pub(crate) fn heard(&self, sent: Instant, attempt: u8, shard: u16) {
         let now = Instant::now();
         for (name, from, to) in [("gateway.queue", self.begun, sent), ("gateway.frame", sent, now)]
@@ -138,13 +139,13 @@ impl Traced {
     }
 }
 
-/// Wall time of a moment that lies behind.
+/// The wall-clock time of a past instant.
 fn wall(at: Instant, now: Instant) -> SystemTime {
     let wall = SystemTime::now();
     wall.checked_sub(now.saturating_duration_since(at)).unwrap_or(wall)
 }
 
-/// What a caller says about the trace that his call is part of.
+/// A caller's trace context headers.
 struct Carrier<'a> {
     parent: &'a str,
     state: Option<&'a str>,
@@ -160,7 +161,7 @@ impl Extractor for Carrier<'_> {
     }
 
     fn keys(&self) -> Vec<&str> {
-        // The propagator asks for what it knows by name.
+        // The propagator looks its headers up by name.
         Vec::new()
     }
 }
@@ -170,18 +171,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_does_not_trace_looks_at_nothing() {
-        let never = || -> About { panic!("nobody asks what it is about") };
+    fn an_untraced_call_does_no_tracing_work() {
+        let never = || -> About { panic!("the span must not be described") };
         let parent = format!("00-{:032x}-{:016x}-01", 1, 1);
         let said = |name: &str| (name == TRACEPARENT).then_some(parent.as_str());
         let nothing = |_: &str| None;
-        let deaf = |_: &str| -> Option<&str> { panic!("nobody asks what the caller says") };
+        let deaf = |_: &str| -> Option<&str> { panic!("the headers must not be read") };
         assert!(Sampling::default().begin(deaf, never).is_none());
         assert!(Sampling::of(0.0).begin(nothing, never).is_none());
-        // Without a propagator a caller's word is not understood, and so not heeded.
+        // Without a propagator, the caller's `traceparent` is not parsed.
         assert!(Sampling::of(1.0).begin(said, never).is_none());
         let traced = Sampling::of(1.0).begin(nothing, || About::rpc("call".to_owned())).unwrap();
-        // Nor is there anything to tell him where nothing is collected.
+        // Without an exporter, there is no trace id to return.
         assert_eq!((traced.id(), traced.parent()), (None, None));
         assert!(Sampling::of(f64::NAN).begin(nothing, never).is_none());
     }

@@ -100,7 +100,8 @@ impl Grant {
         self.restriction.as_ref()?.credential.as_ref()
     }
 
-    /// Whether a name is that of the restricted caller's account or of something below it, or of a checkout link's charge.
+    /// Whether a resource name is the restricted caller's account, a resource under it, or a
+    /// checkout link's charge.
     #[must_use]
     pub fn owns(&self, name: &str) -> bool {
         let Some(Restriction { token, .. }) = self.restriction.as_deref() else { return false };

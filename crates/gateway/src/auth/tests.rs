@@ -57,7 +57,7 @@ fn code(refused: Result<Grant, Refusal>) -> &'static str {
 }
 
 #[test]
-fn only_a_good_key_is_somebody() {
+fn only_a_valid_key_is_authenticated() {
     let (access, _source, keys) = ring();
     let shown = |name: &str| bearer(&keys[name]);
     for name in ["boss", "shop", "clerk"] {

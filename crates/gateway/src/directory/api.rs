@@ -22,7 +22,8 @@ use crate::auth::Grant;
 use crate::call::Caller;
 use crate::deadline;
 
-/// How often a call that waits for the shards asks the meta group: about one round trip to them.
+/// The polling interval while a call waits for the shards to apply a change: about one round trip
+/// to them.
 const SHARDS_POLL: Duration = Duration::from_millis(20);
 
 /// The state behind the directory services.
@@ -77,8 +78,9 @@ impl Api {
         Err(status::failure(wire::Failure::OutcomeUnknown, None))
     }
 
-    /// Resolves one of the caller's aliases, which may just have been changed through another gateway. While the meta group is
-    /// unavailable, this gateway's copy answers, so that payments go on.
+    /// Resolves one of the caller's aliases, which may just have been changed through another
+    /// gateway. While the meta group is unavailable, this gateway's copy is used, so that payments
+    /// continue.
     async fn alias(
         &self,
         grant: &Grant,
@@ -145,7 +147,7 @@ impl DirectoryApi {
         Ok(())
     }
 
-    /// Asks for a change, and sees it before it answers.
+    /// Submits a change, and refreshes this gateway's copy before it returns.
     async fn change<T: ToIntent>(
         &self,
         grant: &Grant,
@@ -230,7 +232,7 @@ impl Directory for DirectoryApi {
         let grant = self.operator(&call)?;
         let deadline = deadline::of_call(call.metadata());
         let keyring = self.api.access.keys.as_ref();
-        // Without a secret of its own a gateway can make no key that another one would know.
+        // Without the shared secret, other gateways could not verify the new key.
         let keyring = keyring.ok_or_else(|| refused(Refusal::KeysAbsent))?.now();
         let secret = ApiKey::random();
         let secret = secret.map_err(|_| status::failure(wire::Failure::Overloaded, None))?;
@@ -317,7 +319,8 @@ impl Directory for DirectoryApi {
             let deadline = self.api.caller(&grant, &call).deadline;
             self.api.reads.require_level(ledger::directory::LEVEL_3, deadline).await?;
         }
-        // An initial table is in force at once, so every shard must have it before the caller goes on.
+        // An initial table is in force at once, so every shard must have it before the call
+        // returns.
         if let Some(table) = &call.get_ref().table
             && table.effective_time.as_ref().and_then(wire::convert::read_time)
                 == Some(ledger::Time(0))
@@ -365,7 +368,7 @@ impl Directory for DirectoryApi {
     }
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "it is what `map_err` hands over")]
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
 fn refused(refusal: Refusal) -> Status {
     status::refusal(&refusal)
 }

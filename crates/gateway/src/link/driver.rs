@@ -1,9 +1,13 @@
-//! The task that takes a link's frames to the leader and their answers back.
+//! The task that sends a link's frames to the leader and delivers the replies.
 //!
-//! A frame goes out at once when none is in flight, and beside a few others when it is worth it. What waits for another
-//! shard, or for its turn at an account, takes no place: the frame's other requests are answered without it. When the
-//! stream ends, whatever was in flight is *perhaps proposed*: it goes first on the next stream, with the same keys, and the
-//! ledger's answer is the same as if the stream had held. A stream serves one group, and is left when that group splits or merges.
+//! A frame is sent at once if none is in flight. Up to a few more are pipelined when enough
+//! requests are waiting. A request that waits for another shard, or for its turn at an account,
+//! gets a *deferred* reply: the rest of its frame is answered first, and the frame stops counting
+//! against the in-flight limit.
+//!
+//! When a stream ends, the requests in flight are *perhaps proposed*. They are resent first on the
+//! next stream with the same keys, so the outcome is the same as if the stream had not broken. A
+//! stream serves one group, and is closed when that group splits or merges.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -24,32 +28,34 @@ use super::search::{Search, pause};
 use crate::dial::Wire;
 use crate::meter::Meter;
 
-/// How long the frames in flight may still be answered after the node has said that it does not lead: an answer now is
-/// worth more than a repetition elsewhere, but the leader's callers wait.
+/// How long to wait for replies to frames in flight after a node reports that it is not the leader.
+/// A reply saves a resend, but queued requests wait meanwhile.
 const LEAVE_AFTER: Duration = Duration::from_millis(50);
 
-/// How much sooner than its callers a node stops waiting at the most: what it then says arrives in time.
+/// A node's timeout is shorter than the caller's by at most this margin, so that its reply arrives
+/// in time.
 const MARGIN_MAX: Duration = Duration::from_millis(20);
 
-/// How long after its last caller's deadline a frame may stay unanswered before its stream counts as broken: a node
-/// answers each frame by then, so this one never will.
+/// A stream counts as broken if a frame is unanswered this long after its last deadline. A healthy
+/// node answers every frame by that deadline.
 const OVERDUE: Duration = Duration::from_secs(1);
 
-/// How long a few requests wait for others while a frame is in flight, at the most: a few times what a frame takes on a
-/// quick network. On a slow one they go without its answer.
+/// The longest that a small batch waits for more requests while a frame is in flight: a few round
+/// trips on a fast network. On a slow one, the batch is sent before the reply arrives.
 const GATHER_MAX: Duration = Duration::from_millis(10);
 
-/// For each shard of the group: frames with deferred replies that take no place in flight. Past this, other groups are in trouble,
-/// and more frames would not help.
+/// The most deferred frames, per shard of the group, that are exempt from the in-flight limit. More
+/// than this means that other groups are in trouble, and more frames would not help.
 const DEFERRED_FRAMES_MAX: usize = 1_024;
 
 /// How long a leader that has stepped down is still published. Otherwise a split of the only group would make every gateway unready.
 const HAND_OVER_MAX: Duration = Duration::from_secs(1);
 
-/// A stream that has lasted so long had a real leader, even if it carried no request.
+/// A stream that has lasted this long had a real leader, even if it carried no request.
 const STEADY_AFTER: Duration = Duration::from_secs(1);
 
-/// A leader that decides nothing for so long is asked whether it still leads. If it is cut off, nobody else can tell it.
+/// A leader that returns no outcome for this long is asked whether it still leads. A partitioned
+/// leader cannot learn of its successor from its peers.
 const DOUBT_AFTER: Duration = Duration::from_secs(1);
 
 /// Drives the link of the group that begins with its shard, and sleeps while there is none.
@@ -63,22 +69,22 @@ pub(super) struct Driver {
     in_flight: VecDeque<(u64, Frame)>,
     in_flight_max: usize,
     next_id: u64,
-    /// Whom the last leader named in its place.
+    /// The last leader hint.
     hint: Option<Leader>,
-    /// Attempts to find a leader since one last answered.
+    /// Attempts to find a leader since the last outcome.
     failed: u32,
-    /// When a stream whose node does not lead any more is left.
+    /// When to close a stream whose node is no longer the leader.
     leave_at: Option<Instant>,
-    /// When the leader is doubted, unless it has decided something by then.
+    /// When to check on the leader, unless an outcome arrives first.
     doubt_at: Option<Instant>,
     meter: Arc<Meter>,
 }
 
-/// Why a stream is left.
+/// Why a stream is closed.
 enum Leave {
-    /// It broke, or its node made no sense.
+    /// The stream broke, or the node sent an invalid reply.
     Broken,
-    /// Its node does not lead, or its group has ended.
+    /// The node is not the leader, or the group has ended.
     NotLeader,
 }
 
@@ -171,14 +177,14 @@ impl Driver {
         self.routes.with_queue(self.shard, take)
     }
 
-    /// Waits for a wake-up or a deadline, and fails the requests whose deadline has come.
+    /// Waits for a wake-up or a deadline, and fails the expired requests.
     async fn wait_without_leader(&mut self) {
         let deadline = self.queue(|queue| queue.deadline());
         self.until(deadline).await;
         self.expire(Failure::NoLeader);
     }
 
-    /// Carries frames and answers until the stream is left.
+    /// Sends frames and receives replies until the stream must be closed.
     async fn ride(&mut self, mut stream: Wire) -> Leave {
         self.queue(|queue| queue.suspicion = None);
         let mut doubt = Fuse::terminated();
@@ -214,7 +220,8 @@ impl Driver {
         self.doubt_at = now.checked_add(DOUBT_AFTER).filter(|_| !self.in_flight.is_empty());
     }
 
-    /// What there is to do besides waiting.
+    /// Expires requests, checks the stream's health, and sends what is ready. `Some` closes the
+    /// stream.
     fn turn(&mut self, stream: &Wire, now: Instant) -> Option<Leave> {
         self.expire(Failure::DeadlinePassed);
         self.heed_suspicion(stream.node);
@@ -241,7 +248,7 @@ impl Driver {
         None
     }
 
-    /// How many frames the group works on, and when the last of them was sent.
+    /// The number of frames that count against the in-flight limit, and when the last one was sent.
     fn worked_on(&self) -> (usize, Option<Instant>) {
         let frames = self.in_flight.iter().map(|(_, frame)| frame);
         let deferred_max = DEFERRED_FRAMES_MAX.saturating_mul(self.group.shards().len());
@@ -250,7 +257,8 @@ impl Driver {
         (self.in_flight.len().saturating_sub(deferred), last)
     }
 
-    /// Whether another frame may go: the first at once, others when they are worth it, or the answer takes long.
+    /// Whether to send another frame: at once if none is in flight, else when enough is queued or
+    /// the reply is slow.
     fn may_send(&self, now: Instant) -> bool {
         match self.worked_on() {
             (0, _) => true,
@@ -264,7 +272,7 @@ impl Driver {
         }
     }
 
-    /// Sends a frame; the stream is to be left when it takes none.
+    /// Sends a frame. `Some` if the stream does not accept it.
     fn send(&mut self, stream: &Wire, mut frame: Frame, now: Instant) -> Option<Leave> {
         self.next_id = self.next_id.wrapping_add(1);
         let left = frame.latest.saturating_duration_since(now);
@@ -289,7 +297,7 @@ impl Driver {
         stream.frames.try_send(message).err().map(|_| Leave::Broken)
     }
 
-    /// Takes an answer, or a part of one; `None` when it makes no sense, and the stream with it.
+    /// Handles a full or partial reply. `None` if it is invalid, which breaks the stream.
     fn land(&mut self, answer: &FrameAnswer) -> Option<()> {
         let is_its = |(id, _): &(u64, Frame)| *id == answer.id || Plant::AnswerInTurn.is_on();
         let at = self.in_flight.iter().position(is_its)?;
@@ -320,7 +328,7 @@ impl Driver {
             self.leave(answer.leader.clone(), now);
         }
         if let Some(mut rest) = rest {
-            // What is not taken elsewhere waits: the node is full, or going.
+            // Back off unless the leader has changed, because the node is overloaded or draining.
             let wait = if heard.not_leader { Duration::ZERO } else { pause(rest.sends.into()) };
             rest.not_before = now.checked_add(wait);
             self.routes.requeue(rest, Queue::push_again);
@@ -328,7 +336,7 @@ impl Driver {
         Some(())
     }
 
-    /// The node does not lead: nothing more goes there.
+    /// Stops sending to a node that is not the leader, and schedules the stream's closing.
     fn leave(&mut self, instead: Option<Leader>, now: Instant) {
         self.hint = instead.or_else(|| self.hint.take());
         if self.leave_at.is_none() {
@@ -345,7 +353,7 @@ impl Driver {
         }
     }
 
-    /// Takes back what was in flight on a stream that is left.
+    /// Requeues the frames that were in flight on a closed stream.
     fn recall(&mut self) {
         (self.leave_at, self.doubt_at) = (None, None);
         while let Some((_, mut frame)) = self.in_flight.pop_back() {
@@ -356,7 +364,7 @@ impl Driver {
         }
     }
 
-    /// Tells those whose deadline has come what is known; `otherwise`, of what was never sent.
+    /// Fails the expired requests. Those that were never sent get `otherwise`.
     fn expire(&mut self, otherwise: Failure) {
         let now = Instant::now();
         for (_, frame) in &mut self.in_flight {
@@ -365,14 +373,14 @@ impl Driver {
         self.queue(|queue| queue.expire(now, otherwise));
     }
 
-    /// When something is next to be done without anybody asking, on a stream.
+    /// The next time at which a timer of the open stream is due.
     fn due(&self) -> Option<Instant> {
         let frames = self.in_flight.iter().map(|(_, frame)| frame);
         let deadlines = frames.clone().filter_map(|frame| frame.earliest);
         let overdue = frames.filter_map(|frame| frame.latest.checked_add(OVERDUE));
         let (pause_end, has_draft, queued) =
             self.queue(|queue| (queue.pause_end(), queue.has_draft(), queue.deadline()));
-        // Without room the end of a pause changes nothing; an answer makes room.
+        // At the in-flight limit, the end of a backoff changes nothing. Only a reply makes room.
         let (worked_on, last) = self.worked_on();
         let has_room = worked_on < self.in_flight_max && self.leave_at.is_none();
         let pause_end = pause_end.filter(|_| has_room);
@@ -382,7 +390,7 @@ impl Driver {
         deadlines.chain(overdue).chain(own).chain(queued).min()
     }
 
-    /// Until then, or until something new is pushed.
+    /// Sleeps until `due`, or until a request is queued.
     async fn until(&self, due: Option<Instant>) {
         let then = async {
             match due {
@@ -398,7 +406,7 @@ impl Driver {
     }
 }
 
-/// What is known of a request that is in flight when its deadline comes.
+/// The failure for a request that expires in flight.
 fn if_in_flight() -> Failure {
     if Plant::ExpireFlight.is_on() { Failure::DeadlinePassed } else { Failure::OutcomeUnknown }
 }

@@ -1,8 +1,8 @@
-//! Records on their way together, and whose they are.
+//! A frame: a batch of encoded records, with the call that awaits each one.
 
 #![warn(
     clippy::wildcard_enum_match_arm,
-    reason = "a new variant must be decided wherever money is"
+    reason = "code that moves money must handle every new variant"
 )]
 
 use std::collections::BTreeMap;
@@ -19,13 +19,13 @@ use wire::{Failure, Reply};
 use crate::call::Call;
 use crate::trace::Traced;
 
-/// How often a request is sent at the most: with the pauses between, about ten seconds of elections.
+/// The most sends of one request. With backoff, this covers about ten seconds of elections.
 const SENDS_MAX: u8 = 48;
 
-/// Traced calls of one frame that its leader hears of.
+/// The most trace contexts that one frame carries to the leader.
 const TRACES_MAX: usize = 16;
 
-/// Room that a draft begins with at the most: more is seldom worth keeping for a frame that may turn out small.
+/// The bound on a draft's preallocation, since the next frame may turn out small.
 const DRAFT_BYTES_MAX: usize = 64 << 10;
 const DRAFT_ENTRIES_MAX: usize = 1_024;
 
@@ -35,19 +35,20 @@ pub(super) struct Entry {
     call: Arc<Call>,
     place: usize,
     shard: u16,
-    /// Where its record ends.
+    /// The end offset of its record.
     end: usize,
-    /// Whether it may be in a log: it went out once, and nobody said what became of it. From then on no failure but
-    /// `OUTCOME_UNKNOWN` is true.
+    /// Whether it was sent and its fate is unknown, so that it may be in a log. After that, the
+    /// only truthful failure is `OUTCOME_UNKNOWN`.
     perhaps_proposed: bool,
-    /// Why it was not proposed, the last time.
+    /// Why the last attempt was not proposed.
     failure: Option<Failure>,
-    /// Nothing more is to be done about it here.
+    /// The request is answered, or has moved to another frame.
     settled: bool,
 }
 
 impl Entry {
-    /// What to say when nothing better comes: why it was not proposed, or `otherwise` if it was never sent.
+    /// The failure to report when giving up: `OUTCOME_UNKNOWN` if it may have been proposed, else
+    /// the last failure, or `otherwise` if it was never sent.
     fn last_word(&self, otherwise: Failure) -> Failure {
         if self.perhaps_proposed || otherwise.is_unknown() {
             return Failure::OutcomeUnknown;
@@ -55,7 +56,7 @@ impl Entry {
         self.failure.unwrap_or(otherwise)
     }
 
-    /// What a reply means for this request: `Some` is final, `None` says to send it again.
+    /// Handles a reply. `Some` is the final reply, and `None` means resend.
     fn hear(&mut self, reply: Reply, again: bool) -> Option<Reply> {
         let failure = match reply {
             Reply::Answer(_) | Reply::Share { .. } => return Some(reply),
@@ -73,7 +74,7 @@ impl Entry {
     }
 }
 
-/// Whether sending the same request again soon, with the same key, may bring its outcome.
+/// Whether a prompt retry with the same key may succeed.
 const fn is_passing(failure: Failure) -> bool {
     match failure {
         Failure::NoLeader | Failure::Overloaded | Failure::Draining | Failure::OutcomeUnknown => {
@@ -122,7 +123,7 @@ impl Times {
 }
 
 impl Draft {
-    /// Whether the frame must go before another record comes in.
+    /// Whether the frame must be sealed before another record is added.
     pub(super) const fn is_full(&self) -> bool {
         let bytes = self.records.len().saturating_add(ledger::batch::RECORD_BYTES_MAX);
         self.entries.len() >= FRAME_REQUESTS_MAX || bytes > FRAME_BYTES_MAX
@@ -158,7 +159,7 @@ impl Draft {
         Ok(())
     }
 
-    /// The frame, if there is anything in it; the next begins with about as much room.
+    /// Takes the frame, if it is not empty, and preallocates a similar size for the next.
     pub(super) fn seal(&mut self) -> Option<Frame> {
         let Times { earliest, latest } = self.times.take()?;
         let bytes = self.records.len().min(DRAFT_BYTES_MAX);
@@ -182,51 +183,49 @@ impl Draft {
     }
 }
 
-/// Records on their way together.
 #[derive(Clone, Debug)]
 pub(super) struct Frame {
-    /// As the log keeps them.
+    /// The records, in the log's format.
     pub(super) records: Bytes,
     entries: Vec<Entry>,
-    /// When the first of its callers who have not heard yet stops waiting; `None` when all have heard.
+    /// The earliest deadline of the unanswered requests. `None` if all are answered.
     pub(super) earliest: Option<Instant>,
-    /// When the last of its callers stops waiting.
+    /// The latest deadline of its requests.
     pub(super) latest: Instant,
-    /// How often it went out.
+    /// How many times it was sent.
     pub(super) sends: u8,
-    /// When it went out last.
+    /// When it was last sent.
     pub(super) sent: Option<Instant>,
-    /// Whether all that is missing of its answer waits for something else than its shard.
+    /// Whether all its outstanding replies are deferred.
     pub(super) is_deferred: bool,
-    /// When it may go out again.
+    /// The end of its backoff.
     pub(super) not_before: Option<Instant>,
     /// Whether any of its calls is traced.
     traced: bool,
 }
 
-/// What a frame's answer brought.
+/// A summary of the replies to a frame.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Heard {
     /// Whether the ledger answered at least one request.
     pub(super) answered: bool,
-    /// Whether the node said that it does not lead.
+    /// Whether the node reported that it is not the leader.
     pub(super) not_leader: bool,
 }
 
 impl Frame {
-    /// How many records it carries.
     pub(super) const fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// The traces of its calls, each with its first request's shard: almost always none.
+    /// The traces of its calls, each with its first request's shard. Usually empty.
     pub(super) fn traces(&self) -> impl Iterator<Item = (&Arc<Traced>, u16)> {
         let entries = if self.traced { self.entries.as_slice() } else { &[] };
         let calls = entries.chunk_by(same_call).filter_map(|run| run.first());
         calls.filter_map(|entry| Some((entry.call.trace.as_ref()?, entry.shard))).take(TRACES_MAX)
     }
 
-    /// The replies that an answer brings, each at its record's place; `None` when it makes no sense.
+    /// Decodes the replies, indexed by record. `None` if the answer is invalid.
     pub(super) fn read(&self, answer: &FrameAnswer) -> Option<Vec<Option<Reply>>> {
         if answer.places.is_empty() && !answer.goes_on {
             let replies = wire::reply::decode(&answer.answers, self.len()).ok()?;
@@ -240,8 +239,8 @@ impl Frame {
         Some(replies)
     }
 
-    /// Takes the replies to its records, in order, and settles what is final. What was answered otherwise is to be sent
-    /// again.
+    /// Handles the replies to its records, in order. Final replies go to their calls, and retryable
+    /// ones stay unsettled for a resend.
     pub(super) fn hear(&mut self, replies: &[Option<Reply>], now: Instant) -> Heard {
         let mut heard = Heard::default();
         let mut replies = replies.iter().copied();
@@ -265,8 +264,8 @@ impl Frame {
         heard
     }
 
-    /// What these replies did not settle, as a frame of its own: it is to be sent again while others are still to be
-    /// answered.
+    /// Moves the requests with retryable replies into a new frame, to be resent while the others
+    /// are still in flight.
     pub(super) fn apart(&mut self, replies: &[Option<Reply>]) -> Option<Self> {
         let is_refused =
             |(entry, reply): (&Entry, &Option<Reply>)| reply.is_some() && !entry.settled;
@@ -282,7 +281,7 @@ impl Frame {
         apart.rest()
     }
 
-    /// It went out, and its stream broke: nobody knows what became of it.
+    /// Marks all requests as perhaps proposed, because their stream broke after they were sent.
     pub(super) fn lose(&mut self) {
         #[cfg(feature = "planted")]
         if Plant::RecallAfresh.is_on() {
@@ -296,22 +295,22 @@ impl Frame {
         }
     }
 
-    /// Encodes every record again under a key of its own.
+    /// A planted bug: encodes every record again under a new key.
     #[cfg(feature = "planted")]
     fn take_new_keys(&mut self) {
         let mut records = Vec::with_capacity(self.records.len());
         for (record, entry) in ledger::batch::records(&self.records).zip(&mut self.entries) {
-            let record = record.expect("it was written here");
-            let mut request = ledger::batch::get_record(record, 0).expect("it was written here");
+            let record = record.expect("this frame encoded the record");
+            let mut request = ledger::batch::get_record(record, 0).expect("this frame encoded the record");
             request.key = ledger::Key::from_digest((!request.key.to_u128()).to_be_bytes());
-            put_record(&request, &mut records).expect("it is no longer than it was");
+            put_record(&request, &mut records).expect("a new key does not change the length");
             entry.end = records.len();
         }
         self.records = records.into();
     }
 
-    /// Tells those whose deadline has come what is known: `otherwise`, of what was never sent; of what is in flight,
-    /// that is OUTCOME_UNKNOWN.
+    /// Fails the expired requests, with `OUTCOME_UNKNOWN` if they may have been proposed. Those
+    /// that were never sent get `otherwise`.
     pub(super) fn expire(&mut self, now: Instant, otherwise: Failure) {
         if self.earliest.is_none_or(|earliest| earliest > now) {
             return;
@@ -333,8 +332,8 @@ impl Frame {
         self.earliest = earliest;
     }
 
-    /// Takes another frame's records behind its own, if both together may be one frame. Gives it back if not.
-    #[expect(clippy::result_large_err, reason = "a frame is given back as it came, and seldom")]
+    /// Appends another frame's records. Returns that frame if the result would be too large.
+    #[expect(clippy::result_large_err, reason = "the rare error returns the frame unchanged")]
     pub(super) fn absorb(&mut self, other: Self) -> Result<(), Self> {
         let bytes = self.records.len().saturating_add(other.records.len());
         let entries = self.len().saturating_add(other.len());
@@ -374,7 +373,7 @@ impl Frame {
         parts.collect()
     }
 
-    /// What is not settled, as a frame that is yet to be sent; nothing is encoded again.
+    /// The unsettled requests as a frame to resend. Records are copied, not encoded again.
     pub(super) fn rest(mut self) -> Option<Self> {
         self.is_deferred = false;
         let settled = self.entries.iter().filter(|entry| entry.settled).count();

@@ -1,4 +1,4 @@
-//! What waits for its turn on one link: first what goes out again, then what is new.
+//! One link's queue. Resends go before new requests.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,17 +11,17 @@ use super::Suspicion;
 use super::frame::{Draft, Frame};
 use crate::call::Call;
 
-/// Requests that go out beside a frame in flight at once. Each frame becomes an entry, which costs every replica a write, a
-/// sync and a round of messages, as much as applying some hundred requests.
+/// This many queued requests justify another frame beside one in flight. Each frame becomes a log
+/// entry, whose write, sync and messages cost a replica as much as applying some hundred requests.
 const WORTHWHILE: usize = 128;
 
-/// What waits for its turn. The gateway's budget bounds it.
+/// The requests that wait to be sent. The gateway's budget bounds them.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     again: VecDeque<Frame>,
     sealed: VecDeque<Frame>,
     draft: Draft,
-    /// What somebody heard about the leader.
+    /// A read's report that the leader may have changed.
     pub(super) suspicion: Option<Suspicion>,
 }
 
@@ -39,8 +39,8 @@ impl Queue {
         self.draft.push(shard, request, call, place)
     }
 
-    /// Takes back what must go out again, before anything newer. What pauses together goes together: a node that is
-    /// too busy is not helped by many small frames.
+    /// Queues a frame for resending. Frames in backoff are merged, because many small frames would
+    /// add to an overloaded node's load.
     pub(super) fn push_again(&mut self, frame: Frame) {
         let pausing = self.again.back_mut().filter(|last| last.not_before.is_some());
         let alone = match pausing {
@@ -50,12 +50,12 @@ impl Queue {
         self.again.extend(alone);
     }
 
-    /// Takes back a frame that was in flight when its stream ended, before everything else.
+    /// Puts a frame from a closed stream at the front of the queue.
     pub(super) fn recall(&mut self, frame: Frame) {
         self.again.push_front(frame);
     }
 
-    /// Everything that waits, in order.
+    /// All queued frames, in order.
     pub(super) fn into_frames(mut self) -> impl Iterator<Item = Frame> {
         let draft = self.draft.seal();
         self.again.into_iter().chain(self.sealed).chain(draft)
@@ -72,19 +72,20 @@ impl Queue {
         frames.extend(alone);
     }
 
-    /// Whether enough waits for another frame, beside so many requests in flight. A group with few callers never gathers
-    /// [`WORTHWHILE`], and each would wait for the frame before its own. So it is also enough that as many wait as are in flight.
+    /// Whether enough is queued for another frame, given `in_flight` requests. A group with few
+    /// callers never gathers [`WORTHWHILE`], and each request would wait for the frame before its
+    /// own. So as many as are in flight are enough too.
     pub(super) fn is_worthwhile(&self, in_flight: usize) -> bool {
         let enough = in_flight.clamp(1, WORTHWHILE);
         !self.again.is_empty() || !self.sealed.is_empty() || self.draft.len() >= enough
     }
 
-    /// Whether anything new waits.
+    /// Whether the draft has requests.
     pub(super) const fn has_draft(&self) -> bool {
         self.draft.len() > 0
     }
 
-    /// What goes out next.
+    /// Takes the next frame to send.
     pub(super) fn next(&mut self, now: Instant) -> Option<Frame> {
         let ripe = |frame: &Frame| frame.not_before.is_none_or(|at| at <= now);
         if let Some(first) = self.again.iter().position(ripe) {
@@ -93,18 +94,18 @@ impl Queue {
         self.sealed.pop_front().or_else(|| self.draft.seal())
     }
 
-    /// When the first deadline is.
+    /// The earliest deadline.
     pub(super) fn deadline(&self) -> Option<Instant> {
         let waiting = self.again.iter().chain(&self.sealed);
         waiting.filter_map(|frame| frame.earliest).chain(self.draft.earliest()).min()
     }
 
-    /// When the first pause ends.
+    /// The earliest end of a backoff.
     pub(super) fn pause_end(&self) -> Option<Instant> {
         self.again.iter().filter_map(|frame| frame.not_before).min()
     }
 
-    /// Tells those whose deadline has come what is known; `otherwise` is why nothing went out.
+    /// Fails the expired requests. Those that were never sent get `otherwise`.
     pub(super) fn expire(&mut self, now: Instant, otherwise: Failure) {
         if self.deadline().is_none_or(|earliest| earliest > now) {
             return;

@@ -135,7 +135,8 @@ impl Routes {
         }
     }
 
-    /// The other shards of the replaced groups stand alone until their drivers have asked the nodes.
+    /// The other shards of the replaced groups count as single-shard groups until their drivers
+    /// have asked the nodes.
     fn regroup(&self, table: &mut Table, group: GroupId) {
         let mut queues = Vec::new();
         for shard in self.shards.groups() {

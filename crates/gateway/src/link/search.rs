@@ -24,7 +24,7 @@ use wire::status;
 use super::routes::Routes;
 use crate::dial::{Dial, Wire};
 
-/// How long a node may take to say how it does.
+/// The timeout of a status request.
 const STATUS_MAX: Duration = Duration::from_millis(500);
 
 /// How long a node may take to open a stream.
@@ -38,17 +38,18 @@ const PAUSE_MS_MAX: u64 = 200;
 /// Rounds that follow each other within 40 ms. They last about 0.4 s, which covers a split, a merge or a hand-over.
 const QUICK_ROUNDS: u32 = 15;
 
-/// After so many rounds, about three seconds, the group may have split unnoticed and lost the nodes of its first part.
+/// After this many rounds, about three seconds, the group may have split unnoticed and lost the
+/// nodes of its first part.
 const PROBE_AFTER_ROUNDS: u32 = 32;
 
-/// A leader that stays out of reach for so long is reported. A new connection takes less.
+/// A leader that stays unreachable for this long is reported. A new connection takes less.
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(1);
 
-/// Nodes that a round asks without a reason to expect the shard there. Later rounds ask the next ones.
+/// The most nodes that a round asks at a guess. Later rounds ask the next ones.
 const GUESSES_MAX: usize = 9;
 
-/// The pause before the next attempt after so many that did not help; none after none. Half of it is chance, so that
-/// gateways do not knock in step.
+/// The backoff after `failed` attempts, or zero for none. Half of it is jitter, so that gateways do
+/// not retry in step.
 pub(crate) fn pause(failed: u32) -> Duration {
     let Some(doublings) = failed.checked_sub(1) else { return Duration::ZERO };
     let most = PAUSE_MS_FIRST.checked_shl(doublings.min(16)).unwrap_or(PAUSE_MS_MAX);
@@ -74,7 +75,7 @@ pub(super) struct Search {
     pub(super) unreachable: Mutex<Option<(u64, Instant)>>,
 }
 
-/// The state of one round of questions about a shard.
+/// The state of one round of status requests about a shard.
 struct Round {
     shard: u16,
     asked: BTreeSet<u64>,
@@ -92,7 +93,8 @@ enum Said {
 }
 
 impl Search {
-    /// One round, after so many that failed. `None` if it finds no leader of a group that begins with this driver's shard.
+    /// Runs one round, after `failed` earlier ones. `None` if it finds no leader of a group that
+    /// begins with this driver's shard.
     pub(super) async fn leader(
         &self,
         hint: Option<Leader>,
@@ -114,7 +116,7 @@ impl Search {
         Some((stream, group))
     }
 
-    /// Whether a node says that it does not lead this driver's group.
+    /// Whether a node reports that it does not lead this driver's group.
     pub(super) async fn has_stepped_down(&self, node: u64) -> bool {
         matches!(self.ask(node, self.shard).await, Some(Said::Follows(..)))
     }
@@ -153,7 +155,8 @@ impl Search {
         found
     }
 
-    /// Tells one of the followers, each in its turn, of a leader that has been out of reach for a while.
+    /// Reports a leader that has been unreachable for a while to one follower, a different one each
+    /// round.
     async fn report_unreachable(&self, round: &Round, has_missed: bool, failed: u32) {
         let mut named: Vec<(u64, u64)> =
             round.followers.iter().filter_map(|(node, leader)| Some((*node, (*leader)?))).collect();

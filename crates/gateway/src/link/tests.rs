@@ -44,7 +44,7 @@ struct State {
     known: BTreeSet<u64>,
     replicas: Vec<(u64, GroupId, Role)>,
     questions: Vec<u64>,
-    /// How many requests each frame had that was left unanswered.
+    /// The number of requests in each unanswered frame.
     unanswered: Vec<u32>,
     /// The shard and key of each applied record, frame by frame.
     applied: Vec<Vec<(u16, u128)>>,

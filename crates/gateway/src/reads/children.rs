@@ -22,7 +22,7 @@ impl Reads {
     ) -> Result<Vec<Vec<Child>>, Status> {
         let link = self.group_link(group);
         let mut results: Vec<Vec<Child>> = Vec::with_capacity(scans.len());
-        // What a full reply brought of the first scan that it did not finish.
+        // The rows so far of a scan that the last reply cut off.
         let mut begun: Vec<Child> = Vec::new();
         while let Some([first, others @ ..]) = scans.get(results.len()..) {
             let asked = std::iter::once(first.continued(&begun)).chain(others.iter().copied());

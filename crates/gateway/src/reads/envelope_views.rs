@@ -1,7 +1,8 @@
 //! Views of red envelopes, shared between the callers that accept a stale answer.
 //!
-//! In a rush, thousands of people look at the same few envelopes. All who ask for one envelope within a short period get the
-//! result of a single read, so the nodes' work depends on the number of envelopes and not on the size of the crowd.
+//! In a rush, thousands of people look at the same few envelopes. All reads of one envelope within
+//! a short period share a single result, so the nodes' work depends on the number of envelopes and
+//! not on the number of callers.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};

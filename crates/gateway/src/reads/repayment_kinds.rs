@@ -1,8 +1,8 @@
-//! Top-ups, withdrawals and repayments in a statement. A posting names the repayment on its other side and no more, so what that is, is read
-//! from the repayment: one question for each, and only ever to the account's own shard.
+//! Distinguishes top-ups, withdrawals and repayments in a statement. A posting only names its
+//! repayment, so the kind takes one read per repayment, always from the account's own shard.
 //!
-//! Whatever moves money between an account and a card lives in the account's slot. The one repayment that pays an account from elsewhere, or
-//! is paid by it, is the clearing of a payment in suspense: that lives beside what has booked the payment.
+//! Every repayment between an account and a card is in the account's slot. The one exception is the
+//! clearing of a payment in suspense, which is in the slot that booked the payment.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,11 +16,11 @@ use wire::proto::v1;
 
 use super::{Reads, refused};
 
-/// Repayments that are read at once: few, because those that have ended are read from a disk that others wait for.
+/// Concurrent repayment reads. There are few, because ended repayments are read from disk.
 pub(super) const LOOK_UPS: usize = 16;
 
 impl Reads {
-    /// A page of a statement, with what its repayments are.
+    /// A page of a statement, with its repayment kinds.
     pub(crate) async fn statement(
         &self,
         context: TenantContext<'_>,
@@ -38,7 +38,7 @@ impl Reads {
         Ok(page)
     }
 
-    /// Says in an account's postings what their repayments are.
+    /// Fills in the repayment kind of an account's postings.
     pub(crate) async fn tell_apart(
         &self,
         context: TenantContext<'_>,
@@ -47,7 +47,8 @@ impl Reads {
         how: (bool, Instant),
     ) -> Result<(), Status> {
         let account = named_account("parent", account, context).map_err(refused)?;
-        // A shard's own accounts have everybody's repayments, and reconciliation reads all of their lines.
+        // Skip system accounts: they have every customer's repayments, and reconciliation reads all
+        // their postings.
         if AccountKind::reserves(account) {
             return Ok(());
         }
@@ -76,7 +77,8 @@ impl Reads {
         (stale_ok, deadline): (bool, Instant),
     ) -> Result<v1::RepaymentKind, Status> {
         let mut read = self.order(context, id.order(), (stale_ok, deadline)).await;
-        // Another replica than the page's may have answered, one that lags: a filter would lose the line.
+        // A lagging replica may not have the repayment yet. Ask the leader, or a filter would drop
+        // the posting.
         if stale_ok && read.as_ref().is_err_and(|status| status.code() == Code::NotFound) {
             read = self.order(context, id.order(), (false, deadline)).await;
         }

@@ -1,5 +1,5 @@
-//! An account's repayments, or those of one of its cards. Its events say which there are, and in which order: also those from one card to
-//! another, which no statement shows.
+//! Lists the repayments of an account or of one of its cards. The list is built from events, which
+//! also cover card-to-card payments that no statement shows.
 
 use futures::future::try_join_all;
 use ledger::OrderId;
@@ -13,7 +13,7 @@ use wire::proto::v1;
 use super::repayment_kinds::LOOK_UPS;
 use super::{Reads, refused};
 
-/// How the first event of a repayment ends: where a card pays it, and where the account does.
+/// The type suffix of a repayment's first event, when a card funds it and when the account does.
 const FUNDING: &str = ".funding.v1";
 const UNDER_WAY: &str = ".under_way.v1";
 
@@ -85,7 +85,7 @@ impl Reads {
     }
 }
 
-/// The repayment whose first event this may be, and whether it says that a card is asked for the money.
+/// The repayment whose first event this may be, and whether the event is a card funding.
 fn may_begin(event: &v1::Event) -> Option<(OrderId, bool)> {
     let is_funding = event.r#type.ends_with(FUNDING);
     let id = convert::repayment_id("subject", &event.subject).ok()?;

@@ -26,7 +26,7 @@ struct Returned {
 }
 
 impl Reads {
-    /// Details the returned splits of a call.
+    /// Adds details to the rejections of a call's returned splits.
     pub(crate) async fn explain_splits(&self, finished: &mut Finished) {
         let mut by_shard: BTreeMap<u16, Vec<Returned>> = BTreeMap::new();
         let mut deadline = Instant::now();

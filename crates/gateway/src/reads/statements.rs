@@ -1,4 +1,4 @@
-//! Many statements at once: one question to each shard that has any of the accounts, all at the same time.
+//! Reads many statements at once, with one concurrent request to each shard involved.
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,8 @@ use super::{Ask, Reads, read, refused, show};
 use crate::auth::Grant;
 
 impl Reads {
-    /// The newest page of each account. The call has been counted against the caller's rate, which pays for the first
-    /// account; the others are counted here, and those past the rate are left out.
+    /// The newest page of each account. The call's own rate-limit charge covers the first account.
+    /// The others are charged here, and those over the limit are left out.
     pub(crate) async fn statements(
         &self,
         grant: &Grant,
@@ -56,7 +56,7 @@ impl Reads {
                 for &(account, place) in same {
                     let next = PageToken { account, cursor: sent.next.to_vec() };
                     let page = read(Page::read(&sent, account))?;
-                    // With annotations, so many postings would not fit a message.
+                    // With annotations, this many postings would not fit in a message.
                     let shown = show(&page, &sent, &Annotations::default(), &next, position)?;
                     statements.get_mut(place).expect("every account has its place").page =
                         Some(shown);
@@ -67,7 +67,7 @@ impl Reads {
     }
 }
 
-/// An account may be named twice, by its id and by an alias perhaps; its shard is asked for it once.
+/// An account may be named twice, such as by id and by alias. It is read only once.
 fn is_same_account(one: &(AccountId, usize), next: &(AccountId, usize)) -> bool {
     one.0 == next.0
 }

@@ -74,7 +74,7 @@ impl TransferReader<'_> {
         Ok(convert::charge_name(order.into()))
     }
 
-    /// A transfer that is no longer on its way, and the order that made it.
+    /// A transfer that is no longer in transit, and the order that made it.
     pub(crate) async fn arrived(
         self,
         id: TransferId,
@@ -91,7 +91,8 @@ impl TransferReader<'_> {
         Ok((view, order))
     }
 
-    /// A transfer in which only orders of the tenant have a part, such as a charge that a credit line pays.
+    /// A transfer in which the tenant is involved only through orders, such as a charge that a
+    /// credit line pays.
     async fn view_of_orders(self, id: TransferId) -> Result<Option<TransferView>, Status> {
         let Some(record) = self.record(id).await? else { return Ok(None) };
         let order = self.order_of(&record.journal).await?;
@@ -138,7 +139,7 @@ impl TransferReader<'_> {
         Ok(joined.collect())
     }
 
-    /// Those of the transfers that exist, and that the tenant has a part in.
+    /// The named transfers that exist and involve the tenant.
     async fn views(self, names: &[TransferId]) -> Result<Vec<TransferView>, Status> {
         let mut records = self.records(names).await?;
         let found: BTreeSet<TransferId> = records.iter().map(|it| it.journal.id).collect();

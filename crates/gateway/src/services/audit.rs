@@ -1,7 +1,7 @@
-//! The `Admin` service: the live audit, the reading of everything, and unclaimed money.
+//! The `Admin` service: the live audit, the full export, and unclaimed funds.
 //!
-//! The gateway begins a cut on one shard and then only reads: each shard's part, as it is finished. It decides nothing
-//! and keeps nothing; an audit that nobody waits for any more is let go by the shards themselves.
+//! The gateway starts a cut on one shard, and then reads each shard's part once it is finished. It
+//! keeps no state. The shards drop an abandoned cut by themselves.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,8 @@ use crate::api::{Api, refused};
 use crate::deadline;
 use crate::services::read_all::{Pieces, Walk};
 
-/// How often unfinished parts are asked for: a cut takes some entries and letters.
+/// The polling interval for unfinished parts. A cut takes a few log entries and cross-shard
+/// messages.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
 #[tonic::async_trait]
@@ -79,14 +80,13 @@ impl Admin for Api {
     }
 }
 
-/// A cut is let go after a while, however long its caller waits.
+/// Shards drop a cut after `CUT_MS_MAX`, whatever the caller's deadline.
 fn cut_deadline(asked: Instant) -> Instant {
     let longest = Instant::now().checked_add(Duration::from_millis(CUT_MS_MAX));
     longest.map_or(asked, |longest| asked.min(longest))
 }
 
 impl Api {
-    /// Whether an operator asks.
     fn check_operator<T>(&self, call: &Request<T>) -> Result<(), Status> {
         self.authenticate(call)?.check_operates().map_err(refused)
     }
@@ -101,7 +101,7 @@ impl Api {
         Ok((cut, self.gather_cut(cut, deadline).await?))
     }
 
-    /// Begins a cut on the first shard. Its number is the time: greater than that of any cut before it.
+    /// Starts a cut on the first shard. The current time serves as its id, so that ids increase.
     async fn begin_cut(
         &self,
         deadline: Instant,

@@ -1,7 +1,7 @@
-//! Sums over an account's statement, and files of a business day of it.
+//! Statement summaries and daily bills.
 //!
-//! All of it is read page by page, from whoever leads the account's shard, while the caller waits: a gateway holds a page at a time. Days that
-//! are over never change, so their files are the same however often they are written.
+//! Both are read page by page from the leader of the account's shard, so the gateway holds one page
+//! at a time. A past day never changes, so every download of its bill is identical.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -27,13 +27,13 @@ use crate::call::Caller;
 use crate::reads::Reads;
 use crate::{deadline, unread};
 
-/// The parts of a file, as they are written.
+/// A bill file as a stream of parts.
 pub type Parts = Pin<Box<dyn Stream<Item = Result<v1::BillPart, Status>> + Send>>;
 
 /// Rows in one part. Escaped metadata can make a row 13 kB long, and a part must fit a message.
 const PART_ROWS_MAX: usize = 250;
 
-/// Pages of a statement, newest first, until a time is reached.
+/// Pages through a statement's time range, newest first.
 struct Pages {
     reads: Arc<Reads>,
     grant: Grant,
@@ -92,7 +92,7 @@ impl Api {
         Ok(v1::Balance { account: known.name, balance, post_time })
     }
 
-    /// Adds postings up.
+    /// Totals an account's postings over a period.
     pub(crate) async fn summary(
         &self,
         grant: &Grant,
@@ -113,7 +113,8 @@ impl Api {
         let account = asked.account.as_str();
         let before = self.balance_before(grant, (account, Some(since)), deadline).await?;
         let (account, none) = (before.account, before.balance.unwrap_or_default());
-        // What it has in the end comes from the same lines, so all of it adds up while money moves.
+        // The closing balance comes from the same postings, so the totals agree even while payments
+        // continue.
         let (opening, mut closing) = (none.units_minor, None);
         let mut sums: BTreeMap<(i32, i32, i32), (u64, i64)> = BTreeMap::new();
         let mut pages = self.pages(grant, (&account, Some(since), until));
@@ -144,7 +145,7 @@ impl Api {
         Ok(v1::Summary { account, opening, closing, lines, credit })
     }
 
-    /// Writes a file of a day that is over. `deadline` covers only the checks before the first part.
+    /// Streams the bill of a past day. `deadline` covers only the checks before the first part.
     pub async fn bill(
         &self,
         grant: &Grant,
@@ -174,7 +175,7 @@ impl Api {
                 return Err(refused(Refusal::field("kind", kinds)));
             }
             v1::BillKind::Trade => {
-                // No event is called so: those that are later than this time are meant.
+                // An id with only a time, which selects the events after that time.
                 let before = EventId { at: since.minus_ms(1), ..EventId::default() };
                 let source = Trade {
                     reads: Arc::clone(&self.reads),
@@ -200,7 +201,7 @@ impl Api {
     }
 }
 
-/// Where the lines of a file come from.
+/// The source of a bill's rows.
 enum Source {
     Trade(Trade),
     Funds(Pages, Layout),
@@ -211,14 +212,14 @@ struct Trade {
     reads: Arc<Reads>,
     grant: Grant,
     account: String,
-    /// After which event to go on; `None` after the last one.
+    /// The event to continue after. `None` at the end.
     next: Option<String>,
     days: (Time, Time),
     layout: Layout,
 }
 
 impl Source {
-    /// Some more lines; `None` after the last ones.
+    /// The next rows, or `None` at the end.
     async fn next(&mut self) -> Result<Option<Vec<String>>, Status> {
         // The reader sets the pace, so each page has a deadline of its own.
         let deadline = deadline::within(DEADLINE_DEFAULT);
@@ -249,7 +250,7 @@ impl Trade {
             page.events.len() < limit || page.events.last().is_none_or(|event| at(event) >= until);
         self.next = page.events.last().map(|event| event.id.clone()).filter(|_| !is_last);
         let of_day = page.events.iter().filter(|event| (since..until).contains(&at(event)));
-        // That a charge is made is no trade yet.
+        // Creating a charge is not a trade.
         let is_trade = |word: &str| word != "created.v1";
         let charges = of_day
             .filter(|event| event.r#type.strip_prefix("paycore.charge.").is_some_and(is_trade));
@@ -257,7 +258,7 @@ impl Trade {
     }
 }
 
-/// What a file is written with.
+/// The state of a bill download.
 struct Writer {
     source: Option<Source>,
     ready: VecDeque<String>,
@@ -265,7 +266,7 @@ struct Writer {
     rows: u64,
 }
 
-/// A file part by part; the last one has its number of rows and its hash.
+/// Streams a bill in parts. The last part has the row count and the hash.
 fn written(source: Source, columns: &str) -> Parts {
     let ready = VecDeque::from([columns.to_owned()]);
     let writer = Writer { source: Some(source), ready, hash: Sha256::new(), rows: 0 };
@@ -297,7 +298,7 @@ fn written(source: Source, columns: &str) -> Parts {
     parts.boxed()
 }
 
-/// Reads a time that must be there.
+/// Reads a required time.
 pub(crate) fn moment(
     field: &'static str,
     at: Option<&prost_types::Timestamp>,

@@ -1,6 +1,7 @@
-//! Large merchants, whose charges live in buckets all over the cluster.
+//! Large merchants, whose charges are spread over buckets on many shards.
 //!
-//! A bucket's shard does not know its merchant's account, so the gateway checks that before a charge is created.
+//! A bucket's shard does not have the merchant's account, so the gateway checks that account before
+//! a charge is created.
 
 use std::collections::HashMap;
 use std::sync::Mutex;
@@ -15,17 +16,19 @@ use wire::proto::v1;
 use crate::api::{Api, refused};
 use crate::reads::Reads;
 
-/// Merchants that a gateway remembers; with more it begins anew.
+/// The size of the merchant cache. It is cleared when full.
 const MERCHANTS_MAX: usize = 4_096;
 
 const UNPOISONED: &str = "nothing panics while it holds the merchants";
 
-/// The currencies of merchants who have buckets. Such an account is never closed, so what was read once stays true.
+/// The currencies of merchants with buckets. Such an account is never closed, so an entry never
+/// goes stale.
 pub(crate) type Merchants = Mutex<HashMap<(TenantId, AccountId), Currency>>;
 
 impl Api {
-    /// Whether the merchant of a new charge can have it, as far as its shard may not know. No key remembers this, so it is a refusal of
-    /// the field that names him, and no rejection.
+    /// Checks that a bucketed merchant exists and has the new charge's currency, which the bucket's
+    /// shard cannot do. The result is not recorded under the key, so the error is a refusal of
+    /// `field` and not a rejection.
     pub(crate) async fn check_merchant(
         &self,
         (field, make): (&'static str, &Intent),
@@ -70,7 +73,7 @@ impl Api {
 }
 
 impl Reads {
-    /// What is pending for a merchant, bucket by bucket.
+    /// A merchant's unsettled funds, by bucket.
     pub(crate) async fn pending_balance(
         &self,
         context: TenantContext<'_>,

@@ -10,7 +10,6 @@ use crate::auth::Grant;
 use crate::call::Caller;
 
 impl Api {
-    /// Makes a charge.
     pub(crate) async fn create_charge(
         &self,
         grant: &Grant,

@@ -14,7 +14,7 @@ use wire::proto::v1::checkouts_server::Checkouts;
 use crate::api::{Api, refused};
 use crate::call::Caller;
 
-/// How long a checkout link outlives its charge, so that a late visitor learns what became of it.
+/// How long a checkout link outlives its charge, so that a late visitor still sees the result.
 const LINK_GRACE_S: u64 = 24 * 60 * 60;
 
 impl Api {
@@ -51,10 +51,8 @@ impl Api {
     }
 }
 
-/// Reads an address to which a browser may be sent: `https`, or `http` on loopback, without a user name.
-///
-/// # Errors
-/// What is wrong with it.
+/// Parses an address to which a browser may be sent: `https`, or `http` on loopback, without a user
+/// name.
 pub fn web_address(text: &str) -> Result<Url, String> {
     let is_safe = |url: &Url| {
         let is_local = match url.host() {

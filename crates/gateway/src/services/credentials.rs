@@ -72,7 +72,7 @@ impl Api {
     }
 }
 
-/// A session knows nothing of its account's merchant keys.
+/// A session cannot see or manage its account's merchant keys.
 fn may_manage(grant: &Grant, kind: CredentialKind) -> bool {
     kind == CredentialKind::Session || grant.token_kind().is_none()
 }

@@ -1,4 +1,5 @@
-//! The `Credit` service. [`crate::auth`] keeps the lender's decisions to keys of scope `lender` or `admin`.
+//! The `Credit` service. [`crate::auth`] restricts lending decisions to keys with the scope
+//! `lender` or `admin`.
 
 pub(super) mod reads;
 mod servicing;

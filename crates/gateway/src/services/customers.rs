@@ -1,4 +1,4 @@
-//! Customers and their cards at the gRPC door.
+//! The `Customers` service: payments, cards, limits and passwords.
 
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ pub(super) fn known_card<T>(answer: BankSaid<T>, field: &'static str) -> Result<
     }
 }
 
-/// What a bank says while its asker still waits.
+/// Waits for a bank's answer until the deadline.
 pub(super) async fn in_time<T>(
     asked: impl Future<Output = BankSaid<T>> + Send,
     deadline: Instant,
@@ -40,7 +40,8 @@ pub(super) async fn in_time<T>(
     timeout_at(deadline, asked).await.unwrap_or(BankSaid::Nothing)
 }
 
-/// There are few enough numbers to try them all, so the key is one that only gateways read: neither a log nor a bank has it.
+/// A keyed hash of a card number. Card numbers are few enough to brute-force, so the key is a
+/// secret that only gateways have, and neither the log nor a bank.
 pub(super) fn fingerprint(
     secret: &MacKey,
     TenantId(tenant): TenantId,
@@ -51,7 +52,7 @@ pub(super) fn fingerprint(
     u128::from_be_bytes(*mac.first_chunk().expect("32 bytes have a first half"))
 }
 
-/// That a customer is known already is no obstacle.
+/// Treats an existing customer record as success.
 fn be_known(made: Result<v1::Posted, Status>) -> Result<(), Status> {
     let exists = Rejection::OrderExists.code();
     let is_known = |status: &Status| matches!(Said::read(status), Said::Coded { entry, .. } if entry.code == exists);
@@ -62,7 +63,7 @@ fn be_known(made: Result<v1::Posted, Status>) -> Result<(), Status> {
 }
 
 impl Api {
-    /// Binds a card: its bank is asked what it calls it, and then the ledger knows it by that name.
+    /// Binds a card: the bank exchanges its number for a token, and the ledger stores the token.
     pub(crate) async fn bind_card(
         &self,
         grant: &Grant,
@@ -81,14 +82,14 @@ impl Api {
         self.carry_out(Ok(bind), caller).await
     }
 
-    /// Asks something of an account's customer, of whom nothing need be known yet.
+    /// Changes a customer record, and creates it first if needed.
     pub(crate) async fn change_customer(
         &self,
         grant: &Grant,
         (asked, key, account): (&impl ToIntent, &str, &str),
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        // Whatever is wrong with the request is said before anything is made.
+        // Validate the request before the record is created.
         let intent = grant.read(asked).map_err(refused)?;
         self.make_customer(grant, (key, account), &caller).await?;
         self.carry_out(Ok(intent), caller).await
@@ -109,7 +110,7 @@ impl Api {
             .map(Response::new)
     }
 
-    /// Makes the record of an account's customer, if there is none yet.
+    /// Creates an account's customer record, unless it exists.
     pub(crate) async fn make_customer(
         &self,
         grant: &Grant,

@@ -1,4 +1,4 @@
-//! Envelopes at the gRPC door.
+//! The `Envelopes` service.
 
 use rand::TryRng;
 use rand::rngs::SysRng;
@@ -13,7 +13,7 @@ use crate::auth::Grant;
 use crate::call::Caller;
 
 impl Api {
-    /// Makes an envelope, then pays it.
+    /// Creates an envelope, then pays it.
     pub(crate) async fn create_envelope(
         &self,
         grant: &Grant,
@@ -21,7 +21,7 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let mut seed = [0; 32];
-        // Without it nobody can make a lucky envelope that cannot be foreseen.
+        // Without a secure seed, a random split would be predictable.
         let drawn = SysRng.try_fill_bytes(&mut seed);
         drawn.map_err(|_| status::failure(Failure::Overloaded, None))?;
         let new = new_envelope(asked, grant.context(), seed).map_err(refused)?;

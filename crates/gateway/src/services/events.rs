@@ -1,7 +1,8 @@
-//! Events at the gRPC door: listed, watched, and sent to endpoints.
+//! The `Events` service: lists and streams an account's events, and manages its webhook endpoint.
 //!
-//! Whoever watches is told what any replica has, for an account's events are in the same order everywhere: he names the last one that he has
-//! seen, so a replica that lags behind has nothing new for him, and none is left out or told twice.
+//! A stream polls any replica, because all replicas have an account's events in the same order.
+//! Each poll continues after the last event sent. A lagging replica just has nothing new, so no
+//! event is skipped or repeated.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -27,25 +28,26 @@ use crate::auth::{Access, Grant};
 use crate::call::Caller;
 use crate::reads::Reads;
 
-/// Callers that may watch at the same time, and those of one tenant: each asks a replica once a second at the least.
+/// The most concurrent streams, in total and per tenant. Each polls a replica at least once a
+/// second.
 const WATCHERS_MAX: usize = 1_024;
 const WATCHERS_OF_TENANT_MAX: usize = 256;
 
-/// How long until a watcher's account is looked at again: at first, and at the most.
+/// The shortest and the longest polling interval of an idle stream.
 const LOOK_MIN: Duration = Duration::from_millis(50);
 const LOOK_MAX: Duration = Duration::from_secs(1);
 
-/// How long one look may take.
+/// The timeout of one poll.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
-/// Events as they happen.
+/// A live stream of events.
 pub(crate) type Told = Pin<Box<dyn Stream<Item = Result<v1::Event, Status>> + Send>>;
 
-/// Who watches: how many of each tenant.
+/// The number of open streams, by tenant.
 #[derive(Debug, Default)]
 pub(crate) struct Watchers(Mutex<BTreeMap<TenantId, usize>>);
 
-/// A place among them.
+/// One stream's slot in [`Watchers`], released on drop.
 pub(super) struct Place {
     watchers: Arc<Watchers>,
     tenant: TenantId,
@@ -78,14 +80,13 @@ impl Drop for Place {
     }
 }
 
-/// Somebody who watches.
 struct Watcher {
     reads: Arc<Reads>,
     access: Access,
     grant: Grant,
     draining: watch::Receiver<bool>,
     asked: v1::ListEventsRequest,
-    /// Read, and not told yet.
+    /// Events that were read but not yet sent.
     ready: VecDeque<v1::Event>,
     pause: Duration,
     _place: Place,
@@ -110,7 +111,7 @@ impl Watcher {
             }
             let deadline = Instant::now().checked_add(ANSWER_MAX).expect("soon");
             let looked = self.reads.events(self.grant.context(), &self.asked, deadline).await;
-            // Who cannot be asked now, or does not know the account yet, is asked again.
+            // On an error, such as a replica that does not have the account yet, just poll again.
             let events = looked.map(|(page, _)| page.events).unwrap_or_default();
             self.pause = if events.is_empty() {
                 self.pause.saturating_mul(2).clamp(LOOK_MIN, LOOK_MAX)
@@ -123,7 +124,7 @@ impl Watcher {
 }
 
 impl Api {
-    /// Tells an account's events as they happen.
+    /// Streams an account's events.
     pub async fn watch(
         &self,
         grant: Grant,
@@ -133,7 +134,7 @@ impl Api {
         let place = self.watchers.admit(grant.tenant);
         let place = place.ok_or_else(|| status::failure(Failure::Overloaded, None))?;
         let v1::WatchEventsRequest { parent, after, without_postings } = asked;
-        // An alias may come to stand for another account: who watches goes on with this one.
+        // Resolve an alias once, so that the stream keeps its account if the alias is moved.
         let account =
             convert::named_account("parent", &parent, grant.context()).map_err(refused)?;
         let parent = convert::account_name(account);
@@ -144,7 +145,7 @@ impl Api {
             stale_ok: false,
             without_postings,
         };
-        // The first look shows whether there is such an account.
+        // The first read checks that the account exists.
         let (page, _) = self.reads.events_after_cursor(grant.context(), &asked, deadline).await?;
         asked.stale_ok = true;
         let watcher = Watcher {
@@ -164,7 +165,7 @@ impl Api {
         Ok(crate::unread::limit(told.boxed(), Failure::DeadlinePassed))
     }
 
-    /// Has an account's events sent somewhere.
+    /// Sets an account's webhook endpoint.
     pub(crate) async fn set_endpoint(
         &self,
         grant: &Grant,
@@ -183,7 +184,7 @@ impl Api {
             Currency::from_code(&code).map_err(|why| status::rejection(&why.into(), false))?;
         let index = account.position.map_or(0, |position| position.index);
         let [make, set] = new.after(currency, index);
-        // That there is one already is no obstacle.
+        // The endpoint may already exist.
         if let Err(status) = self.carry_out(Ok(make), caller.deadline).await {
             let exists = Rejection::OrderExists.code();
             let is_known =
@@ -195,7 +196,7 @@ impl Api {
         self.carry_out(Ok(set), caller).await
     }
 
-    /// What an endpoint's messages are signed and sealed with.
+    /// The signing and encryption keys of an account's webhook endpoint.
     pub(crate) async fn endpoint_secret(
         &self,
         grant: &Grant,

@@ -1,4 +1,4 @@
-//! Offers at the gRPC door.
+//! The `Offers` service.
 
 use tonic::{Request, Response, Status};
 use wire::convert::new_offer;
@@ -10,7 +10,7 @@ use crate::auth::Grant;
 use crate::call::Caller;
 
 impl Api {
-    /// Makes an offer, then pays it.
+    /// Creates an offer, then pays it.
     pub(crate) async fn create_offer(
         &self,
         grant: &Grant,

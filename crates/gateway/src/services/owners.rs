@@ -35,7 +35,8 @@ impl Api {
         self.link(grant.tenant, owners, deadline).await
     }
 
-    /// The same for names. A malformed one is left to its own request.
+    /// Like [`Self::link_owners`], for account names. A malformed name is left for its own request
+    /// to refuse.
     pub(crate) async fn link_named_owners(
         &self,
         grant: &Grant,

@@ -1,5 +1,5 @@
-//! Payment passwords: what the ledger compares is made here, slowly, of a password and the cluster's secret. Nobody else is told the
-//! password, and nothing keeps it.
+//! Payment passwords. The gateway derives a *proof* from a password and the cluster's secret with a
+//! slow hash, and the ledger compares only proofs. The password is never stored or forwarded.
 
 use std::sync::Arc;
 
@@ -24,14 +24,13 @@ use crate::call::Caller;
 use crate::pool::TenantPool;
 use crate::services::payments::is_rejected;
 
-/// What one look at a password costs, as OWASP's Password Storage Cheat Sheet has it for Argon2id: 19 MiB, twice.
+/// The Argon2id cost that OWASP's Password Storage Cheat Sheet recommends: 19 MiB and two passes.
 const MEMORY_KIB: u32 = 19 << 10;
 const PASSES: u32 = 2;
 
-/// Passwords that are worked on at once: each takes a core for some hundredths of a second.
+/// Concurrent hashes. Each takes a core for tens of milliseconds.
 const AT_ONCE: usize = 2;
 
-/// Makes proofs of passwords.
 #[derive(Clone, Debug)]
 pub struct Passwords {
     secrets: Secrets,
@@ -69,7 +68,7 @@ impl Passwords {
     }
 }
 
-/// No two accounts have the same salt, so equal passwords do not look alike.
+/// The salt is unique to the account, so equal passwords have different hashes.
 fn hash((TenantId(tenant), account): (TenantId, AccountId), password: &Password) -> [u8; 32] {
     let salt = [&account.to_u128().to_be_bytes()[..], &tenant.to_be_bytes()].concat();
     let params = Params::new(MEMORY_KIB, PASSES, 1, Some(32)).expect("within Argon2's bounds");
@@ -90,7 +89,7 @@ fn requests(
     proofs.iter().map(|proof| owner.asks(&action(*proof), now)).collect()
 }
 
-/// Says what it means for a call that the account has no customer record.
+/// Replaces the rejection for a missing customer record with `meaning`.
 pub(crate) fn no_record_as(
     meaning: Rejection,
     result: Result<v1::Posted, Status>,
@@ -106,7 +105,7 @@ fn is_level_too_low(status: &Status) -> bool {
 }
 
 impl Api {
-    /// Sets a payment password. An operator needs not know the one so far.
+    /// Sets a payment password. An operator does not need the current one.
     pub(crate) async fn set_password(
         &self,
         grant: &Grant,
@@ -123,7 +122,7 @@ impl Api {
                 let proofs = self.shown_proofs(owner, old, caller.deadline).await?;
                 proofs.into_iter().map(Some).collect()
             }
-            // Where there is one, no proof is a wrong one.
+            // Anyone but the operator sends a dummy proof, which fails if a password is set.
             None => vec![grant.check_operates().is_err().then_some(Proof([0; 32]))],
         };
         let news = match new {
@@ -146,7 +145,8 @@ impl Api {
         self.ask_once(changes, caller).await
     }
 
-    /// The proofs of a password that a customer shows. If the ledger has one of them, it comes first.
+    /// The proofs of a password that a customer entered. If the ledger has one of them, it comes
+    /// first.
     async fn shown_proofs(
         &self,
         PasswordOwner { tenant, account, .. }: PasswordOwner,
@@ -170,7 +170,7 @@ impl Api {
         Ok(proofs)
     }
 
-    /// Says whether a payment password is right.
+    /// Verifies a payment password.
     pub(crate) async fn check_password(
         &self,
         grant: &Grant,
@@ -226,7 +226,7 @@ impl Api {
         let operator = grant.operator_write("CheckPasswordRequest");
         let caller = Caller { operator, ..Caller::from(deadline) };
         let mut result = self.ask_once(requests(owner, &proofs, consent, now), caller).await;
-        // The customer's shard decides which rule holds, whatever level this gateway has heard of.
+        // The customer's shard decides which rule applies, whatever level this gateway knows.
         if result.as_ref().is_err_and(is_level_too_low) {
             let checks = requests(owner, &proofs, Action::Prove, now);
             result = self.ask_once(checks, deadline.into()).await;

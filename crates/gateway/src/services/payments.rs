@@ -1,4 +1,4 @@
-//! What customers pay: by name, by a code that they read, by one that they show, and from their cards.
+//! Customer payments: to an account, by a scanned code, by the payer's own code, and from a card.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use crate::api::{Api, refused};
 use crate::auth::Grant;
 use crate::call::Caller;
 
-/// For how long a payment code is good.
+/// The lifetime of a payment code.
 const CODE_GOOD_MS: u64 = 60_000;
 
 const PAYERS: &str = "payers/";
@@ -29,8 +29,8 @@ const PAYERS: &str = "payers/";
 /// that it has paid, so the source is part of what is signed.
 const PRODUCT: &str = ".";
 
-/// Makes payment codes and reads them. Nothing is kept of one: whose it is, and until when, stands in it, under a seal that only whoever has the
-/// secret can make.
+/// Issues and verifies payment codes. They are not stored: a code contains its payer and expiry
+/// time, authenticated by a MAC under the gateways' secret.
 #[derive(Clone, Debug)]
 pub(crate) struct PaymentCodes<'a>(pub(crate) &'a Secrets);
 
@@ -54,7 +54,7 @@ impl PaymentCodes<'_> {
         let part = |from, to| u128::from_str_radix(digits.get(from..to)?, 16).ok();
         let (payer, until) = (part(0, 32)?, part(32, 44)?);
         let (payer, until) = (AccountId::from_u128(payer), Time(u64::try_from(until).ok()?));
-        // Seals are compared by what they hash to: how long that takes says nothing of the right one.
+        // Compare hashes of the MACs, so that timing reveals nothing about the correct one.
         let hashed =
             |seal: u128| self.0.current().derive(b"seen payment code", &seal.to_be_bytes());
         let shown = hashed(part(44, 76)?);
@@ -79,14 +79,14 @@ impl PaymentCodes<'_> {
     }
 }
 
-/// Whether the ledger has said no, for ever.
+/// The error code, if the result is a final rejection by the ledger.
 pub(crate) fn is_rejected(paid: &Result<v1::Posted, Status>) -> Option<&'static str> {
     let Said::Coded { entry, .. } = Said::read(paid.as_ref().err()?) else { return None };
     (entry.kind == Kind::Rejection).then_some(entry.code)
 }
 
 impl Api {
-    /// Pays somebody through the payer's record, of whom nothing need be known yet.
+    /// Makes a payment through the payer's customer record, which is created if needed.
     pub(crate) async fn pay(
         &self,
         grant: &Grant,
@@ -108,14 +108,15 @@ impl Api {
         self.know_payer(grant, (key, new.payer), &caller).await?;
         let (paid, close) = self.charge_and_pay(("payee", new.order), caller).await?;
         let code = is_rejected(&paid);
-        // Under a key that was used before, the charge is an earlier request's. One that stays open waits for its payment as any other.
+        // With a reused key, the charge belongs to an earlier request. If closing fails, the charge
+        // stays unpaid like any other.
         if code.is_some_and(|code| code != Rejection::KeyReused.code()) {
             drop(self.close_unpaid(close).await);
         }
         paid
     }
 
-    /// Makes a payment code for an account.
+    /// Issues a payment code for an account.
     pub(crate) async fn create_payment_code(
         &self,
         grant: &Grant,
@@ -137,7 +138,7 @@ impl Api {
         Ok(v1::PaymentCode { code, expire_time: Some(timestamp(until)) })
     }
 
-    /// Charges whoever shows a payment code.
+    /// Charges the payer of a payment code.
     pub(crate) async fn collect_charge(
         &self,
         grant: &Grant,
@@ -167,7 +168,7 @@ impl Api {
         if code.is_some() && !Plant::LeaveChargeOpen.is_on() {
             self.close_unpaid(close).await?;
         }
-        // The code is the payment's key: it has paid for something else.
+        // The code is the payment's idempotency key, so it has already paid for something else.
         if code == Some(Rejection::KeyReused.code()) {
             return Err(status::rejection(&Rejection::CodeExpired, false));
         }
@@ -180,7 +181,7 @@ impl Api {
         Ok(PaymentCodes(passwords.secrets()))
     }
 
-    /// Makes the payer's record, if nobody has said anything of him yet.
+    /// Creates the payer's customer record, unless it exists.
     pub(crate) async fn know_payer(
         &self,
         grant: &Grant,
@@ -193,7 +194,8 @@ impl Api {
         self.make_customer(grant, (key, &account_name(payer)), caller).await
     }
 
-    /// Makes a charge, if there is to be one, and pays it: what became of the payment, and how to close the charge. An error is about the charge.
+    /// Creates a charge if needed, and pays it. Returns the payment's result and the request that
+    /// closes the charge. The outer error concerns the charge.
     async fn charge_and_pay(
         &self,
         (merchant_field, order): (&'static str, NewOrder),
@@ -201,29 +203,32 @@ impl Api {
     ) -> Result<(Result<v1::Posted, Status>, Option<Intent>), Status> {
         let close = given_up(&order);
         let NewOrder { make, pay } = order;
-        // What is denied is made and closed, too: it may have been paid before, by another code, and then that has to be said.
+        // The charge is created and closed even for a denied payment. Another code may have paid it
+        // already, and the caller must learn that.
         let pay = self.judged(pay, &caller).await?;
         let mut is_reused = false;
         if let Some(make) = make {
             self.check_merchant((merchant_field, &make), caller.deadline).await?;
             let made = self.send(make, caller.deadline.into()).await;
             is_reused = is_rejected(&made) == Some(Rejection::KeyReused.code());
-            // What merchants agree to may have changed since the first attempt. Whoever repeats a payment hears what became of it all the same.
+            // The tariff may have changed since the first attempt, so the creation no longer
+            // matches its key. A retry must still replay the payment's outcome.
             let key = pay.request.scoped_key();
             if !is_reused || !self.reads.is_known(&key, caller.deadline).await? {
                 made?;
             }
         }
         let paid = self.send(pay, caller).await;
-        // Then it is no repetition: the charge is another request's, and not this one's to close.
+        // This is not a retry. The charge belongs to another request, and must not be closed.
         if is_reused && is_rejected(&paid) == Some(Rejection::KeyReused.code()) {
             return Err(status::rejection(&Rejection::KeyReused, false));
         }
         Ok((paid, close))
     }
 
-    /// Nobody is to pay a charge whose payment was refused. If it is paid, by another code under the same key for instance, that is what its
-    /// merchant has to hear; and while nobody knows, that nobody does.
+    /// Closes a charge whose payment was rejected. Fails with `CHARGE_PAID` if it was paid, for
+    /// example by another code under the same key, and with `OUTCOME_UNKNOWN` if the close has no
+    /// outcome.
     async fn close_unpaid(&self, close: Option<Intent>) -> Result<(), Status> {
         let soon = Instant::now().checked_add(Duration::from_secs(1));
         let Some((close, soon)) = close.zip(soon) else { return Ok(()) };

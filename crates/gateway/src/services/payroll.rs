@@ -1,4 +1,5 @@
-//! Payroll 商家转账到零钱: a named batch of transfers from one account. Nothing is kept of it but its rows' outcomes.
+//! Payroll (商家转账到零钱): a named batch of transfers from one account. Only the rows' outcomes are
+//! stored.
 
 use futures::future::try_join_all;
 use runtime::Instant;
@@ -12,11 +13,12 @@ use crate::auth::Grant;
 use crate::call::Caller;
 use crate::router::Halt;
 
-/// Outcomes that are asked for at a time: the longest payroll takes 128 rounds.
+/// Concurrent outcome look-ups. The longest payroll takes 128 rounds.
 const AT_ONCE: usize = 64;
 
 impl Api {
-    /// Pays the rows of a payroll, each by itself and each counted against the caller's rate.
+    /// Pays the rows of a payroll. Each is an independent request, and counts against the rate
+    /// limit.
     pub(crate) async fn payroll(
         &self,
         grant: &Grant,

@@ -1,8 +1,9 @@
-//! The reading of everything: page after page of what every shard keeps of one whole cut, as fast as the caller takes them.
+//! The full export: streams every shard's part of one whole cut, page by page.
 //!
-//! One page is asked for when the one before it has been taken, so a slow caller holds one page and no more, and one who
-//! goes away ends the walk. Records do not change under the walk, whoever leads meanwhile; a shard that does not keep them
-//! any more ends it. What was sent of a shard is counted on the way and compared with the sums of the cut.
+//! A page is fetched only when the previous one has been sent, so a slow caller holds one page, and
+//! a disconnect ends the export. The cut does not change when leaders do. The export fails if a
+//! shard has dropped the cut. Each shard's records are totalled as they are sent, and compared with
+//! the cut's sums.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,22 +27,21 @@ use crate::api::refused;
 use crate::reads::{Reads, read, sixteen};
 use crate::services::turn::Turn;
 
-/// What the caller gets.
 pub(crate) type Pieces = BoxStream<'static, Result<ReadAllResponse, Status>>;
 
-/// Where a walk is; the order in which everything is sent.
+/// The position of an export. The variants are in output order.
 #[derive(Clone, Copy, Debug)]
 enum Place {
-    /// At the accounts of a shard after this one.
+    /// At a shard's accounts, after this id.
     Accounts(u16, Option<AccountId>),
-    /// At the holds of a shard after this one.
+    /// At a shard's holds, after this id.
     Holds(u16, Option<HoldId>),
     Channels,
     Summary,
     End,
 }
 
-/// A walk through what a whole cut found.
+/// An export in progress.
 pub(crate) struct Walk {
     reads: Arc<Reads>,
     shards: Shards,
@@ -57,7 +57,7 @@ pub(crate) struct Walk {
 }
 
 impl Walk {
-    /// A walk that has not begun, through a cut whose parts are all finished.
+    /// Starts an export of a cut whose parts are all finished.
     pub(crate) fn new(
         (reads, shards): (Arc<Reads>, Shards),
         (cut, parts): (u64, BTreeMap<u16, Cut>),
@@ -70,7 +70,7 @@ impl Walk {
         Self { reads, shards, cut, parts, recounts, wanted, reads_assets, deadline, place, sent }
     }
 
-    /// Everything, piece by piece. The caller's turn is over with the stream.
+    /// The export as a stream, which holds `turn` until it ends.
     pub(crate) fn pieces(self, turn: Turn) -> Pieces {
         let next = |(walk, turn): (Self, Turn)| async move {
             let next = walk.next().await?;
@@ -79,7 +79,7 @@ impl Walk {
         stream::try_unfold((self, turn), next).boxed()
     }
 
-    /// The next piece, and the walk behind it.
+    /// The next piece, and the remaining export.
     async fn next(mut self) -> Result<Option<(ReadAllResponse, Self)>, Status> {
         loop {
             let piece = match self.place {
@@ -101,7 +101,7 @@ impl Walk {
         }
     }
 
-    /// A page of accounts; `None` when nothing on it is wanted.
+    /// A page of accounts. `None` if the filter removes them all.
     async fn accounts(
         &mut self,
         shard: u16,
@@ -126,7 +126,7 @@ impl Walk {
         all_accounts(shard, part, &rows).map(Some).map_err(refused)
     }
 
-    /// A page of holds; `None` when nothing on it is wanted.
+    /// A page of holds. `None` if the filter removes them all.
     async fn holds(&mut self, shard: u16, after: Option<HoldId>) -> Result<Option<Piece>, Status> {
         let after = after.map(HoldId::to_u128);
         let (rows, more) = self.page(shard, CutRows::Holds, after).await?;
@@ -146,7 +146,7 @@ impl Walk {
         all_holds(shard, part, &rows).map(Some).map_err(refused)
     }
 
-    /// Records of a shard's part after an id, and whether there are more behind them.
+    /// A shard's records after an id, and whether more follow.
     async fn page(
         &self,
         shard: u16,

@@ -19,7 +19,7 @@ use crate::call::Caller;
 use crate::reads::{Reads, read};
 
 impl Api {
-    /// Refunds all or part of a charge, wherever it lives.
+    /// Refunds all or part of a charge, on any shard.
     pub(crate) async fn refund_charge(
         &self,
         grant: &Grant,
@@ -114,7 +114,8 @@ impl Api {
 }
 
 impl Reads {
-    /// The outcome of a key. For a refund it is that of its last step, and missing while a step is.
+    /// The outcome of a key. For a refund it is that of its last step, and there is none until all
+    /// steps are done.
     pub(crate) async fn final_reply(
         &self,
         key: &ScopedKey,

@@ -1,4 +1,4 @@
-//! Credit-card repayments at the gRPC door.
+//! The `Repayments` service: card repayments, top-ups, withdrawals and bank reconciliation.
 
 use ledger::Rejection;
 use products::repayment::Bank;
@@ -19,7 +19,7 @@ use crate::operator_write::OperatorWrite;
 use crate::services::payments::is_rejected;
 
 impl Api {
-    /// Makes a repayment, then pays it.
+    /// Creates a repayment, then pays it.
     pub(crate) async fn create_repayment(
         &self,
         grant: &Grant,
@@ -27,7 +27,7 @@ impl Api {
         mut caller: Caller,
     ) -> Result<v1::Posted, Status> {
         let new = new_repayment(asked, grant.context(), &self.banks).map_err(refused)?;
-        // What the customer's record does not make, no limit counts and no fee is taken of.
+        // A repayment to an unbound card bypasses the customer record, and so its limits and fees.
         if new.make.is_some() && grant.check_operates().is_err() {
             return Err(refused(Refusal::PermissionDenied(Forbidden::UnboundCard)));
         }
@@ -38,7 +38,7 @@ impl Api {
         self.make_and_pay(new, caller).await
     }
 
-    /// Takes in what a bank has told an operator.
+    /// Records a bank's result that the operator obtained manually.
     pub(crate) async fn resolve_repayment(
         &self,
         grant: &Grant,
@@ -54,7 +54,7 @@ impl Api {
         Ok(heard)
     }
 
-    /// Writes down what a bank has moved without being asked.
+    /// Books a payment that a bank made without a request.
     pub(crate) async fn write_down_payment(
         &self,
         grant: &Grant,
@@ -66,7 +66,7 @@ impl Api {
         self.carry_out(intent.map(|it| grant.attribute(it)), caller).await
     }
 
-    /// Books to suspense by how much a bank's files differ from a repayment.
+    /// Books the difference between a bank's file and a repayment to suspense.
     pub(crate) async fn correct_repayment(
         &self,
         grant: &Grant,
@@ -87,7 +87,7 @@ impl Api {
         self.send(grant.attribute(make), caller).await
     }
 
-    /// Books that a bank has settled one side of a day.
+    /// Books a bank's settlement of one side of a day.
     pub(crate) async fn settle_bank_day(
         &self,
         grant: &Grant,
@@ -117,7 +117,8 @@ impl Api {
         self.send(grant.attribute(clear), caller).await
     }
 
-    /// Finds what has booked a payment to suspense. That has ended, so what is read here cannot go stale.
+    /// Finds the order that booked a payment to suspense. That order has ended, so the read cannot
+    /// go stale.
     async fn clearing(&self, new: NewClearing, deadline: Instant) -> Result<[Intent; 2], Status> {
         for (tenant, id) in new.bookings {
             match self.reads.order(tenant.into(), id, (false, deadline)).await {
@@ -133,7 +134,8 @@ impl Api {
         Err(status::rejection(&Rejection::OrderNotFound, false))
     }
 
-    /// Books a payment of which its repayment has heard too late. An ended repayment never changes, so what is read here cannot go stale.
+    /// Books a payment that the bank confirmed after its repayment had ended. An ended repayment
+    /// never changes, so the read cannot go stale.
     async fn book_if_late(
         &self,
         grant: &Grant,
@@ -143,7 +145,7 @@ impl Api {
         let key = key(&asked.idempotency_key).map_err(refused)?;
         let id = repayment_id("name", &asked.name).map_err(refused)?.order();
         let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
-        // The verdict is in the log already, so no failure from here on may say that nothing was done.
+        // The verdict is already in the log, so any later failure must be `OUTCOME_UNKNOWN`.
         let unknown = |_| status::failure(Failure::OutcomeUnknown, None);
         let read = self.reads.order(grant.context(), id, (false, deadline)).await;
         let (order, ..) = read.map_err(unknown)?;

@@ -1,6 +1,6 @@
-//! What was booked to suspense and is not cleared, read off the statements of the shards' own accounts.
+//! Lists the uncleared payments in suspense, from the statements of the shards' system accounts.
 //!
-//! Nobody keeps such a list, so each page is a walk down all of these statements.
+//! There is no index of them, so each page scans all of these statements.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,14 +19,14 @@ use crate::auth::Grant;
 
 const OPERATOR: TenantId = TenantId(0);
 
-/// The accounts on which payments wait, and the side by which each grows.
+/// The suspense accounts, each with the side that increases it.
 const ACCOUNTS: [(AccountKind, v1::Side); 2] =
     [(AccountKind::Suspense, v1::Side::Credit), (AccountKind::Late, v1::Side::Debit)];
 
-/// Where a payment stands in the list: when it was booked, and by what.
+/// A payment's sort key: its booking time, and the order that booked it.
 type Place = (Time, RepaymentId);
 
-/// The first lines after a place, of those that were found so far.
+/// The oldest `limit` postings after a position, among those found so far.
 struct Oldest {
     after: Option<Place>,
     limit: usize,
@@ -48,7 +48,7 @@ impl Oldest {
 }
 
 impl Api {
-    /// A page of what waits in suspense.
+    /// A page of the payments in suspense.
     pub(crate) async fn suspense(
         &self,
         grant: &Grant,
@@ -84,7 +84,8 @@ impl Api {
         Ok(page)
     }
 
-    /// What is open on an account that grows by `side`. A statement has the newest first, so a clearing comes before what it clears.
+    /// Finds the uncleared postings of an account that `side` increases. A statement is newest
+    /// first, so a clearing is seen before the posting that it clears.
     async fn find_open(
         &self,
         (account, side): (AccountId, v1::Side),
@@ -140,7 +141,7 @@ impl Api {
     }
 }
 
-/// A page token is the last place of the page before.
+/// A page token is the sort key of the previous page's last payment.
 fn read_token(token: &str) -> Option<Place> {
     let (ms, id) = token.split_once('-')?;
     Some((Time(ms.parse().ok()?), id.parse().ok()?))

@@ -62,7 +62,8 @@ impl Treasury for Api {
         let (grant, deadline) = self.authorize_operator(&call)?;
         let mut intent = grant.read(call.get_ref()).map_err(refused)?;
         self.reads.require_level(LEVEL_3, deadline).await?;
-        // One cut at a time: a shard keeps only a few, so many payouts at once would take them from each other.
+        // One cut at a time: a shard keeps only a few, so concurrent payouts would evict each
+        // other's.
         let turn = self.turns.take(deadline).await;
         let turn = turn.ok_or_else(|| status::failure(Failure::DeadlinePassed, None))?;
         let (_, parts) = self.cut_totals(deadline).await?;

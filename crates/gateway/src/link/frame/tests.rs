@@ -13,7 +13,7 @@ fn request(key: u128) -> Request {
     Request { key: Key::from_u128(key), tenant: TenantId(0), command }
 }
 
-/// A call of so many requests, and what will hear its replies.
+/// A call with this many requests, and the receiver of its replies.
 fn call(requests: usize, deadline: Instant) -> (Arc<Call>, oneshot::Receiver<Finished>) {
     let (to, finished) = oneshot::channel();
     let permit = Permit::empty(Budget::new(100, 100));
@@ -23,7 +23,7 @@ fn call(requests: usize, deadline: Instant) -> (Arc<Call>, oneshot::Receiver<Fin
     (call, finished)
 }
 
-/// A frame of so many requests of one call.
+/// A frame with this many requests of one call.
 fn frame(requests: usize, deadline: Instant) -> (Frame, oneshot::Receiver<Finished>) {
     let (call, finished) = call(requests, deadline);
     let mut draft = Draft::default();
@@ -50,7 +50,7 @@ fn keys(frame: &Frame) -> Vec<u128> {
     read.map(|request| request.key.to_u128()).collect()
 }
 
-/// What stands at each place of a finished call.
+/// The result code of each request of a finished call.
 fn codes(mut finished: oneshot::Receiver<Finished>) -> Vec<String> {
     let outcomes = finished.try_recv().expect("finished").outcomes();
     let said = outcomes.into_iter().map(|outcome| match outcome.result.unwrap() {
@@ -62,7 +62,7 @@ fn codes(mut finished: oneshot::Receiver<Finished>) -> Vec<String> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_final_is_settled_and_the_rest_goes_again() {
+async fn final_replies_are_settled_and_the_rest_is_resent() {
     let (mut frame, finished) = frame(4, in_ms(100));
     let again = Reply::Failure(Failure::Overloaded);
     let heard =
@@ -82,7 +82,7 @@ async fn what_is_final_is_settled_and_the_rest_goes_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_lost_stream_only_the_ledger_may_say_no() {
+async fn after_a_lost_stream_only_the_ledger_may_reject() {
     for failure in Failure::ALL {
         let (mut frame, finished) = frame(1, in_ms(100));
         frame.lose();
@@ -131,12 +131,12 @@ async fn each_call_has_its_own_deadline() {
 
     tokio::time::advance(Duration::from_millis(40)).await;
     rest.expire(Instant::now(), Failure::OutcomeUnknown);
-    assert_eq!(rest.earliest, None, "all have heard");
+    assert_eq!(rest.earliest, None, "all are answered");
     assert_eq!(codes(late_finished), ["OUTCOME_UNKNOWN"], "it was in flight");
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_word_stands() {
+async fn the_first_reply_wins() {
     let (mut frame, finished) = frame(1, in_ms(10));
     tokio::time::advance(Duration::from_millis(10)).await;
     frame.expire(Instant::now(), Failure::OutcomeUnknown);
@@ -184,7 +184,7 @@ fn part(places: &[u32], replies: &[Reply], goes_on: bool) -> FrameAnswer {
 }
 
 #[tokio::test(start_paused = true)]
-async fn parts_are_heard_as_they_come_and_what_is_refused_goes_again_by_itself() {
+async fn partial_replies_are_delivered_and_refused_requests_are_resent_separately() {
     let (mut frame, finished) = frame(4, in_ms(100));
     let again = Reply::Failure(Failure::Overloaded);
     let replies = frame.read(&part(&[1, 2], &[again, posted()], true)).unwrap();
@@ -200,9 +200,9 @@ async fn parts_are_heard_as_they_come_and_what_is_refused_goes_again_by_itself()
     assert_eq!(codes(finished), ["posted"; 4]);
 }
 
-/// Sent twice at once, it could be done by the one and refused by the other.
+/// If it were in flight twice, one copy could be applied while the other is refused.
 #[tokio::test(start_paused = true)]
-async fn what_is_deferred_is_not_sent_again_whatever_became_of_it_before() {
+async fn a_deferred_request_is_not_resent_even_after_an_earlier_failure() {
     let (mut frame, _) = frame(2, in_ms(100));
     frame.hear(&[Some(Reply::Failure(Failure::Overloaded)); 2], Instant::now());
     let mut frame = frame.rest().unwrap();
@@ -212,7 +212,7 @@ async fn what_is_deferred_is_not_sent_again_whatever_became_of_it_before() {
 }
 
 #[test]
-fn parts_that_make_no_sense_are_refused() {
+fn invalid_partial_replies_are_refused() {
     let (frame, _) = frame(2, in_ms(100));
     for nonsense in [
         part(&[2], &[posted()], true),

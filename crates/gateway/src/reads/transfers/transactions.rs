@@ -18,11 +18,11 @@ use wire::{Failure, status};
 use super::TransferReader;
 use crate::api::refused;
 
-/// Reversals that a read names. Their totals count all.
+/// The most reversals that a read lists. The totals include all of them.
 const REVERSALS_SHOWN: u16 = 100;
 
 impl TransferReader<'_> {
-    /// Those of the transactions that exist, and that the tenant created.
+    /// The named transactions that exist and that the tenant created.
     pub(crate) async fn transactions(
         self,
         names: &[TransferId],
@@ -41,7 +41,7 @@ impl TransferReader<'_> {
         Ok(shown.collect())
     }
 
-    /// The latest records of those that are transactions, of any tenant.
+    /// The latest record of each name that is a transaction, of any tenant.
     pub(super) async fn transaction_records(
         self,
         names: &[TransferId],

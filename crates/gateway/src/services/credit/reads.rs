@@ -153,7 +153,8 @@ impl<'a> Reader<'a> {
         let account = named_account("account", account, context).map_err(refused)?;
         let (wallet, _) =
             self.api.reads.account_by_id((context.tenant, account), self.how()).await?;
-        // A product that this gateway has not heard of would hide a debt.
+        // Refresh the directory, because a product that this gateway does not know yet would hide a
+        // debt.
         self.api.follower.look(self.caller.deadline).await?;
         let ids: Vec<_> = line_ids(&self.api.follower.known(), context.tenant, account).collect();
         let reads = stream::iter(ids).map(|id| self.order(id, wallet.available()));
