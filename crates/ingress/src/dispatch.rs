@@ -1,5 +1,5 @@
-//! Which gRPC service takes a call. Nearly all calls are payments, and those go past the general router: it matches patterns, and keeps
-//! what it matched with each call.
+//! Routes a gRPC call to its service. Nearly all calls are for `Payments`, so they bypass the
+//! general router, which matches patterns and stores the match with each call.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -71,7 +71,7 @@ impl Service<Request<Body>> for Services {
         BoxFuture<'static, Result<Response<Body>, Infallible>>,
     >;
 
-    /// As both of its parts, it is always ready.
+    /// Both inner services are always ready.
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         Poll::Ready(Ok(()))
     }

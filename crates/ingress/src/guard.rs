@@ -141,7 +141,8 @@ impl Services {
         Ok(())
     }
 
-    /// Reads a resource, to see whose it is. The caller is not shown it. `None` if the name is of no resource.
+    /// Reads a resource to check its owner, without showing it to the caller. `None` if the name is
+    /// not that of a resource.
     async fn read(
         &self,
         grant: &Grant,

@@ -1,25 +1,28 @@
 //! The HTTP/JSON API.
 //!
-//! Routes, JSON and OpenAPI are derived from the proto files by the `transcode` crate. `derived.rs` turns a request into the
-//! method's message and calls the gRPC service in process, so the two APIs cannot disagree. Only what is specific to HTTP (a
-//! path, a method, a media type, malformed JSON) is refused here. `app.rs` lists the few routes with handlers of their own.
+//! Routes, JSON and OpenAPI are derived from the proto files by the `transcode` crate. `derived.rs`
+//! turns a request into the method's message and calls the gRPC service in process, so the two APIs
+//! cannot disagree. Only errors specific to HTTP (path, method, media type, malformed JSON) are
+//! detected here. `app.rs` lists the few routes with handlers of their own.
 //!
-//! - **Keys.** Every mutating call carries `Idempotency-Key`, after draft 07 of the IETF's document of that name: a quoted
-//!   string, or a bare token. A replayed answer says `Idempotent-Replayed: true`.
-//! - **Errors** are `application/problem+json` (RFC 9457), made from the catalogue. 504 is the one status after which
-//!   nobody knows: `outcome` is `unknown`, and the same key may be sent again.
-//! - **Numbers.** Amounts are whole minor units. A fraction is refused, also one like `1.0`; so is a field that nobody
-//!   knows, and one that is there twice.
-//! - **Deadlines.** `Grpc-Timeout`, the header that gateways from HTTP to gRPC read already, with gRPC's own syntax: one
-//!   to eight digits and a unit, such as `500m`; 10 s when it is absent, never more than a minute.
-//! - **Traces.** `traceparent`, W3C's, in; and out with the answer to a call that is traced.
+//! - **Keys.** Every mutating call carries `Idempotency-Key` (IETF draft 07), as a quoted string or
+//!   a bare token. A replayed response has `Idempotent-Replayed: true`.
+//! - **Errors** are `application/problem+json` (RFC 9457), built from the catalogue. Only 504
+//!   leaves the outcome open: `outcome` is `unknown`, and the caller retries with the same key.
+//! - **Strict JSON.** Amounts are whole minor units. Fractions (even `1.0`), unknown fields and
+//!   duplicate fields are refused.
+//! - **Deadlines** use `Grpc-Timeout`, as other HTTP-to-gRPC gateways do: one to eight digits and a
+//!   unit, such as `500m`. The default is 10 s, and the maximum a minute.
+//! - **Traces** use the W3C `traceparent` header. The response to a traced call has it too.
 //!
-//! **Threads.** Everything runs on the thread that polls [`serve`]. actix-web's own server would start a thread that
-//! accepts and one that works, and each request would cross over to the router's thread and back. Here the connections
-//! are tasks of a `LocalSet` on their worker's thread, and actix's HTTP/1.1 dispatcher and routing run as they are.
+//! **Threads.** Everything runs on the thread that polls [`serve`]. actix-web's own server would
+//! start acceptor and worker threads, and each request would cross to the router's thread and back.
+//! Here connections are tasks of a `LocalSet` on their worker's thread, using actix's HTTP/1.1
+//! dispatcher and routing unchanged.
 //!
 //! Invariants:
-//! - Connections, heads (actix's 128 KiB and 96 fields), bodies, batches being read, and idle time have bounds (A11).
+//! - Connections, request heads (actix's 128 KiB and 96 fields), bodies, concurrent batches and
+//!   idle time are bounded (A11).
 //! - Every API request is authenticated, in `extract`, before its body is read.
 
 mod aliases;

@@ -18,7 +18,7 @@ use crate::threads::{self, WorkerProbe};
 use crate::worker::{ServeError, Shared, Worker};
 use crate::{AllowedHosts, Web};
 
-/// A gateway. Its life is one call of [`Gateway::serve`].
+/// A gateway with its listeners. It runs for one call of [`Gateway::serve`].
 #[derive(Debug)]
 pub struct Gateway {
     setup: Setup,
@@ -35,10 +35,7 @@ pub struct Gateway {
 }
 
 impl Gateway {
-    /// A gateway that does not run yet.
-    ///
-    /// # Errors
-    /// What is wrong with the configuration.
+    /// Validates the configuration and builds a gateway, without starting it.
     pub fn new(config: GatewayConfig, options: Options) -> Result<Self, ConfigError> {
         config.validate()?;
         Ok(Self {
@@ -62,7 +59,7 @@ impl Gateway {
         Self { check: Some(check), ..self }
     }
 
-    /// Serves on so many threads. The default is one.
+    /// Sets the number of worker threads. The default is one.
     #[must_use]
     pub fn with_threads(self, threads: NonZeroUsize) -> Self {
         Self { threads, ..self }
@@ -126,12 +123,11 @@ impl Gateway {
         self.probe.clone()
     }
 
-    /// Serves until `shutdown` is ready, then takes nothing new, answers what is under way, and returns.
+    /// Serves until `shutdown` is ready, then refuses new requests, answers those in flight, and
+    /// returns.
     ///
-    /// With one thread, everything runs on the runtime that polls this. With more, that runtime only accepts connections.
-    ///
-    /// # Errors
-    /// When the server cannot go on.
+    /// With one thread, everything runs on the runtime that polls this. With more, that runtime
+    /// only accepts connections.
     pub fn serve(
         self,
         listener: TcpListener,

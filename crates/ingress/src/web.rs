@@ -16,7 +16,8 @@ pub struct Web {
 }
 
 impl Web {
-    /// Credentials travel in a header and never in a cookie, so no origin is sent any by the browser itself.
+    /// Credentials travel in a header and never in a cookie, so a browser never attaches them to a
+    /// cross-origin request by itself.
     pub(crate) fn cors(&self) -> Condition<Cors> {
         let origins = self.allowed_origins.iter();
         let cors = origins.fold(Cors::default(), |cors, origin| cors.allowed_origin(origin));

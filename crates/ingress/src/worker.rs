@@ -21,11 +21,11 @@ use wire::proto::gateway::payments_server::SERVICE_NAME;
 use crate::dispatch::Services;
 use crate::{AllowedHosts, Web, http, routes};
 
-/// How long a gateway that was told to stop waits for what is under way: below the 30 s that a supervisor grants.
+/// How long a stopping gateway waits for requests in flight. It is below the 30 s that a supervisor
+/// allows.
 const DRAIN_MAX: Duration = Duration::from_secs(15);
 
-/// How often a silent client is asked for a sign of life, and how long it may take: a client that vanished gives its
-/// connection back within a minute.
+/// The keep-alive interval and timeout. A vanished client's connection is freed within a minute.
 const PING_EVERY: Duration = Duration::from_secs(30);
 const PING_MAX: Duration = Duration::from_secs(20);
 
@@ -33,23 +33,23 @@ const PING_MAX: Duration = Duration::from_secs(20);
 /// limit also ends an upload that stalls.
 const CALL_MAX: Duration = DEADLINE_MAX.saturating_add(DEADLINE_DEFAULT);
 
-/// Bytes that a client may send unread on one stream, and on one connection: a full batch, and a few.
+/// The flow-control windows: a full batch per stream, and a few per connection.
 const STREAM_WINDOW_BYTES: u32 = 2 << 20;
 const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 
-/// Why a gateway stopped that was not told to.
+/// Why a gateway stopped unexpectedly.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
     /// The gateway's topology does not describe its cluster.
     #[error(transparent)]
     Topology(#[from] wire::ChangedSetting),
-    /// A bug: the descriptors are made by the build.
+    /// A bug, because the descriptors are generated at build time.
     #[error("the service cannot describe itself: {0}")]
     Reflection(#[from] tonic_reflection::server::Error),
-    /// Look at the listener's address and the process's limits.
+    /// Check the listener's address and the process's limits.
     #[error("the gRPC server stopped: {0}")]
     Transport(#[from] tonic::transport::Error),
-    /// Look at the process's limits on threads and open files.
+    /// Check the process's limits on threads and open files.
     #[error("a worker thread cannot run: {0}")]
     Thread(#[from] std::io::Error),
 }
@@ -64,7 +64,7 @@ pub(crate) struct Worker {
     pub(crate) shared: Shared,
 }
 
-/// What is the same for all workers.
+/// The state that all workers share.
 #[derive(Clone)]
 pub(crate) struct Shared {
     pub(crate) identity: Option<watch::Receiver<Arc<Identity>>>,
@@ -74,7 +74,7 @@ pub(crate) struct Shared {
     pub(crate) faults: Option<Arc<dyn FaultInjector>>,
     /// False until the cluster check has passed.
     pub(crate) is_checked: Arc<AtomicBool>,
-    /// The whole gateway's.
+    /// The standing of the whole gateway, not of this worker.
     pub(crate) standing: watch::Receiver<Standing>,
     pub(crate) batches: Arc<http::Batches>,
 }

@@ -23,7 +23,6 @@ use super::{
 use crate::Web;
 use crate::dispatch::Services;
 
-/// The application.
 pub(super) fn app(
     services: Services,
     settings: Web,

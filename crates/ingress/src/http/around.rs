@@ -1,4 +1,5 @@
-//! What surrounds every call: its name, and its problem and its trace if it has them.
+//! Middleware for every HTTP call: the request id, the host check, error responses and trace
+//! headers.
 
 use actix_web::Error;
 use actix_web::body::BoxBody;
@@ -13,13 +14,13 @@ use super::problem::{About, Problem};
 use super::{server_sent, trace};
 use crate::dispatch::Services;
 
-/// The name of a call, in and out.
+/// The request id header, in requests and responses.
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
-/// Characters of a caller's own name for a call at the most; a longer one is not taken over.
+/// The longest request id that is accepted from a caller. A longer one is replaced.
 const REQUEST_ID_MAX: usize = 128;
 
-/// Names a call, lets it through, and writes its problem if it ends with one.
+/// Assigns a request id, runs the handler, and renders any error as a problem document.
 pub(super) async fn around(
     mut request: ServiceRequest,
     next: Next<BoxBody>,
@@ -59,7 +60,7 @@ fn check_hosts(request: &ServiceRequest) -> Result<(), Problem> {
     Ok(services.hosts.check(header(HOST), header(ORIGIN))?)
 }
 
-/// The caller's name for the call if it is a plain one, else a new one.
+/// The caller's request id if it is short printable ASCII, else a new one.
 fn request_id(headers: &HeaderMap) -> String {
     let said = headers.get(REQUEST_ID).and_then(|said| said.to_str().ok());
     let plain = said.filter(|said| {

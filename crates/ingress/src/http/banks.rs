@@ -1,5 +1,5 @@
-//! What banks say by themselves: that they have made a payment, or have not. They are told the address with each payment, so it is no part of
-//! the described API.
+//! Callbacks from banks with a payment's result. A bank receives the URL with each payment, so the
+//! route is not in the OpenAPI document.
 
 use std::sync::Arc;
 
@@ -15,10 +15,10 @@ use wire::convert::{CredentialFault, Intent, Refusal, invalid};
 use super::extract::{Id, Parameters, collect};
 use super::outcome::Answer;
 
-/// Bytes of what a bank says at the most.
+/// The size limit of a callback's body.
 const NEWS_BYTES_MAX: usize = 4 << 10;
 
-/// Hears a bank: whoever has its secret. What it says twice counts once.
+/// Handles a callback, authenticated by the bank's secret. A duplicate has no further effect.
 pub(super) async fn notify(
     request: HttpRequest,
     api: Data<Arc<Api>>,

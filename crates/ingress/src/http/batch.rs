@@ -1,7 +1,7 @@
-//! Batches: many requests at once, each by itself, one outcome for each, in order.
+//! Batches: many independent requests in one call, with one outcome each, in order.
 //!
-//! A request of a batch says in its body what a single call says by its header, its path and its body: `idempotency_key`,
-//! `name` where the path would have an id, and the single call's body under the name of the method.
+//! An item has in its body what a single call has in its header, path and body: `idempotency_key`,
+//! `name` for the path's id, and the single call's body under the method's name.
 
 use std::collections::BTreeMap;
 use std::future::{Ready, ready};
@@ -135,7 +135,7 @@ impl Item {
         })
     }
 
-    /// The method that it asks for and the message that it becomes; without exactly one method, neither.
+    /// The item's method name and message. Both are empty unless it has exactly one operation.
     fn message(self) -> (&'static str, Result<v1::Request, Refusal>) {
         let Self { idempotency_key: key, name, .. } = self;
         let is_named = !name.is_empty();
@@ -173,7 +173,7 @@ async fn resolve_amounts(
     stream::iter(checks).buffer_unordered(READS_MAX).filter_map(ready).collect().await
 }
 
-/// Where a field of a request stands in the batch.
+/// The JSON pointer of an item's field.
 fn place(at: usize, method: &str, field: &str) -> Place {
     Place::Body(match field {
         "idempotency_key" | "name" => format!("/requests/{at}/{field}"),
@@ -190,7 +190,7 @@ pub(super) struct Outcomes {
     pub(super) outcomes: Vec<Outcome>,
 }
 
-/// The batches that may be under way at once.
+/// Limits the number of concurrent batches.
 #[derive(Debug)]
 pub(crate) struct Batches(TenantPool);
 
@@ -200,7 +200,8 @@ impl Default for Batches {
     }
 }
 
-/// Room for one batch, taken before its body is read: a body of 4 MiB takes several times that once it is.
+/// A permit for one batch. It is taken before the body is read, because a parsed 4 MiB body takes
+/// several times that.
 #[derive(Debug)]
 pub(super) struct Room(TenantPermit);
 

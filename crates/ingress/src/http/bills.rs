@@ -109,7 +109,8 @@ pub(super) async fn download(id: Id, request: HttpRequest) -> Answer {
     }
     let lines = parts.map(|part| match part {
         Ok(part) => Ok(Bytes::from(part.csv)),
-        // A file that breaks off has no end, and says so.
+        // An error aborts the response, so that the client cannot mistake a truncated file for a
+        // complete one.
         Err(status) => Err(std::io::Error::other(status.message().to_owned())),
     });
     let mut response = HttpResponse::Ok();

@@ -1,4 +1,4 @@
-//! What a handler takes out of a request: whose call it is, its deadline, its path, its query, and its body.
+//! Extractors for handlers: the caller, the deadline, the path, the query and the body.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use super::problem::Problem;
 use super::trace;
 use crate::guard;
 
-/// Bytes of a body at the most: a transfer of 64 legs has a sixth of it.
+/// The default body size limit, six times that of a transfer with 64 legs.
 pub(super) const BODY_BYTES_MAX: usize = 64 << 10;
 
 /// The most pairs in a query, as on derived routes.
@@ -41,7 +41,7 @@ fn with_origin(request: &HttpRequest, grant: Grant) -> Result<Grant, Problem> {
     Ok(grant.with_origin(said(wire::audit_log::REASON), request.conn_data())?)
 }
 
-/// One call: whose it is, how long its caller waits, its trace if it has one, and where it goes.
+/// An authenticated HTTP call, with its deadline and trace.
 #[derive(Debug)]
 pub(super) struct Call {
     pub(super) api: Arc<Api>,
@@ -67,7 +67,7 @@ fn api_of(request: &HttpRequest) -> &Arc<Api> {
 
 fn call(request: &HttpRequest, grant: Grant) -> Result<Call, Problem> {
     let api = Arc::clone(api_of(request));
-    // Nobody's call is traced who was not let in.
+    // Only authenticated calls are traced.
     let trace = trace::begin(request, api.router.sampling());
     let proof = request.headers().get(PROOF).and_then(|said| said.to_str().ok()).map(Arc::from);
     Ok(Call { api, grant, request: request.clone(), deadline: deadline_of(request)?, trace, proof })
@@ -91,7 +91,7 @@ impl Call {
         call(request, with_origin(request, grant)?)
     }
 
-    /// The caller asks for a change.
+    /// Checks that the caller may write.
     pub(super) fn moves(&self) -> Result<(), Problem> {
         Ok(self.grant.check_moves()?)
     }
@@ -103,7 +103,7 @@ impl Call {
         Caller { deadline: self.deadline, trace, proof, operator }
     }
 
-    /// Counts one request, or one question, against the caller's rate.
+    /// Counts one request against the rate limit.
     pub(super) fn charge(&self) -> Result<(), Problem> {
         Ok(self.grant.charge_one().map_err(status::rate_limited)?)
     }
@@ -127,12 +127,12 @@ impl FromRequest for Id {
     }
 }
 
-/// The parameters of a query, each of them known and there once.
+/// Query parameters, checked for unknown and repeated names.
 #[derive(Debug)]
 pub(super) struct Parameters(Vec<(String, String)>);
 
 impl Parameters {
-    /// Reads a query that may have these parameters.
+    /// Parses a query that may have only the `known` parameters.
     pub(super) fn read(request: &HttpRequest, known: &[&str]) -> Result<Self, Refusal> {
         let pairs = Query::<Vec<(String, String)>>::from_query(request.query_string());
         let pairs = pairs.map_err(|why| Refusal::field("query", why.to_string()))?.into_inner();
@@ -155,7 +155,7 @@ impl Parameters {
         Ok(Self(pairs))
     }
 
-    /// One of them; empty when it is absent.
+    /// Takes a parameter's value, or an empty string if it is absent.
     pub(super) fn text(&mut self, name: &str) -> String {
         self.take(name).unwrap_or_default()
     }
@@ -166,13 +166,12 @@ impl Parameters {
     }
 }
 
-/// What a body may be read as.
+/// A type that a JSON body can be parsed into.
 pub(super) trait Document: DeserializeOwned + 'static {
-    /// Bytes of it at the most.
+    /// The body size limit.
     const BYTES_MAX: usize = BODY_BYTES_MAX;
 }
 
-/// A call's body.
 #[derive(Debug)]
 pub(super) struct Body<T>(pub(super) T);
 
@@ -205,7 +204,7 @@ pub(super) async fn json_body(
     Ok(body)
 }
 
-/// Reads a body of so many bytes at the most.
+/// Reads a body of at most `bytes_max`.
 pub(super) async fn collect(
     request: &HttpRequest,
     mut payload: Payload,

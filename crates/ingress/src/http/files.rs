@@ -77,7 +77,7 @@ pub(super) async fn file(request: HttpRequest) -> Answer {
     Ok(response.content_type(media_type).body(if is_gzip { gzip.as_slice() } else { content }))
 }
 
-/// What the wallet must know before anybody has signed in.
+/// The settings that the wallet needs before sign-in.
 pub(super) async fn wallet_settings(web: Data<Web>, api: Data<Arc<Api>>) -> HttpResponse {
     let banks: Vec<_> = api.banks.names().collect();
     let settings = json!({ "sign_in_url": web.sign_in_url, "banks": banks });

@@ -1,7 +1,8 @@
-//! `Idempotency-Key`, after draft 07 of the IETF's document of that name.
+//! The `Idempotency-Key` header, after IETF draft 07.
 //!
-//! The draft wants a string of RFC 8941, in double quotes. A bare token is understood too, because that is what most
-//! clients send. What is in it is read as on gRPC: a UUIDv7 keeps its time, any other text of 1 to 255 bytes will do.
+//! The draft requires a quoted RFC 8941 string. A bare token is accepted too, because most clients
+//! send one. The value is treated as on gRPC: a UUIDv7 keeps its timestamp, and any other text of 1
+//! to 255 bytes is valid.
 
 use std::future::{Ready, ready};
 
@@ -13,7 +14,7 @@ use super::problem::Problem;
 
 const NAME: &str = "idempotency-key";
 
-/// The caller's name for what it wants.
+/// The header's value, unquoted.
 #[derive(Debug)]
 pub(super) struct IdempotencyKey(pub(super) String);
 
@@ -34,7 +35,7 @@ impl IdempotencyKey {
             (Some(key), None) => read(key.as_bytes()),
             (Some(_), Some(_)) => Err(wrong("is repeated; send one key")),
         };
-        // A body is not read for a key that will not do.
+        // Validate the key before the body is read.
         read.and_then(|key| convert::key(&key).map(|_| Self(key)))
     }
 }
@@ -58,13 +59,13 @@ fn read(said: &[u8]) -> Result<String, Refusal> {
     }
 }
 
-/// What a token of RFC 9110 may have, and what keys in the wild have besides.
+/// The token characters of RFC 9110, plus a few that real keys often contain.
 const fn is_bare(byte: u8) -> bool {
     byte.is_ascii_alphanumeric()
         || matches!(byte, b'!' | b'#'..=b'\'' | b'*' | b'+' | b'-'..=b'/' | b':' | b'=' | b'@' | b'^'..=b'`' | b'|' | b'~')
 }
 
-/// Reads the rest of a quoted string; after its end nothing may follow.
+/// Parses a quoted string after its opening quote. Nothing may follow the closing quote.
 fn unquote(quoted: &str) -> Result<String, Refusal> {
     let mut key = String::with_capacity(quoted.len());
     let mut letters = quoted.chars();

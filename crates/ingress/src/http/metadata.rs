@@ -6,7 +6,8 @@ use ledger::METADATA_PAIRS_MAX;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
 use wire::convert::{Metadata, invalid};
 
-/// Pairs that are read at the most. Below this, an excess fails its own request and not a whole batch.
+/// The most pairs that are parsed. A smaller excess over the limit fails only its own request, and
+/// not a whole batch.
 const READ_PAIRS_MAX: usize = 1_000;
 
 pub(super) fn pairs<'de, D: Deserializer<'de>>(from: D) -> Result<Metadata, D::Error> {

@@ -1,7 +1,8 @@
-//! The API's description of itself: OpenAPI 3.1, and a page to browse it.
+//! The OpenAPI 3.1 document, and a page to browse it.
 //!
-//! Nearly all of it is derived from the proto files. The hand-written routes and the bodies that a batch carries describe
-//! themselves with utoipa. Generated clients name their methods after operation ids, so those must be unique and stable.
+//! Nearly all of it is derived from the proto files. The hand-written routes and the bodies that a
+//! batch carries are described with utoipa. Generated clients name their methods after operation
+//! ids, so those must be unique and stable.
 
 #![expect(clippy::indexing_slicing, reason = "indexing a JSON object adds a missing member")]
 
@@ -39,7 +40,7 @@ use super::{aliases, batch, bills, feed, problem};
 )]
 struct Api;
 
-/// The description as text, made once. Indentation would take it above 1 MB.
+/// The document as JSON, built once. Indentation would take it above 1 MB.
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| describe().to_string());
 
 fn describe() -> Value {
@@ -78,12 +79,12 @@ fn add_event_stream(list: &mut Value) {
     response["content"][EVENT_STREAM] = json!({ "schema": { "type": "string" } });
 }
 
-/// The description.
+/// Serves the document.
 pub(super) async fn document() -> HttpResponse {
     HttpResponse::Ok().content_type("application/json").body(DOCUMENT.as_str())
 }
 
-/// The page to browse it: Swagger UI, from the binary, without a validator elsewhere.
+/// Serves the embedded Swagger UI, with its external validator disabled.
 pub(super) fn browser() -> SwaggerUi {
     let config = Config::from("/openapi.json").validator_url("none").try_it_out_enabled(true);
     SwaggerUi::new("/docs/{_:.*}").config(config)

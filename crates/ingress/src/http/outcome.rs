@@ -1,4 +1,4 @@
-//! Outcomes: of a transfer, and of each request of a batch.
+//! The JSON form of outcomes, for a single transfer and for each request of a batch.
 
 use std::collections::BTreeMap;
 
@@ -16,11 +16,11 @@ use super::posted::Posted;
 use super::problem::{Problem, Wrong, describe};
 use super::requests::Wanted;
 
-/// What a handler gives.
+/// A handler's result.
 pub(super) type Answer = Result<HttpResponse, Problem>;
 
 impl Call {
-    /// Has something done, and says what became of it.
+    /// Authorizes and submits one write, and builds the response.
     pub(super) async fn carry_out<T: Wanted>(
         self,
         key: IdempotencyKey,
@@ -75,7 +75,8 @@ pub(super) struct Failed {
 }
 
 impl Outcome {
-    /// As JSON shows it. `place` finds a field of the request in the body that it came with.
+    /// Converts an outcome to its JSON form. `place` maps a message field to its location in the
+    /// HTTP request.
     pub(super) fn shown(outcome: v1::Outcome, place: impl Fn(&str) -> Place) -> Self {
         match outcome.result {
             Some(Said::Posted(posted)) => Self::Posted(posted.into()),
@@ -100,7 +101,7 @@ impl Failed {
         Self { code, message, outcome_unknown, retryable, errors }
     }
 
-    /// An answer that says nothing leaves the outcome unknown.
+    /// The failure for an outcome without a result.
     fn unknown() -> Self {
         let failure = Failure::OutcomeUnknown;
         let catalogue::Entry { code, retryable, .. } = *failure.entry();

@@ -1,4 +1,5 @@
-//! Payrolls. Like a batch, a payroll takes room before its body is read, and answers with an outcome for each row.
+//! Payrolls. Like a batch, a payroll takes a permit before its body is read, and returns an outcome
+//! for each row.
 
 use actix_web::HttpResponse;
 use actix_web::web::Payload;

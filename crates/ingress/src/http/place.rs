@@ -5,10 +5,10 @@
 
 use transcode::query::MARK;
 
-/// Where something stands.
+/// The location of a field in an HTTP request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Place {
-    /// In the body, by its JSON pointer; empty for all of it.
+    /// In the body, as a JSON pointer. Empty for the whole body.
     Body(String),
     /// In a header.
     Header(&'static str),
@@ -17,7 +17,7 @@ pub(super) enum Place {
 }
 
 impl Place {
-    /// Where a field of the message stands. `is_read` says that the call has no body.
+    /// Locates a message's field. `is_read` means that the call has no body.
     pub(super) fn of(field: &str, is_read: bool) -> Self {
         if let Some(name) = field.strip_prefix(MARK) {
             return Self::Parameter(name.to_owned());
@@ -36,7 +36,7 @@ impl Place {
         }
     }
 
-    /// As a sentence begins with it.
+    /// The location's name in an error message.
     pub(super) fn text(&self) -> &str {
         match self {
             Self::Body(pointer) if pointer.is_empty() => "the body",
@@ -47,7 +47,8 @@ impl Place {
     }
 }
 
-/// A message's field path, such as `legs[3].units_minor`, as a JSON pointer. What is a pointer already stays one.
+/// Converts a field path such as `legs[3].units_minor` to a JSON pointer. A pointer is returned
+/// unchanged.
 pub(super) fn pointer(path: &str) -> String {
     if path.is_empty() || path.starts_with('/') {
         return path.to_owned();

@@ -1,7 +1,7 @@
-//! Problems: why a call was not done, as RFC 9457 writes it.
+//! HTTP errors, as RFC 9457 problem documents.
 //!
-//! A problem is read back from the very status that gRPC would have sent, so that code, retry advice and numbers are the
-//! same on gRPC and HTTP. Where the request it belongs to is known, it is written (`around.rs`).
+//! A problem is decoded from the status that gRPC would have sent, so the code, retry advice and
+//! details are the same in both APIs. `around.rs` renders it, because it knows the request.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,17 +22,17 @@ use super::place::Place;
 /// The media type of problems.
 pub(super) const PROBLEM_JSON: &str = "application/problem+json";
 
-/// Says that an answer repeats an earlier one.
+/// The header that marks a replayed response.
 pub(super) const REPLAYED_HEADER: HeaderName = HeaderName::from_static("idempotent-replayed");
 
-/// Why a call was not done.
+/// An HTTP error before it is rendered.
 #[derive(Clone, Debug)]
 pub(super) struct Problem {
     pub(super) entry: &'static Entry,
     message: String,
     metadata: BTreeMap<String, String>,
     violations: Vec<FieldViolation>,
-    /// The methods that the path takes, where the method was wrong.
+    /// The `Allow` header of a 405.
     allow: Option<&'static str>,
 }
 
@@ -104,20 +104,17 @@ impl Wrong {
     }
 }
 
-/// What a problem must be told before it can be written.
+/// The request details that rendering a problem needs.
 pub(super) struct About<'a> {
-    /// The path that was called.
     pub(super) path: &'a str,
-    /// The name of the call.
     pub(super) request_id: &'a str,
-    /// The id of its trace, if it is traced.
     pub(super) trace_id: Option<String>,
     /// Whether the call has no body, so that its fields are parameters.
     pub(super) is_read: bool,
 }
 
 impl Problem {
-    /// The path takes other methods.
+    /// A 405, with the methods that the path allows.
     pub(super) fn method_not_allowed(allow: &'static str) -> Self {
         Self { allow: Some(allow), ..Self::from(Refusal::MethodNotAllowed) }
     }
@@ -132,7 +129,7 @@ impl Problem {
         self
     }
 
-    /// As an answer.
+    /// Renders the response.
     pub(super) fn response(&self, about: &About<'_>) -> HttpResponse {
         let mut response = HttpResponse::build(self.status_code());
         if let Some(ms) = self.entry.retry_after_ms {
@@ -170,20 +167,20 @@ impl Problem {
         document
     }
 
-    /// The message, with this door's names of fields.
+    /// The message, with fields named as in HTTP.
     fn detail(&self, places: &[(Place, &str)]) -> String {
         if self.entry.code == "INVALID_FIELD" { describe(places) } else { self.message.clone() }
     }
 }
 
-/// What is wrong, as one sentence.
+/// Joins the invalid fields into one message.
 pub(super) fn describe(places: &[(Place, &str)]) -> String {
     let said = places.iter().map(|(place, detail)| format!("{}: {detail}", place.text()));
     said.collect::<Vec<_>>().join("; ")
 }
 
 impl Document {
-    /// What the catalogue says about a code, and this about the case.
+    /// A document from a catalogue entry and the detail of this occurrence.
     pub(super) fn of(entry: &Entry, detail: String) -> Self {
         Self {
             r#type: format!("/docs/errors/{}", entry.code),
@@ -201,7 +198,7 @@ impl Document {
         }
     }
 
-    /// As it might look, for a description of the API.
+    /// An example for the OpenAPI document.
     pub(super) fn example(entry: &Entry) -> Self {
         Self {
             instance: "/v1/transfers".to_owned(),
@@ -211,7 +208,7 @@ impl Document {
     }
 }
 
-/// A code for a person: `KEY_REUSED` → `Key reused`.
+/// A code as a title: `KEY_REUSED` → `Key reused`.
 pub(super) fn title(code: &str) -> String {
     let words = code.to_ascii_lowercase().replace('_', " ");
     let mut letters = words.chars();
@@ -245,7 +242,7 @@ impl From<Status> for Problem {
                 Self { entry, message, metadata, violations, allow: None }
             }
             Said::NotConnected { message } => Self::bare(Failure::NoLeader, message),
-            // None of our codes: nobody knows what became of it, as on gRPC.
+            // A status without a paycore code leaves the outcome unknown, as on gRPC.
             Said::Foreign { message } => Self::bare(Failure::OutcomeUnknown, message),
         }
     }
@@ -269,7 +266,7 @@ impl ResponseError for Problem {
         StatusCode::from_u16(self.entry.http).unwrap_or(StatusCode::BAD_REQUEST)
     }
 
-    /// Never seen: `around.rs` writes it again with what it knows about the request.
+    /// Never sent: `around.rs` renders the problem again with the request's details.
     fn error_response(&self) -> HttpResponse {
         self.response(&About { path: "", request_id: "", trace_id: None, is_read: false })
     }

@@ -1,7 +1,8 @@
-//! What a caller writes: each body, and the protobuf message that it becomes together with its key and its path.
+//! The JSON bodies of the hand-written routes and of batch items, and their conversion to protobuf
+//! messages.
 //!
-//! Fields that the message may leave empty may be absent here, and what must not be empty is for the shared conversion
-//! to refuse, so that gRPC and HTTP say the same.
+//! Required fields may be absent here. The shared conversion refuses them, so that gRPC and HTTP
+//! report the same errors.
 
 use std::collections::HashMap;
 
@@ -15,16 +16,16 @@ use wire::proto::v1::request::Command;
 use super::amounts::{AmountFields, Amounts, CurrencyOf};
 use super::extract::Document;
 
-/// Legs of one transfer at the most, as the ledger has it.
+/// The ledger's limit on legs in one transfer.
 const LEGS_MAX: usize = ledger::batch::LEGS_MAX;
 
-/// A body that asks for something to be done.
+/// The body of a write.
 pub(super) trait Wanted: Sized {
-    /// What it becomes.
+    /// The protobuf request.
     type Message: ToIntent;
 
-    /// The message, with the caller's key and the name of what it is about: an account, a hold or a transfer, or nothing
-    /// where the body says it all.
+    /// Builds the message from the body, the idempotency key, and the resource name from the path.
+    /// `name` is empty if the route has none.
     fn message(self, key: String, name: String) -> Self::Message;
 }
 
@@ -526,7 +527,7 @@ impl Wanted for ReturnOffer {
     }
 }
 
-/// A body that may be one of a batch.
+/// A body that can be a batch item.
 pub(super) trait Member {
     /// The message that a batch carries.
     fn command(self, key: String, name: String) -> Command;

@@ -1,4 +1,4 @@
-//! Connections: accepted, counted, served, and let go when the gateway drains.
+//! Accepts and serves HTTP connections, and closes them when the gateway drains.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -17,17 +17,18 @@ use super::trace::Scheme;
 use crate::Web;
 use crate::dispatch::Services;
 
-/// How long a connection may be silent between two requests: past what load balancers keep theirs, so that they close
+/// The idle timeout between requests. It exceeds that of common load balancers, so that they close
 /// first.
 const KEEP_ALIVE: Duration = Duration::from_secs(75);
 
-/// How long the head of a request may take to arrive; its body may take as long as the request's deadline.
+/// The timeout for a request's head. The body may take until the request's deadline.
 const HEAD_MAX: Duration = Duration::from_secs(10);
 
-/// How long a client may take to close a connection that is over.
+/// How long a client may take to close a finished connection.
 const CLOSE_MAX: Duration = Duration::from_secs(5);
 
-/// Serves HTTP until the gateway drains and what is under way is answered. Returns at once if there is no listener.
+/// Serves HTTP until the gateway drains and requests in flight are answered. Returns at once if
+/// there is no listener.
 pub(crate) async fn serve(
     incoming: Option<Incoming>,
     services: Services,
@@ -53,8 +54,9 @@ async fn accept_all(
         .into_factory()
         .map_err(|why: actix_web::Error| why.error_response());
     let signal = Arc::clone(&api);
-    // Left without a drain signal, an idle connection would stay open for as long as it is kept alive. The signal is
-    // what actix-web's own server gives; it is not in the documentation, and the tests of draining would miss it.
+    // Without a drain signal, an idle connection would stay open until its keep-alive ends.
+    // actix-web's own server uses this hook, but it is undocumented. The drain tests would catch
+    // its removal.
     let service = HttpService::build()
         .keep_alive(KEEP_ALIVE)
         .client_request_timeout(HEAD_MAX)
@@ -86,6 +88,6 @@ async fn accept_all(
         }
     }
     drop(incoming);
-    // Every connection hears of it by itself; the gateway bounds how long this takes.
+    // Each connection gets the drain signal itself. The gateway bounds this wait.
     while open.join_next().await.is_some() {}
 }

@@ -1,7 +1,9 @@
-//! The trace of a call over HTTP: begun where the call is let in, and told to the caller with his answer.
+//! Tracing of HTTP calls. A span starts once the call is authenticated, and the response carries
+//! its `traceparent`.
 //!
-//! Between the two it waits among the request's extensions. The span is OpenTelemetry's for HTTP servers: named after the
-//! method and the route, with what the conventions ask for. A query is left out, since keys may stand in it.
+//! In between, the span is kept in the request's extensions. It follows OpenTelemetry's conventions
+//! for HTTP servers, and is named after the method and the route. The query is left out, because it
+//! may contain keys.
 
 use std::sync::Arc;
 
@@ -13,14 +15,14 @@ use actix_web::{HttpMessage, HttpRequest};
 use gateway::{About, Sampling, TRACEPARENT, Traced};
 use opentelemetry::KeyValue;
 
-/// The caller's name for the trace that his call is part of, and the gateway's for its part of it.
+/// The trace context header, in requests and responses.
 const HEADER: HeaderName = HeaderName::from_static(TRACEPARENT);
 
-/// What callers reach the door by: `http` or `https`.
+/// The listener's URL scheme: `http` or `https`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Scheme(pub(super) &'static str);
 
-/// Begins the trace of a call, if it is to have one.
+/// Starts a call's span, if it is sampled.
 pub(super) fn begin(request: &HttpRequest, sampling: Sampling) -> Option<Arc<Traced>> {
     let said = |name: &str| request.headers().get(name).and_then(|said| said.to_str().ok());
     let trace = sampling.begin(said, || about(request))?;
@@ -33,7 +35,7 @@ pub(super) fn of(request: &HttpRequest) -> Option<Arc<Traced>> {
     request.extensions().get::<Arc<Traced>>().cloned()
 }
 
-/// Tells a traced call's answer to its span, and its trace to the caller.
+/// Records the response status in the span, and adds `traceparent` to the response.
 pub(super) fn end<B: MessageBody>(trace: &Traced, answered: &mut ServiceResponse<B>) {
     trace.answered(answered.status().as_u16());
     let name = trace.parent().and_then(|parent| HeaderValue::from_str(&parent).ok());

@@ -1,5 +1,5 @@
-//! Calls that were sound once: whatever was changed in them, both doors answer, with a code, and never with a failure of
-//! their own.
+//! Fuzzes both APIs with mutations of valid calls. Every call must get a response, and every error
+//! must have a code.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use prost::Message;
 use serde_json::json;
 use wire::proto::v1;
 
-/// Calls of each door.
+/// Calls per API.
 const CALLS: usize = 6_000;
 
 #[tokio::test]
@@ -59,7 +59,7 @@ async fn over_http() {
         *met.entry(answer.status).or_default() += 1;
         assert!(answer.status < 500, "{method} {target} {key:?} {body:?}: {}", answer.text());
         if answer.header("content-type").is_none() {
-            // It was no HTTP, and the connection is over.
+            // The request was not valid HTTP, so the connection is closed.
             assert_eq!((answer.status, answer.body.len()), (400, 0), "{target}");
             http = Http::connect(&cluster.http).await;
         } else if answer.status >= 400 {
@@ -68,18 +68,18 @@ async fn over_http() {
     }
     assert!(met.keys().any(|status| *status < 300), "nothing gets through: {met:?}");
     assert!(met.keys().any(|status| *status >= 400), "nothing is refused: {met:?}");
-    // Whatever was asked, it was double entry.
+    // The books must still balance.
     assert!(cluster.shared.ledger.lock().unwrap().audit().is_ok());
     cluster.stop_gateway().await;
 }
 
-/// A path, whatever comes after its slash: with anything else in its place it is not HTTP.
+/// A request target. It must start with a slash to be valid HTTP.
 fn path(bytes: &[u8]) -> String {
     let text = printable(bytes);
     if text.starts_with('/') { text } else { format!("/{text}") }
 }
 
-/// What an HTTP client can write into a line.
+/// Replaces the bytes that cannot appear in a request line.
 fn printable(bytes: &[u8]) -> String {
     let shown = bytes.iter().map(|byte| match byte {
         b'!'..=b'~' => char::from(*byte),

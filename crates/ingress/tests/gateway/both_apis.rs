@@ -1,6 +1,6 @@
-//! One script of more than two hundred calls, through gRPC and through HTTP, each with a cluster of its own, compared
-//! answer by answer: what is good, what the ledger rejects, what the edge refuses, keys used twice, replays, look-ups,
-//! statements, and what nodes fail to do.
+//! Runs one script of over 200 calls through gRPC and through HTTP, on separate clusters, and
+//! compares the responses. It covers successes, rejections, refusals, reused keys, replays,
+//! look-ups, statements and node failures.
 
 mod apis;
 
@@ -15,7 +15,7 @@ use wire::proto::v1;
 use wire::proto::v1::JournalKind;
 use wire::proto::v1::request::Command;
 
-/// A door to a cluster, and what was heard there.
+/// One API of a cluster, and the responses so far.
 struct Run {
     cluster: Cluster,
     api: Api,
@@ -64,7 +64,7 @@ impl Run {
         self.ask(Ask::Outcome(asked)).await
     }
 
-    /// A statement to its end, or so many pages.
+    /// Reads a statement to its end, or up to 12 pages.
     async fn read(&mut self, parent: &str, page_size: i32, kind: JournalKind) {
         let mut page_token = String::new();
         for _ in 0..12 {
@@ -670,7 +670,7 @@ async fn batches(run: &mut Run, lin: &str, wang: &str) {
     run.ask(Ask::All((0..100).map(|n| pay(&format!("many {n}"), 1)).collect())).await;
 }
 
-/// What nodes fail to do.
+/// Injects node failures.
 async fn failures(run: &mut Run, lin: &str, wang: &str) {
     for failure in [
         Failure::DiskFull,
@@ -684,7 +684,8 @@ async fn failures(run: &mut Run, lin: &str, wang: &str) {
     }
     run.cluster.inject([Fault::CutAfter]);
     run.pay("carried through", lin, wang, 1).await;
-    // Nobody names a deadline: a client that did would keep it itself, and not wait for the gateway's word.
+    // No deadline is set, because a client would enforce it itself instead of waiting for the
+    // gateway's reply.
     run.cluster.inject([Fault::Swallow]);
     run.pay("swallowed", lin, wang, 1).await;
     run.cluster.inject([Fault::Fail(Failure::Overloaded); 200]);
@@ -756,7 +757,7 @@ async fn every_call_is_answered_the_same_by_both_apis() {
     assert_eq!(by_grpc.len(), by_http.len());
     assert!(by_grpc.len() >= 200, "{} calls", by_grpc.len());
 
-    // The script is worth something only while it provokes what it is meant to.
+    // Check that the script still provokes every code that it is meant to.
     let mut codes = BTreeSet::new();
     for (_, answer) in &by_grpc {
         codes.insert(answer["refused"].as_str().unwrap_or("done").to_owned());

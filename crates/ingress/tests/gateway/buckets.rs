@@ -1,4 +1,5 @@
-//! A merchant with buckets is one merchant at every door, and his refunds are made once whichever of their steps fails.
+//! A merchant with buckets appears as one merchant in both APIs, and a refund is made once
+//! whichever of its steps fails.
 
 use client::{
     AccountId, ChargeId, ChargeRequest, Client, Currency, Error, Money, Operation, Posted, Request,
@@ -20,7 +21,8 @@ fn code(said: Result<Posted, Error>) -> String {
     said.unwrap_err().code().unwrap().to_owned()
 }
 
-/// A merchant with four buckets and 500 yuan, and somebody who has spent all he had on 16 charges of 100 yuan.
+/// A merchant with four buckets and 500 yuan, and a payer who has spent the whole balance on 16
+/// charges of 100 yuan.
 async fn paid(cluster: &Cluster) -> (Client, [AccountId; 2], Vec<ChargeId>) {
     let client = Client::connect(format!("http://{}", cluster.address)).await.unwrap();
     let open = |minor| Request::open_account(Currency::CNY).with_opening(money(minor).amount);

@@ -33,7 +33,7 @@ async fn a_silent_connection_is_closed_in_time() {
         (Port::Grpc, &PREFACE[..23], 10),
         (Port::Node, b"", 10),
         (Port::Http, b"GET / HT", 150),
-        // After the preface, pings decide.
+        // After the preface, only a failed ping closes the connection.
         (Port::Grpc, PREFACE, HOUR.as_secs()),
     ] {
         let began = Instant::now();

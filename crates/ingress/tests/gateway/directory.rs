@@ -1,4 +1,4 @@
-//! The directory at a gateway's doors: tenants, keys, aliases and tables, as the meta group decides and the gateway follows.
+//! The directory through the gateway's APIs: tenants, keys, aliases and tables.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use tonic::{Request, Status};
 use wire::proto::v1;
 use wire::proto::v1::directory_client::DirectoryClient;
 
-/// As long as anything here may take on a machine that has other work.
+/// A timeout that is generous enough for a busy machine.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A gateway that asks for keys, and the operator's.
+/// A gateway that requires API keys, and the operator's key.
 struct Guarded {
     cluster: Cluster,
     root: String,
@@ -108,7 +108,7 @@ async fn a_key_opens_apis_from_when_it_is_made_until_it_is_revoked() {
     assert!(!revoked.into_inner().replayed);
     let again = guarded.directory().revoke_api_key(guarded.asked(revoke)).await.unwrap();
     assert!(again.into_inner().replayed, "the same key, the same answer");
-    // Whoever asked for the change has seen it; the keyring follows in its own task.
+    // The revocation is committed, but the keyring may be updated a moment later.
     let mut payments = guarded.cluster.client.clone();
     let refused_at_last = async {
         while payments.open_account(with_key(&shop, open("two"))).await.is_ok() {
@@ -163,7 +163,7 @@ async fn the_directory_is_the_operators_but_for_a_tenants_own_aliases() {
     assert_eq!(found.account, format!("accounts/{account}"));
     let other = guarded.made("other", 8, v1::ApiKeyScope::Tenant).await;
     let not_his = directory.get_alias(with_key(&other, asked())).await;
-    assert_eq!(refused(not_his), "ALIAS_NOT_FOUND", "another tenant's name is nobody's");
+    assert_eq!(refused(not_his), "ALIAS_NOT_FOUND", "another tenant's alias is not visible");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -226,7 +226,7 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
     let soon = directory.publish_table(publish("p3", table(0, "{}"))).await;
     assert_eq!(refused(soon), "TABLE_TOO_SOON");
     let other = directory.publish_table(publish("p4", table(3, "{}"))).await;
-    assert_eq!(refused(other), "NAME_TAKEN", "what is published never changes");
+    assert_eq!(refused(other), "NAME_TAKEN", "a published table is immutable");
     let no_json = directory.publish_table(publish("p5", table(5, "rate = 1"))).await;
     assert_eq!(refused(no_json), "INVALID_FIELD");
 
@@ -248,13 +248,13 @@ async fn tables_are_published_ahead_and_shown_by_their_time() {
     assert_eq!(
         refused(directory.raise_level(level).await),
         "LEVEL_NOT_READY",
-        "no node has spoken"
+        "no node has reported"
     );
 
     let all = directory.get_directory(v1::GetDirectoryRequest {}).await.unwrap().into_inner();
     assert_eq!((all.level, all.tables.len(), all.aliases), (1, 1, 0));
 
-    // What nobody has published is built in, day by day, and so is what a table does not name.
+    // Built-in values apply, by date, where no table is published or a table omits them.
     let content = r#"{"order_max_minor": 7}"#;
     let cards = v1::Table { name: "cards".into(), ..table(1, content) };
     directory.publish_table(publish("p6", cards)).await.unwrap();

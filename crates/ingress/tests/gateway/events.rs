@@ -1,4 +1,4 @@
-//! What becomes of accounts, envelopes and offers, as those hear it whom it concerns: at both doors.
+//! Events of accounts, envelopes and offers reach the affected accounts, in both APIs.
 
 use client::{
     AccountId, Client, Currency, Event, EventFilter, Money, NewEnvelope, NewOffer, NewRepayment,
@@ -24,7 +24,7 @@ impl Story {
         self.client.send(&open).await.unwrap().account.unwrap()
     }
 
-    /// What was reported to an account, without `paycore.` and `.v1`; both doors say the same.
+    /// An account's events, without `paycore.` and `.v1`. Checks that both APIs agree.
     async fn heard(&self, account: AccountId) -> Vec<(String, String, i64)> {
         let reports = (EventFilter::WithoutPostings, 100);
         let events = self.client.events_of(account, None, reports).await.unwrap();
@@ -52,7 +52,7 @@ impl Story {
 }
 
 #[tokio::test]
-async fn both_sides_hear_how_an_offer_ended_and_a_sender_that_his_envelope_is_empty() {
+async fn ended_offers_and_emptied_envelopes_emit_events() {
     let cluster = Cluster::start().await;
     let client = Client::connect(format!("http://{}", cluster.address)).await.unwrap();
     let story = Story { cluster, client };
@@ -90,7 +90,7 @@ async fn both_sides_hear_how_an_offer_ended_and_a_sender_that_his_envelope_is_em
 }
 
 #[tokio::test]
-async fn whoever_could_not_pay_hears_that_his_orders_are_over() {
+async fn a_payer_gets_an_event_when_unpaid_orders_end() {
     let cluster = Cluster::start().await;
     let client = Client::connect(format!("http://{}", cluster.address)).await.unwrap();
     let story = Story { cluster, client };

@@ -22,8 +22,8 @@ async fn rich(configure: impl FnOnce(&mut gateway::GatewayConfig)) -> (Cluster, 
     (cluster, lin, wang)
 }
 
-/// What becomes of one transfer within so many milliseconds. It goes by a session: a unary call's own client stops
-/// waiting at the same time, and on a busy machine sooner.
+/// The result of one transfer with this timeout. It uses a session, because a unary client would
+/// time out by itself at the same moment, or sooner on a busy machine.
 async fn submit(cluster: &Cluster, request: v1::TransferRequest, timeout_ms: u32) -> String {
     let frame = v1::SessionRequest {
         id: 1,
@@ -69,7 +69,7 @@ async fn a_broken_stream_is_followed_by_the_same_records_with_the_same_keys() {
 }
 
 #[tokio::test]
-async fn passing_failures_are_tried_again() {
+async fn transient_failures_are_retried() {
     for failure in [Failure::Overloaded, Failure::Draining, Failure::NoLeader] {
         check_carried_through(&[Fault::Fail(failure); 3], 4, false).await;
     }
@@ -109,7 +109,7 @@ async fn a_batch_of_which_half_was_refused_is_carried_through() {
     assert_eq!(cluster.balance(&wang), 100);
     let seen: Vec<_> = keys.iter().map(|key| cluster.seen(key)).collect();
     let expected: Vec<_> = (0..100).map(|n| 1 + n % 2).collect();
-    assert_eq!(seen, expected, "what was answered is not sent again");
+    assert_eq!(seen, expected, "an answered request is not resent");
 }
 
 #[tokio::test]
@@ -166,7 +166,7 @@ async fn a_killed_leader_is_replaced() {
 }
 
 #[tokio::test]
-async fn without_a_leader_the_deadline_says_so() {
+async fn without_a_leader_a_request_fails_at_its_deadline() {
     let (mut cluster, lin, wang) = rich(|_| ()).await;
     cluster.elect(0);
     let begun = Instant::now();
@@ -185,9 +185,9 @@ async fn without_a_leader_the_deadline_says_so() {
     assert_eq!(cluster.balance(&wang), 1);
 }
 
-/// The first attempt may be in the log: that nobody leads now does not undo it.
+/// The first attempt may be in the log, and a later `NO_LEADER` does not undo it.
 #[tokio::test]
-async fn what_may_have_been_proposed_is_never_said_not_to_be() {
+async fn a_possibly_proposed_request_is_never_reported_as_not_proposed() {
     let mut cases = Vec::new();
     for lost in [Fault::CutBefore, Fault::CutAfter, Fault::Fail(Failure::OutcomeUnknown)] {
         for then in [Failure::NoLeader, Failure::Overloaded, Failure::DiskFull, Failure::Draining] {
@@ -206,16 +206,16 @@ async fn what_may_have_been_proposed_is_never_said_not_to_be() {
 #[tokio::test]
 async fn a_silent_leader_leaves_the_outcome_unknown_and_is_left() {
     let (mut cluster, lin, wang) = rich(|config| config.limits.frames_in_flight = 1).await;
-    // Nothing more goes out until the stream is given up.
+    // Nothing more is sent until the stream is abandoned.
     cluster.inject([Fault::Swallow]);
     assert_eq!(submit(&cluster, transfer("t", &lin, &wang, 1), SHORT_MS).await, "OUTCOME_UNKNOWN");
     cluster.client.transfer(transfer("after", &lin, &wang, 1)).await.unwrap();
-    assert_eq!(cluster.seen("t"), 1, "nobody waits for it, so it is not sent again");
+    assert_eq!(cluster.seen("t"), 1, "an expired request is not resent");
     assert_eq!(cluster.balance(&wang), 1);
 }
 
 #[tokio::test]
-async fn what_waits_for_another_shard_holds_up_nobody() {
+async fn a_deferred_request_does_not_block_others() {
     let (cluster, lin, wang) = rich(|config| config.limits.frames_in_flight = 1).await;
     cluster.inject([Fault::Defer; 11]);
     let mut waiting = Vec::new();
@@ -230,9 +230,9 @@ async fn what_waits_for_another_shard_holds_up_nobody() {
 }
 
 #[tokio::test]
-async fn what_was_not_sent_in_time_is_said_not_to_be() {
+async fn a_request_that_expires_unsent_is_reported_as_not_proposed() {
     let (mut cluster, lin, wang) = rich(|config| config.limits.frames_in_flight = 1).await;
-    // The only frame that may be in flight is not answered: what comes after it waits, and is late.
+    // The only frame allowed in flight is never answered, so the next request expires in the queue.
     cluster.inject([Fault::Swallow]);
     let mut slow = Box::pin(submit(&cluster, transfer("slow", &lin, &wang, 1), SHORT_MS));
     until_sent(&cluster, "slow", &mut slow).await;
@@ -261,13 +261,13 @@ async fn a_sessions_frame_has_its_own_deadline() {
 }
 
 #[tokio::test]
-async fn a_full_gateway_says_so() {
+async fn a_full_gateway_reports_overloaded() {
     let (mut cluster, lin, wang) = rich(|config| config.limits.requests_in_flight = 5).await;
     cluster.elect(0);
     let mut client = cluster.client.clone();
     let first = transfer("first", &lin, &wang, 1);
     let first = tokio::spawn(async move { client.transfer(first).await });
-    // It is taken, and waits: the gateway notices with it that nobody leads.
+    // The request is admitted and waits. It makes the gateway notice that there is no leader.
     cluster.wait_for(ServingStatus::NotServing).await;
     let requests = (0..10).map(|n| wanted(transfer(&format!("n{n}"), &lin, &wang, 1))).collect();
     let batch = within(Duration::from_secs(1), v1::SubmitBatchRequest { requests });
@@ -277,7 +277,7 @@ async fn a_full_gateway_says_so() {
     assert_eq!(codes[4..], ["OVERLOADED"; 6]);
     cluster.elect(1);
     assert!(first.await.unwrap().is_ok());
-    // What was taken was given back.
+    // The budget was released.
     let all = (0..5).map(|n| wanted(transfer(&format!("m{n}"), &lin, &wang, 1))).collect();
     let batch = v1::SubmitBatchRequest { requests: all };
     let outcomes = cluster.client.submit_batch(batch).await.unwrap().into_inner().outcomes;
@@ -290,15 +290,15 @@ async fn an_idle_link_learns_of_a_new_leader_from_a_read() {
     cluster.elect(2);
     let read = v1::GetAccountRequest { name: lin, stale_ok: false };
     cluster.client.get_account(read).await.unwrap();
-    // The read's suspicion made the link look: nobody has sent it anything.
+    // No write was sent, so only the read's suspicion can have moved the link to node 2.
     cluster.elect(0);
     cluster.kill(2);
     cluster.wait_for(ServingStatus::NotServing).await;
 }
 
-/// Everything at once, from a seed: whatever goes wrong, each key's money moves once, and an answer is the truth.
+/// Random faults from a seed. Each key must move its money once, and every reply must be true.
 #[tokio::test]
-async fn in_foul_weather_every_key_has_one_effect() {
+async fn under_random_faults_every_key_has_one_effect() {
     for seed in 0..6 {
         foul_weather(seed).await;
     }

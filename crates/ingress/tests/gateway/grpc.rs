@@ -1,4 +1,4 @@
-//! Every door of a gateway, in good weather.
+//! The gRPC API without faults.
 
 use std::time::Duration;
 
@@ -113,7 +113,7 @@ async fn a_bad_request_is_refused_at_the_edge() {
     let wire::status::Said::Coded { violations, .. } = wire::status::Said::read(&vague) else {
         panic!("{vague:?}");
     };
-    assert_eq!(violations.len(), 3, "all that is wrong is named at once");
+    assert_eq!(violations.len(), 3, "all invalid fields are reported at once");
     assert_eq!(cluster.seen("k"), 0);
 }
 
@@ -197,13 +197,13 @@ async fn a_session_answers_each_frame_by_its_number() {
     assert_eq!(answered, (0..300).collect::<Vec<_>>());
     assert_eq!(cluster.balance(&wang), 300);
 
-    // The stream goes on; ending it ends the answers.
+    // The stream is still open. Closing it ends the responses.
     drop(sender);
     assert!(answers.next().await.is_none());
 }
 
 #[tokio::test]
-async fn a_session_refuses_a_frame_that_is_none_after_answering_the_others() {
+async fn a_session_refuses_an_empty_frame_after_answering_the_others() {
     let mut cluster = Cluster::start().await;
     let lin = cluster.wallet("open lin", 1).await;
     let wang = cluster.wallet("open wang", 0).await;
@@ -287,7 +287,7 @@ async fn health_follows_the_leader() {
 }
 
 #[tokio::test]
-async fn a_stranger_can_ask_what_there_is() {
+async fn reflection_lists_the_public_services() {
     let cluster = Cluster::start().await;
     let endpoint =
         tonic::transport::Endpoint::from_shared(format!("http://{}", cluster.address)).unwrap();
@@ -305,7 +305,7 @@ async fn a_stranger_can_ask_what_there_is() {
         told.contains("paycore.v1.Payments") && told.contains("grpc.health.v1.Health"),
         "{told}"
     );
-    assert!(!told.contains("paycore.cluster"), "what is inside stays inside: {told}");
+    assert!(!told.contains("paycore.cluster"), "internal services are not listed: {told}");
 
     let mut client = v1alpha::server_reflection_client::ServerReflectionClient::new(channel);
     for symbol in ["paycore.v1.Payments.Transfer", "google.rpc.ErrorInfo"].map(str::to_owned) {
@@ -326,7 +326,7 @@ async fn a_stranger_can_ask_what_there_is() {
 }
 
 #[tokio::test]
-async fn a_gateway_that_stops_answers_what_is_under_way() {
+async fn a_stopping_gateway_answers_requests_in_flight() {
     let mut cluster = Cluster::start().await;
     let lin = cluster.wallet("open lin", 100).await;
     let wang = cluster.wallet("open wang", 0).await;
@@ -342,7 +342,7 @@ async fn a_gateway_that_stops_answers_what_is_under_way() {
     sender.send(frame(1)).await.unwrap();
     assert_eq!(answers.message().await.unwrap().unwrap().id, 1);
 
-    // Two requests wait for a leader; then the gateway is told to stop, and only then there is a leader.
+    // Two requests wait for a leader, which is elected only after the gateway starts to drain.
     cluster.elect(0);
     let mut client = cluster.client.clone();
     let request = within(Duration::from_secs(8), transfer("last", &lin, &wang, 1));
@@ -351,7 +351,7 @@ async fn a_gateway_that_stops_answers_what_is_under_way() {
     sender.send(frame(2)).await.unwrap();
     cluster.tell_to_stop();
     cluster.elect(3);
-    assert!(last.await.unwrap().is_ok(), "what was taken is carried through");
+    assert!(last.await.unwrap().is_ok(), "an admitted request is completed");
     cluster.stop_gateway().await;
     assert!(cluster.balance(&wang) >= 2);
 }

@@ -1,4 +1,4 @@
-//! What only the HTTP door has: paths, methods, media types, JSON, headers, pages, and connections.
+//! Behaviour specific to HTTP: paths, methods, media types, JSON, headers, pages and connections.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -16,7 +16,7 @@ fn pay(debit: &str, credit: &str, amount: &Value) -> Value {
     json!({ "debit_account": debit, "credit_account": credit, "amount": amount })
 }
 
-/// What one call is refused with, and where it is wrong.
+/// Checks a response's error code and the locations of its invalid fields.
 fn check(answer: &Answer, code: &str, places: &[&str]) {
     assert_eq!(answer.code(), code, "{}", answer.text());
     assert_eq!(answer.places(), places, "{}", answer.text());
@@ -77,9 +77,9 @@ async fn paths_methods_and_media_types_are_refused_as_problems() {
     check(&http.read("POST").await, "BODY_TOO_LARGE", &[]);
 }
 
-/// That somebody else is not taken for a bank that it has, the tests of repayments show.
+/// The repayment tests cover the authentication of a configured bank.
 #[tokio::test]
-async fn a_gateway_without_banks_hears_none() {
+async fn a_gateway_without_banks_refuses_callbacks() {
     let cluster = Cluster::start().await;
     let mut http = Http::connect(&cluster.http).await;
     let said = json!({ "reference": "rep_0192000000008400800000000deadb12", "status": "PAID" });
@@ -124,7 +124,7 @@ async fn json_is_read_strictly_and_what_is_wrong_is_pointed_at() {
         check(&answer, "INVALID_FIELD", &[place]);
     }
 
-    // Everything that the shared conversion refuses is named at once, in this door's words.
+    // All fields that the shared conversion refuses are reported at once, by their HTTP names.
     let all = ["/debit_account", "/credit_account", "/amount/currency", "/amount/amount"];
     let body = json!({ "amount": { "amount": 0, "currency": "" } });
     check(&http.post("/v1/transfers", "k", &body).await, "INVALID_FIELD", &all);
@@ -155,7 +155,7 @@ async fn headers_and_parameters_are_read_strictly() {
         let answer = http.send("POST", "/v1/transfers", headers, Some(body.as_bytes())).await;
         check(&answer, code, &["Idempotency-Key"]);
     }
-    // A wrong key is said before a wrong body, as on gRPC.
+    // An invalid key is reported before an invalid body, as on gRPC.
     let answer = http.send("POST", "/v1/transfers", &[json], Some(b"nonsense")).await;
     assert_eq!(answer.code(), "MISSING_KEY");
 
@@ -190,7 +190,7 @@ async fn headers_and_parameters_are_read_strictly() {
     assert_eq!(named.json()["instance"], target);
     for strange in ["with space", &"x".repeat(129)] {
         let other = http.get(&target, &[("X-Request-Id", strange)]).await;
-        assert_eq!(other.header("x-request-id").unwrap().len(), 36, "a name was made");
+        assert_eq!(other.header("x-request-id").unwrap().len(), 36, "an id was generated");
     }
 }
 
@@ -250,7 +250,7 @@ async fn the_api_describes_itself_without_a_network() {
     assert!(api["paths"].as_object().unwrap().len() >= 15);
     for (path, methods) in api["paths"].as_object().unwrap() {
         for (method, operation) in methods.as_object().unwrap() {
-            // Whatever becomes of it, somebody serves it.
+            // The route must exist, whatever it answers.
             let query = if method == "get" { "?nonsense=1" } else { "" };
             let target = path.replace("{id}", "x") + query;
             let answer = http.send(&method.to_uppercase(), &target, &[], None).await;
@@ -294,7 +294,7 @@ async fn the_api_describes_itself_without_a_network() {
 }
 
 #[tokio::test]
-async fn a_draining_gateway_answers_what_is_under_way_and_closes_what_is_idle() {
+async fn a_draining_gateway_answers_open_requests_and_closes_idle_connections() {
     let mut cluster = Cluster::start().await;
     let lin = cluster.wallet("open lin", 100).await;
     let wang = cluster.wallet("open wang", 0).await;

@@ -1,4 +1,5 @@
-//! A gateway with keys: rates, and sessions whose key changes. What each key may do is tried out against real nodes.
+//! A gateway with API keys: rate limits, and sessions whose key changes. The system tests cover
+//! each scope's permissions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +20,8 @@ use wire::proto::v1::admin_client::AdminClient;
 use wire::proto::v1::clock_client::ClockClient;
 use wire::proto::v1::repayments_client::RepaymentsClient;
 
-/// A keyring of one key of tenant 1, or of the operator, which may send so many requests at once and then one a second.
+/// A keyring with one key, of tenant 1 or of the operator, limited to one request a second after
+/// `burst`.
 fn ring(key: &ApiKey, scope: Scope, burst: u32) -> Arc<Keyring> {
     let secret = MacKey::random().unwrap();
     let tenant = if scope == Scope::Admin { TenantId(0) } else { TenantId(1) };
@@ -62,7 +64,7 @@ async fn what_is_past_the_rate_is_refused_before_anything_is_proposed() {
     assert!(codes[passed..].iter().all(|code| *code == "RATE_LIMITED"), "the first ones pass");
     assert_eq!((cluster.seen("b 0"), cluster.seen("b 299")), (1, 0));
 
-    // One by one: sooner or later the next one comes too early, and is told when to come again.
+    // Unary calls eventually hit the limit, and get a retry delay.
     let frames = || cluster.shared.frames.load(Ordering::SeqCst);
     let mut client = cluster.client.clone();
     let refused = loop {
@@ -216,7 +218,7 @@ async fn only_an_operator_audits_reads_everything_and_speaks_for_banks() {
 }
 
 #[tokio::test]
-async fn everything_is_read_in_a_currency_that_there_is() {
+async fn a_full_export_needs_a_known_currency() {
     let cluster = Cluster::start().await;
     let mut client = AdminClient::new(channel(&cluster));
     let refused = client.read_all(v1::ReadAllRequest { currency_code: "YEN".into() }).await;

@@ -20,7 +20,7 @@ struct Run {
 }
 
 impl Run {
-    /// One card repays another 5.00 for a fee of 0.10, and the banks say this.
+    /// One card repays another 5.00 for a fee of 0.10, and the banks give these results.
     async fn new(said: &[(Bank, Word)]) -> Self {
         let cluster = Cluster::start().await;
         let client = Client::connect(format!("http://{}", cluster.address)).await.unwrap();
@@ -48,13 +48,13 @@ impl Run {
         }
     }
 
-    /// Whether the answer was a repetition, or the code of the refusal.
+    /// Returns whether the outcome was a replay, or the error code.
     async fn clear(&self, name: &str, whose: (AccountId, bool), key: &str) -> Result<bool, String> {
         let cleared = self.client.clear_suspense(("sim", name), whose, key).await;
         cleared.map(|posted| posted.replayed).map_err(|why| why.code().unwrap().to_owned())
     }
 
-    /// What has booked the difference, or the code of the refusal.
+    /// Returns the order that booked the difference, or the error code.
     async fn correct(&self, is_funding: bool, listed: u64) -> Result<String, String> {
         let made = self.client.correct_repayment("sim", (self.order.into(), is_funding), listed);
         let made = made.await.map_err(|why| why.code().unwrap().to_owned())?;
@@ -141,7 +141,7 @@ async fn what_was_paid_late_is_collected_once() {
         assert_eq!(run.clear(&name, pays, "early").await.unwrap_err(), "ORDER_NOT_FOUND");
         run.report().await;
         let paid = run.clear(&name, (run.account, false), "paid").await;
-        assert_eq!(paid.unwrap_err(), "ORDER_NOT_FOUND", "nobody is owed it");
+        assert_eq!(paid.unwrap_err(), "ORDER_NOT_FOUND", "it is owed to no account");
         let poor = run.client.send(&Request::open_account(Currency::CNY)).await.unwrap();
         let poor = run.clear(&name, (poor.account.unwrap(), true), "poor").await;
         assert!(poor.unwrap_err().starts_with("INSUFFICIENT"));
@@ -195,7 +195,7 @@ async fn a_statement_asks_no_other_shard_about_what_came_out_of_suspense() {
 #[tokio::test]
 async fn a_difference_is_booked_and_cleared_once() {
     let run = Run::new(&[(Bank::Payers, Word::Paid)]).await;
-    assert_eq!(run.correct(false, 0).await.unwrap_err(), "ORDER_NOT_FOUND", "it is under way");
+    assert_eq!(run.correct(false, 0).await.unwrap_err(), "ORDER_NOT_FOUND", "the repayment has not ended");
     run.report().await;
     assert_eq!(run.correct(true, 510).await.unwrap_err(), "ORDER_EXISTS", "nothing differs");
     let (short, long) =

@@ -1,4 +1,4 @@
-//! A payroll's row is paid once, through whichever door it comes.
+//! A payroll's row is paid once, whichever API sends it.
 
 use client::{AccountId, Amount, Client, Currency, Error, Money, Payroll};
 use serde_json::json;
@@ -31,7 +31,7 @@ async fn each_row_is_paid_once() {
     }
     assert_eq!(cluster.balance(&shop), 300);
 
-    // As the command line sends a row.
+    // Send a row the way that the CLI does.
     let amount = json!({ "amount": 100, "currency": "CNY" });
     let first = json!({ "debit_account": shop, "credit_account": lin, "amount": amount });
     let first = json!({ "requests": [{ "idempotency_key": "payroll 12 a", "transfer": first }] });

@@ -1,4 +1,4 @@
-//! What a risk engine says to payments, and what becomes of them at each door.
+//! How each verdict of a risk engine affects payments, in both APIs.
 
 use std::sync::{Arc, Mutex};
 
@@ -11,7 +11,7 @@ use wire::proto::v1;
 use crate::support::http::Http;
 use crate::support::{Cluster, code, said, transfer, wanted, yuan};
 
-/// Says the same to everybody, but allows what comes with a proof.
+/// Gives every payment the same verdict, but allows those with a proof.
 #[derive(Debug)]
 struct Engine {
     says: Mutex<Verdict>,
@@ -40,7 +40,7 @@ async fn judged() -> (Cluster, Arc<Engine>, [String; 2]) {
     let mut cluster = Cluster::start_with_risk(Arc::<Engine>::clone(&engine)).await;
     let lin = cluster.wallet("open lin", 10_000).await;
     let wang = cluster.wallet("open wang", 0).await;
-    assert!(engine.heard.lock().unwrap().is_empty(), "nobody pays who opens an account");
+    assert!(engine.heard.lock().unwrap().is_empty(), "opening an account is not a payment");
     (cluster, engine, [lin, wang])
 }
 
@@ -56,7 +56,7 @@ fn gift(sender: &str) -> v1::CreateEnvelopeRequest {
     }
 }
 
-/// Type and subject of what an account has heard from the risk department.
+/// The type and subject of an account's risk events.
 async fn verdicts(cluster: &Cluster, account: &str) -> Vec<serde_json::Value> {
     let mut http = Http::connect(&cluster.http).await;
     let page = http.get(&format!("/v1/{account}/events"), &[]).await.json();
@@ -66,7 +66,7 @@ async fn verdicts(cluster: &Cluster, account: &str) -> Vec<serde_json::Value> {
 }
 
 #[tokio::test]
-async fn what_is_denied_is_denied_for_ever_and_what_was_done_stays_done() {
+async fn a_denial_is_final_and_an_earlier_outcome_is_replayed() {
     let (mut cluster, engine, [lin, wang]) = judged().await;
     let pay = |key| transfer(key, &lin, &wang, 7);
     let done = cluster.client.transfer(pay("done")).await.unwrap().into_inner();
@@ -84,11 +84,11 @@ async fn what_is_denied_is_denied_for_ever_and_what_was_done_stays_done() {
     let Payment { by, payer, payees, units_minor, currency, proof, .. } = &heard[0];
     assert_eq!((*by, payer, payees), ("transfer", &lin, &vec![wang.clone()]));
     assert_eq!((*units_minor, *currency, proof), (Some(7), Some("CNY"), &None));
-    assert_eq!(heard[0].key, heard[1].key, "the same payment has the same name");
+    assert_eq!(heard[0].key, heard[1].key, "a retry has the same key");
 }
 
 #[tokio::test]
-async fn who_pays_is_asked_for_a_proof_at_each_api() {
+async fn a_challenge_asks_for_a_proof_in_each_api() {
     let (cluster, engine, [lin, wang]) = judged().await;
     engine.now_says(Verdict::Challenge);
     let mut client = cluster.client.clone();
@@ -96,13 +96,13 @@ async fn who_pays_is_asked_for_a_proof_at_each_api() {
     assert_eq!(code(&client.transfer(pay("one")).await.unwrap_err()), "RISK_CHALLENGED");
     let mut proven = tonic::Request::new(pay("one"));
     proven.metadata_mut().insert("paycore-proof", "face".parse().unwrap());
-    assert!(!client.transfer(proven).await.unwrap().into_inner().replayed, "it had not been done");
+    assert!(!client.transfer(proven).await.unwrap().into_inner().replayed, "it was not applied before");
 
     let requests = vec![wanted(pay("many")), wanted(pay("one")), v1::Request::default()];
     let batch = v1::SubmitBatchRequest { requests: requests.clone() };
     let outcomes = client.submit_batch(batch).await.unwrap().into_inner().outcomes;
     let codes: Vec<&str> = outcomes.iter().map(said).collect();
-    assert_eq!(codes, ["RISK_CHALLENGED", "posted", "INVALID_FIELD"], "what was done stays done");
+    assert_eq!(codes, ["RISK_CHALLENGED", "posted", "INVALID_FIELD"], "an earlier outcome is replayed");
     let frame = v1::SessionRequest { id: 1, requests, timeout_ms: 5_000, traceparent: None };
     let mut answers = client.session(futures::stream::iter([frame])).await.unwrap().into_inner();
     let outcomes = answers.message().await.unwrap().unwrap().outcomes;
@@ -125,7 +125,7 @@ async fn who_pays_is_asked_for_a_proof_at_each_api() {
 }
 
 #[tokio::test]
-async fn what_is_not_decided_waits() {
+async fn a_held_payment_waits() {
     let (mut cluster, engine, [lin, wang]) = judged().await;
     engine.now_says(Verdict::Hold);
     let pay = || transfer("held", &lin, &wang, 5);
@@ -137,7 +137,7 @@ async fn what_is_not_decided_waits() {
 }
 
 #[tokio::test]
-async fn everybody_who_pays_is_judged() {
+async fn every_payer_is_judged() {
     let (mut cluster, engine, [lin, wang]) = judged().await;
     let legs = [(&lin, &wang, 3), (&lin, &wang, 4), (&wang, &lin, 5)];
     let leg = |(debit, credit, units): (&String, &String, i64)| v1::TransferLeg {
@@ -152,7 +152,7 @@ async fn everybody_who_pays_is_judged() {
         legs: legs.into_iter().map(leg).collect(),
         ..Default::default()
     };
-    // They do not live together; but whoever judges is asked before that.
+    // The payers are not co-located, but the risk check runs before that is detected.
     assert_eq!(code(&cluster.client.multi_transfer(request).await.unwrap_err()), "LEGS_TOO_FAR");
     let heard = engine.heard.lock().unwrap();
     let mut paid: Vec<_> =
@@ -176,7 +176,7 @@ async fn nothing_is_made_whose_payment_is_not_allowed() {
         ttl: None,
         ..Default::default()
     };
-    // Under its key the shard sees the verdict, and nothing else.
+    // Only the verdict reaches the shard under this key.
     for (verdict, said, seen) in
         [(Verdict::Hold, "RISK_HELD", 1), (Verdict::Deny, "RISK_DENIED", 2)]
     {

@@ -1,4 +1,4 @@
-//! The Rust SDK through a real gateway, in fair weather and foul.
+//! The Rust SDK through a real gateway, with and without faults.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -25,12 +25,12 @@ async fn begin() -> (Cluster, Client, AccountId, AccountId) {
     let rich = open.clone().with_key("open lin").with_owner("lin").with_opening(yuan(1_000).amount);
     let lin = client.send(&rich).await.unwrap().account.unwrap();
     let wang = client.send(&open.with_owner("lin")).await.unwrap().account.unwrap();
-    assert_eq!(lin.slot(), wang.slot(), "one owner's accounts live together");
+    assert_eq!(lin.slot(), wang.slot(), "one owner's accounts share a slot");
     (cluster, client, lin, wang)
 }
 
 #[tokio::test]
-async fn an_audit_says_what_there_is_and_that_it_adds_up() {
+async fn an_audit_reports_totals_that_balance() {
     let (_cluster, client, lin, wang) = begin().await;
     client.send(&Request::transfer(lin, wang, yuan(100))).await.unwrap();
     let (first, second) = (client.audit().await.unwrap(), client.audit().await.unwrap());
@@ -100,7 +100,7 @@ async fn everything_is_read_piece_by_piece_and_adds_up() {
     assert_eq!((summary.accounts, summary.holds), (5, 1));
     assert_eq!(summary.audit.discrepancies, [""; 0]);
     let audit = client.audit().await.unwrap();
-    assert_eq!(summary.audit.sums, audit.sums, "it says what the audit says");
+    assert_eq!(summary.audit.sums, audit.sums, "the summary matches the audit");
     assert!(summary.audit.cut < audit.cut);
 
     let yens = read_all(&client, Some(yen.currency)).await.unwrap();
@@ -112,7 +112,7 @@ async fn everything_is_read_piece_by_piece_and_adds_up() {
 }
 
 #[tokio::test]
-async fn a_reading_that_loses_its_cut_says_so_and_is_begun_again() {
+async fn an_export_that_loses_its_cut_fails_and_can_be_restarted() {
     let (cluster, client, ..) = begin().await;
     for left in 0..3 {
         cluster.shared.pages_left.store(left, Ordering::SeqCst);
@@ -121,12 +121,12 @@ async fn a_reading_that_loses_its_cut_says_so_and_is_begun_again() {
         cluster.shared.pages_left.store(u64::MAX, Ordering::SeqCst);
         assert!(matches!(read_all(&client, None).await.unwrap().last(), Some(Piece::Summary(_))));
     }
-    // Those who read at the same time do not take it from one another.
+    // Concurrent exports do not evict each other's cut.
     let many = (0..8).map(|_| read_all(&client, None));
     for read in futures::future::join_all(many).await {
         assert!(matches!(read.unwrap().last(), Some(Piece::Summary(_))));
     }
-    // Its pages go on at whoever leads.
+    // An export continues after a change of leader.
     let mut pieces = std::pin::pin!(client.read_all(None).await.unwrap());
     cluster.elect(2);
     let mut last = None;
@@ -137,7 +137,7 @@ async fn a_reading_that_loses_its_cut_says_so_and_is_begun_again() {
 }
 
 #[tokio::test]
-async fn everything_there_is_to_do() {
+async fn every_basic_operation_works() {
     let (_cluster, client, lin, wang) = begin().await;
     let transfer = Request::transfer(lin, wang, yuan(100));
     let posted = client.send(&transfer).await.unwrap();
@@ -183,7 +183,7 @@ async fn everything_there_is_to_do() {
 }
 
 #[tokio::test]
-async fn an_account_in_use_says_everything_that_is_in_the_way() {
+async fn an_account_in_use_lists_every_blocker() {
     let (cluster, client, lin, wang) = begin().await;
     client.send(&Request::place_hold(lin, wang, yuan(50), Duration::from_secs(60))).await.unwrap();
     client.send_charge(&ChargeRequest::create(lin, yuan(5), false)).await.unwrap();
@@ -198,7 +198,7 @@ async fn an_account_in_use_says_everything_that_is_in_the_way() {
 }
 
 #[tokio::test]
-async fn a_batch_and_a_session_in_foul_weather() {
+async fn a_batch_and_a_session_under_faults() {
     let (cluster, client, lin, wang) = begin().await;
     let faults = [
         Fault::CutAfter,

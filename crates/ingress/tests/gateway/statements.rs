@@ -1,4 +1,4 @@
-//! Many statements at once, at both doors: their bounds, and how one goes on. And what a filter finds in one.
+//! Batch statement reads in both APIs, with their limits and paging, and statement filters.
 
 use std::sync::atomic::Ordering;
 

@@ -1,4 +1,4 @@
-//! A merchant has one charge under an order number of his own, and finds the number wherever the charge is shown.
+//! A merchant's order number identifies one charge, and appears wherever that charge is shown.
 
 use client::{ChargeRequest, Client, Currency, Freshness, Money, Request};
 use products::BusinessDate;

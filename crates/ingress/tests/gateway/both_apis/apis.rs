@@ -1,4 +1,4 @@
-//! The same question at either door, and what came back in words that both share.
+//! Sends the same call through either API, and normalizes the responses to a common form.
 
 use serde_json::{Map, Value, json};
 use tonic::{Code, Status};
@@ -20,27 +20,23 @@ type Offers = OffersClient<tonic::transport::Channel>;
 type Repayments = RepaymentsClient<tonic::transport::Channel>;
 type Charges = ChargesClient<tonic::transport::Channel>;
 
-/// A question.
+/// A call.
 #[derive(Clone, Debug)]
 pub(crate) enum Ask {
-    /// Carry one request out.
+    /// A single write.
     Do(Command),
-    /// Carry many out.
+    /// A batch.
     All(Vec<v1::Request>),
     Account(v1::GetAccountRequest),
     Hold(v1::GetHoldRequest),
     Postings(v1::ListPostingsRequest),
     Outcome(v1::LookupOutcomeRequest),
-    /// Send an envelope.
     Send(v1::CreateEnvelopeRequest),
     Envelope(v1::GetEnvelopeRequest),
-    /// Offer money.
     Offer(v1::CreateOfferRequest),
     Offered(v1::GetOfferRequest),
-    /// Repay a card.
     Repay(v1::CreateRepaymentRequest),
     Repaid(v1::GetRepaymentRequest),
-    /// Charge somebody.
     Charge(v1::CreateChargeRequest),
     Pay(v1::PayChargeRequest),
     Close(v1::CloseChargeRequest),
@@ -51,7 +47,7 @@ pub(crate) enum Ask {
     Charged(v1::GetChargeRequest),
 }
 
-/// The services behind the gRPC door.
+/// The gRPC clients.
 pub(crate) struct Clients {
     pub(crate) client: Client,
     pub(crate) envelopes: Envelopes,
@@ -60,7 +56,7 @@ pub(crate) struct Clients {
     pub(crate) charges: Charges,
 }
 
-/// A door.
+/// A connection to one of the two APIs.
 pub(crate) enum Api {
     Grpc(Box<Clients>),
     Http(Http),
@@ -133,7 +129,7 @@ async fn by_grpc(clients: &mut Clients, ask: Ask) -> Result<Value, Status> {
     Ok(json!({ "posted": done(posted.get_ref()) }))
 }
 
-/// A status, after looking at its gRPC code.
+/// Normalizes an error status, after checking its gRPC code.
 fn refused(status: &Status) -> Value {
     let Said::Coded { entry, metadata, violations, .. } = Said::read(status) else {
         panic!("{status:?}");
@@ -413,7 +409,7 @@ async fn by_http(http: &mut Http, ask: Ask) -> Value {
     if answer.status == 200 { without_times(answer.json()) } else { problem(&answer) }
 }
 
-/// Has one thing done; anything but a yes comes back as it is.
+/// Sends one write. An error response is returned unchanged.
 async fn send(http: &mut Http, Single { target, key, body }: Single) -> Result<Value, Answer> {
     let mut headers = vec![("Content-Type", "application/json")];
     let quoted = format!("\"{}\"", key.replace('\\', "\\\\").replace('"', "\\\""));
@@ -452,7 +448,7 @@ async fn get(http: &mut Http, headers: &[(&str, &str)], target: String) -> Answe
     answer
 }
 
-/// A problem in the words of [`refused`].
+/// Normalizes a problem document, in the form of [`refused`].
 fn problem(answer: &Answer) -> Value {
     let (code, problem) = (answer.code(), answer.json());
     assert_eq!(catalogue::find(&code).unwrap().http, answer.status);
@@ -461,8 +457,8 @@ fn problem(answer: &Answer) -> Value {
     json!({ "refused": code, "replayed": replayed, "metadata": problem["metadata"], "wrong": wrong })
 }
 
-/// Two clusters have different clocks; that there are times is checked, which they are is not. Nor is the text about
-/// fields, which every door names as it calls them.
+/// Removes the times after checking their format, because the two clusters' clocks differ. Also
+/// removes messages about fields, which each API names differently.
 fn without_times(shown: Value) -> Value {
     match shown {
         Value::Object(fields) => {
@@ -498,7 +494,7 @@ fn id(name: &str) -> &str {
     name.rsplit_once('/').map_or(name, |(_, id)| id)
 }
 
-/// Leaves out what is empty, as a person would.
+/// Builds an object without its empty fields.
 fn object(fields: Vec<(&str, Value)>) -> Value {
     let said = fields.into_iter().filter(|(_, value)| !value.is_null() && *value != json!(""));
     Value::Object(said.map(|(name, value)| (name.to_owned(), value)).collect())
@@ -511,7 +507,7 @@ fn written(money: &Option<v1::Money>) -> Value {
     )
 }
 
-/// A number of an enum as JSON writes it; nothing for 0, and nonsense for what there is not.
+/// An enum number's JSON name: null for 0, and an invalid name for an unknown number.
 fn word(name: Option<&'static str>, prefix: &str) -> Value {
     match name.map(|name| small(name, prefix)) {
         Some(name) if name == "unspecified" => Value::Null,
@@ -550,7 +546,6 @@ fn item(request: &v1::Request) -> Value {
     object(vec![("idempotency_key", key.into()), ("name", name.into()), (method, body)])
 }
 
-/// A new envelope.
 fn new_envelope(m: &v1::CreateEnvelopeRequest) -> Single {
     let split = v1::EnvelopeSplit::try_from(m.split).ok().map(|split| split.as_str_name());
     let receivers = m
@@ -569,7 +564,6 @@ fn new_envelope(m: &v1::CreateEnvelopeRequest) -> Single {
     Single { target, key, body: object(fields) }
 }
 
-/// A new offer.
 fn new_offer(m: &v1::CreateOfferRequest) -> Single {
     let fields = vec![
         ("sender_account", m.sender_account.clone().into()),
@@ -580,7 +574,6 @@ fn new_offer(m: &v1::CreateOfferRequest) -> Single {
     Single { target, key, body: object(fields) }
 }
 
-/// A new repayment.
 fn new_repayment(m: &v1::CreateRepaymentRequest) -> Single {
     let fields = vec![
         ("payer_account", m.payer_account.clone().into()),
@@ -591,7 +584,7 @@ fn new_repayment(m: &v1::CreateRepaymentRequest) -> Single {
     Single { target, key, body: object(fields) }
 }
 
-/// What is asked of a charge, or for one.
+/// The HTTP request for an operation on a charge.
 fn for_charge(ask: &Ask) -> Single {
     let at = |name: &str, verb: &str| format!("/v1/charges/{}:{verb}", id(name));
     let (target, key, fields) = match ask {
@@ -629,7 +622,7 @@ fn for_charge(ask: &Ask) -> Single {
     Single { target, key: key.clone(), body: object(fields) }
 }
 
-/// A request by itself.
+/// The HTTP request for a single write.
 fn single(command: &Command) -> Single {
     let at =
         |collection: &str, name: &str, verb: &str| format!("/v1/{collection}/{}:{verb}", id(name));

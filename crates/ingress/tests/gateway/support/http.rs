@@ -1,4 +1,4 @@
-//! A client of the HTTP door that hides nothing: it writes what it is told, and reads what comes.
+//! A raw HTTP/1.1 client, which sends exactly what a test gives it.
 
 use std::collections::HashMap;
 
@@ -10,11 +10,10 @@ use tokio::net::TcpStream;
 pub(crate) struct Http {
     address: String,
     stream: BufReader<TcpStream>,
-    /// Whether the last answer ended the connection.
+    /// Whether the last response closed the connection.
     is_over: bool,
 }
 
-/// An answer.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
@@ -28,12 +27,11 @@ impl Http {
         Self { address: address.to_owned(), stream, is_over: false }
     }
 
-    /// Asks for a path without a body.
     pub(crate) async fn get(&mut self, target: &str, headers: &[(&str, &str)]) -> Answer {
         self.send("GET", target, headers, None).await
     }
 
-    /// Sends JSON under a key.
+    /// Posts JSON with an idempotency key.
     pub(crate) async fn post(&mut self, target: &str, key: &str, body: &Value) -> Answer {
         let headers = [("Idempotency-Key", key), ("Content-Type", "application/json")];
         self.send("POST", target, &headers, Some(body.to_string().as_bytes())).await
@@ -57,7 +55,7 @@ impl Http {
             head.push_str(&format!("Content-Length: {}\r\n", body.len()));
         }
         head.push_str("\r\n");
-        // In one piece: a second one would wait for the first to be acknowledged.
+        // Write once, because a second write would wait for the first one's TCP acknowledgement.
         let mut message = head.into_bytes();
         message.extend_from_slice(body.unwrap_or_default());
         self.write(&message).await;
@@ -66,7 +64,7 @@ impl Http {
 
     /// Writes bytes as they are.
     pub(crate) async fn write(&mut self, bytes: &[u8]) {
-        // Whoever is refused early may hear of it before everything is written.
+        // The server may refuse the request and close the connection before all of it is written.
         let _ = self.stream.get_mut().write_all(bytes).await;
     }
 
@@ -112,7 +110,7 @@ impl Answer {
         serde_json::from_slice(&self.body).unwrap_or_else(|why| panic!("{why}: {}", self.text()))
     }
 
-    /// The code of a problem, after looking at what every problem has.
+    /// A problem's code, after checking the fields that every problem must have.
     pub(crate) fn code(&self) -> String {
         assert_eq!(self.header("content-type"), Some("application/problem+json"), "{self:?}");
         let problem = self.json();

@@ -1,7 +1,8 @@
-//! A gateway before a cluster of fake nodes, each a real gRPC server in a thread of its own, on loopback.
+//! A gateway in front of fake nodes, each a real gRPC server on its own thread, on loopback.
 //!
-//! The nodes share one real ledger, as if replication took no time: what a test sees is what the ledger did, and which
-//! records reached it how often. A test says which node leads, and what goes wrong with the next frames.
+//! The nodes share one real ledger, as if replication were instant. A test chooses the leader and
+//! the faults of the next frames. It can then check the ledger's state, and how often each record
+//! arrived.
 
 pub(crate) mod http;
 mod node;
@@ -33,7 +34,7 @@ use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::repayments_client::RepaymentsClient;
 use wire::{Failure, Reply};
 
-/// What goes wrong with one frame.
+/// A fault that is injected into one frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     /// Nothing: the frame is applied and answered.
@@ -42,53 +43,53 @@ pub(crate) enum Fault {
     CutBefore,
     /// The frame is applied, and the stream ends before its answer.
     CutAfter,
-    /// Every record is refused so, and none is applied.
+    /// Every record gets this failure, and none is applied.
     Fail(Failure),
-    /// Every second record is refused so; the others are applied.
+    /// Every second record gets this failure. The others are applied.
     FailHalf(Failure),
-    /// The frame is applied, and every record answered so.
+    /// The frame is applied, but every record gets this failure.
     ApplyAndFail(Failure),
     /// Nothing is applied or answered.
     Swallow,
-    /// Nothing is applied; the node says that every record waits for another shard.
+    /// Nothing is applied, and every reply is deferred.
     Defer,
-    /// The answer is cut short.
+    /// The answer is truncated.
     Garble,
 }
 
-/// What a node that does not lead says about who does.
+/// The leader hint that a follower gives.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Hints {
-    /// Who leads.
+    /// The real leader.
     True,
-    /// Nothing.
+    /// No hint.
     None,
-    /// This node, which does not lead either.
+    /// This node, which is not the leader.
     Wrong(u64),
 }
 
 /// What the nodes share.
 pub(crate) struct Shared {
     pub(crate) ledger: Mutex<Ledger>,
-    /// The meta group's.
+    /// The meta group's ledger.
     pub(crate) meta: Mutex<Ledger>,
-    /// The node that leads; 0 is nobody.
+    /// The leader's id, or 0 for none.
     leader: AtomicU64,
     /// A group that has no leader even while a node leads the others.
     pub(crate) leaderless: Mutex<Option<u32>>,
-    /// What a node that does not lead says about who does.
+    /// The leader hint that followers give.
     pub(crate) hints: Mutex<Hints>,
     addresses: Mutex<BTreeMap<u64, String>>,
     faults: Mutex<VecDeque<Fault>>,
-    /// Whether a question for an order that takes a stale answer meets a replica that has none yet.
+    /// Whether a stale read of an order hits a replica that does not have it yet.
     pub(crate) orders_lag: AtomicBool,
     /// Whether every read of an account fails with `OVERLOADED`.
     pub(crate) account_reads_fail: AtomicBool,
-    /// How often each key reached a node, whatever became of it.
+    /// How often each key reached a node, whatever the result.
     pub(crate) seen: Mutex<HashMap<Key, usize>>,
     /// How many frames reached a node.
     pub(crate) frames: AtomicU64,
-    /// How many more pages of a whole cut there are before the nodes have lost it.
+    /// How many more pages of a whole cut are served before the nodes lose it.
     pub(crate) pages_left: AtomicU64,
     /// How often a node was asked for its status.
     pub(crate) statuses_read: AtomicU64,
@@ -137,7 +138,7 @@ impl Shared {
     fn read(&self, frame: &[u8]) -> Vec<Request> {
         let read = |(place, record): (usize, Result<&[u8], _>)| get_record(record.unwrap(), place);
         let requests: Result<Vec<_>, _> = records(frame).enumerate().map(read).collect();
-        let requests = requests.expect("a gateway sends only what can be read");
+        let requests = requests.expect("a gateway sends only valid records");
         for request in &requests {
             *self.seen.lock().unwrap().entry(request.key).or_default() += 1;
         }
@@ -169,7 +170,7 @@ fn apply(ledger: &mut Ledger, requests: &[Request]) -> Vec<Reply> {
     let decided = ledger.apply(ledger.index() + 1, &batch, &fetched);
     let shares: BTreeMap<u16, u32> = decided.shares.into_iter().collect();
     let reply = |(said, position): (&Said, u16)| {
-        let answer = said.now().expect("one shard waits for nobody");
+        let answer = said.now().expect("a single shard never defers");
         Reply::of(answer, shares.get(&position).copied().unwrap_or(0))
     };
     decided.answers.iter().zip(0..).map(reply).collect()
@@ -185,7 +186,7 @@ pub(crate) struct Cluster {
     pub(crate) shared: Arc<Shared>,
     nodes: BTreeMap<u64, node::Node>,
     pub(crate) address: String,
-    /// The HTTP door.
+    /// The HTTP address.
     pub(crate) http: String,
     pub(crate) client: PaymentsClient<Channel>,
     pub(crate) envelopes: EnvelopesClient<Channel>,
@@ -203,7 +204,7 @@ impl Cluster {
         Self::start_with(|_| ()).await
     }
 
-    /// The same with another configuration of the gateway.
+    /// Like [`Self::start`], with a changed gateway configuration.
     pub(crate) async fn start_with(configure: impl FnOnce(&mut GatewayConfig)) -> Self {
         let cluster = Self::start_leaderless(configure).await;
         cluster.elect(1);
@@ -211,7 +212,7 @@ impl Cluster {
         cluster
     }
 
-    /// The same with a gateway that asks for keys.
+    /// Like [`Self::start`], with API keys.
     pub(crate) async fn start_with_keys(keys: watch::Receiver<Arc<Keyring>>) -> Self {
         let cluster = Self::begin(|_| (), Options { keys: Some(keys), ..Options::default() });
         cluster.elect(1);
@@ -219,7 +220,7 @@ impl Cluster {
         cluster
     }
 
-    /// The same with a gateway that asks a risk engine.
+    /// Like [`Self::start`], with a risk engine.
     pub(crate) async fn start_with_risk(engine: Arc<dyn RiskEngine>) -> Self {
         let cluster = Self::begin(|_| (), Options { risk: Some(engine), ..Options::default() });
         cluster.elect(1);
@@ -237,7 +238,7 @@ impl Cluster {
         Self::begin_on(1, configure, options)
     }
 
-    /// The same with so many worker threads.
+    /// Like [`Self::begin`], with this many worker threads.
     pub(crate) fn begin_on(
         threads: usize,
         configure: impl FnOnce(&mut GatewayConfig),
@@ -282,12 +283,12 @@ impl Cluster {
         }
     }
 
-    /// Makes a node lead; 0 is nobody.
+    /// Makes a node the leader. 0 means no leader.
     pub(crate) fn elect(&self, node: u64) {
         self.shared.leader.store(node, Ordering::SeqCst);
     }
 
-    /// What goes wrong with the next frames, one after the other.
+    /// Queues faults for the next frames, one each.
     pub(crate) fn inject(&self, faults: impl IntoIterator<Item = Fault>) {
         self.shared.faults.lock().unwrap().extend(faults);
     }
@@ -303,7 +304,7 @@ impl Cluster {
         self.shared.seen.lock().unwrap().get(&key).copied().unwrap_or(0)
     }
 
-    /// Waits until the gateway reports so.
+    /// Waits until the gateway's health service reports `status`.
     pub(crate) async fn wait_for(&self, status: ServingStatus) {
         let endpoint = Endpoint::from_shared(format!("http://{}", self.address)).unwrap();
         let mut health = HealthClient::new(endpoint.connect_lazy());
@@ -332,7 +333,7 @@ impl Cluster {
         self.client.open_account(request).await.unwrap().into_inner().resource
     }
 
-    /// What an account has, as the ledger knows it.
+    /// An account's posted balance, read from the ledger directly.
     pub(crate) fn balance(&self, name: &str) -> i128 {
         let id = wire::convert::account_id("name", name).unwrap();
         self.shared.ledger.lock().unwrap().account(&id).unwrap().posted
@@ -353,9 +354,9 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // Whoever failed has said why; the books must stand whatever happened.
+        // Audit the books after every test, unless it has already failed.
         if !std::thread::panicking() {
-            self.shared.ledger.lock().unwrap().audit().expect("the books stand");
+            self.shared.ledger.lock().unwrap().audit().expect("the books balance");
         }
     }
 }
@@ -404,7 +405,7 @@ pub(crate) fn wanted(request: v1::TransferRequest) -> v1::Request {
     v1::Request { command: Some(v1::request::Command::Transfer(request)) }
 }
 
-/// What an outcome says: `posted`, or a code.
+/// An outcome as `posted` or an error code.
 pub(crate) fn said(outcome: &v1::Outcome) -> &str {
     match outcome.result.as_ref().unwrap() {
         v1::outcome::Result::Posted(_) => "posted",

@@ -47,7 +47,7 @@ impl Node {
 }
 
 impl Drop for Node {
-    /// Ends it as `kill -9` does: whatever it was doing, its connections break.
+    /// Stops the node abruptly, like `kill -9`, which breaks its connections.
     fn drop(&mut self) {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
@@ -69,7 +69,7 @@ impl Shard for FakeNode {
         request: Request<Streaming<Frame>>,
     ) -> Result<Response<Self::SessionStream>, Status> {
         let (id, shared) = (self.id, Arc::clone(&self.shared));
-        // A swallowed frame gets no answer; after a cut nothing comes any more.
+        // A swallowed frame gets no answer, and a cut ends the stream.
         let answers = request.into_inner().map(move |frame| answer(id, &shared, &frame?));
         let answers = answers.filter_map(|answer| async { answer.transpose() });
         Ok(Response::new(answers.boxed()))
@@ -261,7 +261,7 @@ impl FakeNode {
 fn cut_page(ledger: &ledger::Ledger, asked: &CutPageQuestion) -> Option<CutPage> {
     let image = ledger.cut_image(asked.cut)?;
     let after = sixteen(&asked.after);
-    // Small pages, so that a few accounts are many.
+    // Small pages, so that a few accounts need several.
     let limit = 2;
     let mut rows = Vec::new();
     match asked.rows() {

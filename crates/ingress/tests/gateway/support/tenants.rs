@@ -17,7 +17,7 @@ pub(crate) async fn start(configure: impl FnOnce(&mut GatewayConfig)) -> (Cluste
     start_on(1, configure).await
 }
 
-/// The same with so many worker threads.
+/// Like [`start`], with this many worker threads.
 pub(crate) async fn start_on(
     threads: usize,
     configure: impl FnOnce(&mut GatewayConfig),
