@@ -1,4 +1,4 @@
-//! The manifest: one JSON document whose last line is the checksum of all before it.
+//! A backup's manifest: a JSON document whose last field is the checksum of the text before it.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File as Disk, OpenOptions};
@@ -10,105 +10,96 @@ use sha2::{Digest, Sha256};
 
 use app::exit::Failure;
 
-/// Its name, and what it is called before it is whole.
+/// The manifest's file name, and its temporary name while the backup is being written.
 const NAME: &str = "manifest.json";
 const NAME_NEW: &str = "manifest.json.new";
 
-/// The format of the folder. A release reads its own and those before it.
+/// The folder format. A release reads its own format and all earlier ones.
 const FORMAT: u32 = 1;
 
-/// What stands between the document and its checksum, and what ends it.
+/// The text before and after the checksum.
 const SEAL: &str = ",\n  \"checksum\": \"";
 const END: &str = "\"\n}\n";
 
-/// The longest manifest that is read: 65 groups with a hundred volumes each take a megabyte.
+/// The size limit for reading a manifest. 65 groups with 100 volumes each take about 1 MB.
 const LEN_MAX: u64 = 64 << 20;
 
-/// What a backup is.
+/// Describes a backup and lists its files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Manifest {
-    /// The folder's format.
     pub(crate) format: u32,
-    /// The release that made it.
+    /// The release that took the backup.
     pub(crate) release: String,
-    /// What the cluster was called.
     pub(crate) cluster: String,
-    /// When it was made, by the clock of the machine that made it.
+    /// When the backup was taken, by the clock of the machine that took it.
     pub(crate) taken_at: String,
-    /// The number of the cut.
+    /// The id of the state cut.
     pub(crate) cut: u64,
-    /// How many shards the cluster has; the meta group comes after them.
+    /// The shard count. The meta group is numbered after the last shard.
     pub(crate) shards: u16,
-    /// What all of it comes to, by currency.
+    /// Totals over all shards, by currency.
     pub(crate) sums: Vec<Sum>,
-    /// Every group, in the order of their numbers.
+    /// All groups, ordered by number.
     pub(crate) groups: Vec<Group>,
     /// The topology settings that the data depends on. Backups of the first release have none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) settings: BTreeMap<String, String>,
 }
 
-/// What the books of all shards come to in one currency, in minor units.
+/// Totals over all shards in one currency, in minor units.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Sum {
-    /// The currency.
     pub(crate) currency: String,
-    /// What customers have.
+    /// Customer balances.
     pub(crate) customers: i64,
-    /// What was under way between shards.
+    /// Money in transit between shards.
     pub(crate) under_way: i64,
-    /// What waits for somebody to look at it.
+    /// Money in suspense accounts.
     pub(crate) suspense: i64,
-    /// What was in envelopes, or waited for receivers who could not take it.
+    /// Money in orders, such as envelopes and unclaimed funds.
     #[serde(default)]
     pub(crate) orders: i64,
-    /// What banks had paid out for customers.
+    /// The net amount that banks have paid out for customers.
     #[serde(default)]
     pub(crate) banks: i64,
-    /// What was earned by fees.
+    /// Fee income.
     #[serde(default)]
     pub(crate) fees: i64,
     /// Credit funding and income, less receivables and write-offs. Absent if that is zero.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) credit: Option<i64>,
-    /// What was brought in when accounts were opened.
+    /// Opening balances.
     pub(crate) opening: i64,
 }
 
-/// One group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Group {
-    /// Its number.
     pub(crate) group: u16,
-    /// Its folder.
     pub(crate) folder: String,
-    /// The step at which the cut was made.
+    /// The index at which the cut was taken.
     pub(crate) index: u64,
     /// Log time at the cut, in milliseconds since 1970.
     pub(crate) log_time_ms: u64,
-    /// The digest of its state.
+    /// The digest of the group's state.
     pub(crate) digest: String,
-    /// How many accounts and active holds it has, and one.
+    /// The number of accounts and active holds, plus one.
     pub(crate) records: u64,
-    /// How many outcomes, postings and other records that never change again.
+    /// The number of immutable records, such as outcomes and postings.
     pub(crate) cold_records: u64,
-    /// Its files, by their paths within the backup.
+    /// The group's files.
     pub(crate) files: Vec<File>,
 }
 
-/// One file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct File {
-    /// Its path within the backup.
+    /// The path within the backup.
     pub(crate) name: String,
-    /// Its length.
     pub(crate) bytes: u64,
-    /// Its SHA-256, as `sha256sum` shows it.
+    /// In hex, as `sha256sum` prints it.
     pub(crate) sha256: String,
 }
 
 impl Manifest {
-    /// A manifest of this release.
     pub(crate) fn new(
         (cluster, taken_at): (String, String),
         (cut, shards): (u64, u16),
@@ -128,19 +119,18 @@ impl Manifest {
         }
     }
 
-    /// Bytes of all files together.
+    /// The total size of all files.
     pub(crate) fn bytes(&self) -> u64 {
         let files = self.groups.iter().flat_map(|group| &group.files);
         files.map(|file| file.bytes).fold(0, u64::saturating_add)
     }
 }
 
-/// The name of a group's folder.
 pub(crate) fn group_folder(group: u16, shards: u16) -> String {
     if group == shards { "meta".to_owned() } else { format!("shard-{group:02}") }
 }
 
-/// Begins a backup in a folder that is empty, not there, or has one that was never finished, which is removed.
+/// Starts a backup in a folder that is missing or empty. An unfinished backup there is removed.
 pub(crate) fn begin(dir: &Path) -> Result<(), Failure> {
     fs::create_dir_all(dir).map_err(|why| Failure::io(dir.display(), &why))?;
     let list = |path: &Path| fs::read_dir(path)?.collect::<io::Result<Vec<_>>>();
@@ -168,7 +158,7 @@ pub(crate) fn begin(dir: &Path) -> Result<(), Failure> {
     made.and_then(|()| sync_dir(dir)).map_err(|why| Failure::io(path.display(), &why))
 }
 
-/// Writes the manifest, and gives it its name: from then on the folder is a backup.
+/// Writes the manifest and renames it into place, which completes the backup.
 pub(crate) fn write(dir: &Path, manifest: &Manifest) -> Result<(), Failure> {
     let (path, new) = (dir.join(NAME), dir.join(NAME_NEW));
     let text = seal(manifest)?;
@@ -176,7 +166,7 @@ pub(crate) fn write(dir: &Path, manifest: &Manifest) -> Result<(), Failure> {
         let mut file = OpenOptions::new().write(true).create(true).truncate(true).open(&new)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
-        // The names of the groups' folders, before the one that vouches for them.
+        // Make the group folders durable before the manifest that lists them.
         sync_dir(dir)?;
         fs::rename(&new, &path)?;
         sync_dir(dir)?;
@@ -185,10 +175,10 @@ pub(crate) fn write(dir: &Path, manifest: &Manifest) -> Result<(), Failure> {
     write().map_err(|why| Failure::io(path.display(), &why))
 }
 
-/// Reads the manifest of a folder.
+/// Reads a folder's manifest.
 ///
 /// # Errors
-/// `BACKUP_UNFINISHED` when there is none, `BACKUP_DAMAGED` when it is not as it was written.
+/// `BACKUP_UNFINISHED` if it is missing, `BACKUP_DAMAGED` if it is corrupt.
 pub(crate) fn read(dir: &Path) -> Result<Manifest, Failure> {
     let path = dir.join(NAME);
     let damaged =
@@ -227,7 +217,6 @@ fn sealed(covered: &str) -> String {
     format!("{covered}{SEAL}{}{END}", hex(&Sha256::digest(covered)))
 }
 
-/// Bytes for people.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().fold(String::new(), |mut text, byte| {
         use std::fmt::Write as _;
@@ -236,7 +225,7 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
     })
 }
 
-/// A time of the log as people read it.
+/// Formats a log time as RFC 3339.
 pub(crate) fn time_text(ms: u64) -> String {
     let time = jiff::Timestamp::from_millisecond(i64::try_from(ms).unwrap_or(i64::MAX));
     format!("{:.3}", time.unwrap_or(jiff::Timestamp::MAX))
@@ -267,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_has_its_manifest_last_and_not_a_byte_of_it_may_differ() {
+    fn the_manifest_is_written_last_and_any_changed_byte_is_detected() {
         let home = tempfile::tempdir().unwrap();
         let dir = home.path().join("b");
         assert_eq!(read(&dir).unwrap_err().code(), Some("BACKUP_UNFINISHED"));
@@ -275,7 +264,7 @@ mod tests {
         assert_eq!(read(&dir).unwrap_err().code(), Some("BACKUP_UNFINISHED"));
         fs::create_dir(dir.join("shard-00")).unwrap();
         begin(&dir).unwrap();
-        assert!(!dir.join("shard-00").exists(), "what was never finished is begun anew");
+        assert!(!dir.join("shard-00").exists(), "an unfinished backup is removed");
         write(&dir, &manifest()).unwrap();
         assert_eq!(read(&dir).unwrap(), manifest());
         assert_eq!(begin(&dir).unwrap_err().code(), Some("DIRECTORY_NOT_EMPTY"));
@@ -295,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_elses_files_are_touched() {
+    fn unrelated_files_are_not_touched() {
         let home = tempfile::tempdir().unwrap();
         fs::write(home.path().join("letter.txt"), "dear").unwrap();
         assert_eq!(begin(home.path()).unwrap_err().code(), Some("DIRECTORY_NOT_EMPTY"));

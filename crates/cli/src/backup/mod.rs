@@ -1,14 +1,16 @@
-//! A backup on a disk: what lies in its folder, and what proves it. No cluster is needed to read one.
-//! A [`store`] holds a continuous backup, from which such a folder is made for each restore.
+//! The layout of a backup folder, and its verification. Reading a backup needs no cluster. A
+//! [`store`] holds a continuous backup, from which each restore builds such a folder.
 //!
 //! ```text
-//! manifest.json       what the backup is, and every file with its length and its SHA-256; written last
+//! manifest.json       describes the backup, with each file's length and SHA-256; written last
 //! shard-00/ …, meta/  each group's state, as `consensus::backup` writes it
 //! ```
 //!
-//! - **Invariant:** a folder is a backup only once its manifest has its name. It gets it after everything was synced, read
-//!   back and proven; before that, an empty `manifest.json.new` says that somebody has begun.
-//! - **Invariant:** every byte of every file is covered: files by the manifest, the manifest by its own last line.
+//! - **Invariant:** a folder is a backup only once `manifest.json` exists. That file is renamed
+//!   into place after all data has been synced, read back and verified. Until then, an empty
+//!   `manifest.json.new` marks the backup as unfinished.
+//! - **Invariant:** a checksum covers every byte. The manifest covers the files, and its last field
+//!   covers the manifest.
 
 mod manifest;
 mod proof;

@@ -1,5 +1,5 @@
-//! The proof of a backup: every file is the one that was written, every record decodes, each group's books add up, and the
-//! groups belong together.
+//! Verifies a backup: file checksums match, every record decodes, each group's books balance, and
+//! the groups are consistent with each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -15,35 +15,29 @@ use storage::store::StoreError;
 use super::manifest::{File, Group, Manifest, Sum, group_folder, hex};
 use app::exit::Failure;
 
-/// How much of a file is read at once.
 const READ_LEN: usize = 1 << 20;
 
-/// Something that is not as it should be.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Problem {
-    /// The file at fault, by its path within the backup; the backup itself, where it is no single file.
+    /// The path of the faulty file within the backup, or `.` for the backup as a whole.
     pub(crate) file: String,
-    /// What is wrong with it.
     pub(crate) what: String,
 }
 
-/// What was found.
+/// The result of verifying a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Proof {
-    /// Everything that is not as it should be.
     pub(crate) problems: Vec<Problem>,
 }
 
-/// What a folder without a manifest turned out to hold.
+/// The verified contents of a folder that has no manifest yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Proven {
-    /// Every group.
     groups: Vec<Group>,
-    /// What all of it comes to.
     sums: Vec<Sum>,
 }
 
-/// Proves the folders that were just written, and writes their manifest: from then on they are a backup. Blocks.
+/// Verifies the folders that were just written, and completes the backup with its manifest. Blocks.
 pub(crate) fn complete(
     dir: &Path,
     shards: Shards,
@@ -61,10 +55,10 @@ pub(crate) fn complete(
     Ok(manifest)
 }
 
-/// Proves what was just written, and says what it is. Blocks; takes the memory of the largest group.
+/// Verifies the folders that were just written. Blocks, and needs memory for the largest group.
 ///
 /// # Errors
-/// `BACKUP_DAMAGED`, with everything that is wrong.
+/// `BACKUP_DAMAGED`, with all problems found.
 fn prove(dir: &Path, shards: Shards) -> Result<Proven, Failure> {
     let mut found = Found::new(dir, shards);
     let mut groups = Vec::new();
@@ -81,10 +75,10 @@ fn prove(dir: &Path, shards: Shards) -> Result<Proven, Failure> {
     Err(Failure::coded("BACKUP_DAMAGED", problems.join("; ")))
 }
 
-/// Checks a backup against its manifest. Blocks; takes the memory of the largest group.
+/// Checks a backup against its manifest. Blocks, and needs memory for the largest group.
 ///
 /// # Errors
-/// When the manifest names no cluster that there can be.
+/// Only if the manifest's shard count is out of range. Other problems are in the result.
 pub(crate) fn check(dir: &Path, manifest: &Manifest) -> Result<Proof, Failure> {
     let shards = Shards::new(manifest.shards)
         .ok_or_else(|| Failure::coded("BACKUP_DAMAGED", "its shard count is out of range"))?;
@@ -115,7 +109,7 @@ pub(crate) fn check(dir: &Path, manifest: &Manifest) -> Result<Proof, Failure> {
     Ok(Proof { problems: found.problems })
 }
 
-/// What is found on the way.
+/// Collects problems and each group's standing during verification.
 struct Found<'a> {
     dir: &'a Path,
     shards: Shards,
@@ -132,7 +126,7 @@ impl<'a> Found<'a> {
         self.problems.push(Problem { file: file.into(), what: what.into() });
     }
 
-    /// Reads a group, and proves it.
+    /// Reads and verifies a group.
     fn group(&mut self, group: u16) -> Option<Group> {
         let folder = group_folder(group, self.shards.count());
         match self.read_group(group, &folder) {
@@ -170,7 +164,7 @@ impl<'a> Found<'a> {
         })
     }
 
-    /// Whether a file is the one that the manifest names.
+    /// Checks a file's length and checksum against the manifest.
     fn file(&mut self, file: &File) {
         match digest(&self.dir.join(&file.name)) {
             Ok((bytes, _)) if bytes != file.bytes => {
@@ -185,7 +179,7 @@ impl<'a> Found<'a> {
         }
     }
 
-    /// Files that the manifest does not name: none should be there.
+    /// Reports files that the manifest does not list.
     fn strangers(&mut self, manifest: &Manifest) {
         let files = manifest.groups.iter().flat_map(|group| &group.files);
         let mut named: BTreeSet<PathBuf> = files.map(|file| self.dir.join(&file.name)).collect();
@@ -201,7 +195,7 @@ impl<'a> Found<'a> {
         }
     }
 
-    /// Compares the groups with one another, and adds up their books.
+    /// Checks the groups against each other, and totals their books.
     fn compare(&mut self) -> Vec<Sum> {
         let parts = ledger::parts(&self.standings);
         let apart = ledger::disagreements(&self.standings);
@@ -214,7 +208,7 @@ impl<'a> Found<'a> {
     }
 }
 
-/// What the parts of a cut come to.
+/// Totals the shards' parts of a cut, by currency.
 fn sums(parts: &BTreeMap<u16, Cut>) -> Vec<Sum> {
     let totals = || parts.values().flat_map(|part| &part.totals);
     let currencies: BTreeSet<Currency> = totals().map(|((currency, _), _)| *currency).collect();

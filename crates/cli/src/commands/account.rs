@@ -213,7 +213,6 @@ enum By {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Open(args) => &args.reach,
@@ -227,7 +226,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -332,7 +330,8 @@ fn set_limit(args: &Limit, context: &CliContext<'_>) -> Result<(), Failure> {
     })
 }
 
-/// Who the customer is known to be, if that is said. What the cluster would refuse is refused before an account is opened.
+/// The customer's identity, if `--class` was given. It is validated here, before the account is
+/// opened.
 fn identity(args: &Open) -> Result<Option<Identity>, Failure> {
     let Some(class) = args.class else { return Ok(None) };
     let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
@@ -347,7 +346,8 @@ fn identity(args: &Open) -> Result<Option<Identity>, Failure> {
     Ok(Some(Identity { class: class.into(), is_name_checked, is_face_checked }))
 }
 
-/// A second request, under the key of the first: whatever ends the command between the two, a repetition goes on where it ended.
+/// Sets the identity in a second request under the same key, so that rerunning an interrupted
+/// command resumes it.
 async fn identify(
     args: &Open,
     identity: Identity,
@@ -390,7 +390,7 @@ fn set_metadata(args: &SetMetadata, context: &CliContext<'_>) -> Result<(), Fail
     })
 }
 
-/// Sends a request that changes an account and makes nothing.
+/// Sends a request that changes an account and creates nothing.
 fn change(
     what: &'static str,
     request: Request,

@@ -62,7 +62,6 @@ enum Command {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Put { reach, .. }
@@ -72,7 +71,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -161,7 +159,7 @@ pub(super) async fn give(
     Ok(Some(AliasScope::Local))
 }
 
-/// The user has said what the alias means, which replaces this tenant's local alias of that name.
+/// Removes this tenant's local alias of that name, which the user's explicit command replaces.
 fn remove_local(alias: &str, context: &CliContext<'_>) {
     let (alias, mut aliases) = (app::context::bare(alias), context.aliases().clone());
     let removed = app::block_on(async {

@@ -54,7 +54,7 @@ fn pair(text: &str) -> Result<(String, String), &'static str> {
     Ok((key.to_owned(), value.to_owned()))
 }
 
-/// A memo and metadata as they are shown. A stranger may have written the memo, so text output escapes it.
+/// A memo and metadata for display. The memo is untrusted, so text output escapes it.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct AnnotationView {
     #[serde(skip_serializing_if = "String::is_empty")]

@@ -1,4 +1,4 @@
-//! `paycore audit`: whether the books of the whole cluster add up, now, while money moves.
+//! `paycore audit`: checks that the books of the whole cluster balance, while payments continue.
 
 mod credit;
 mod export;
@@ -53,7 +53,7 @@ enum Command {
 }
 
 impl Args {
-    /// The flags that are settings, before and after a subcommand.
+    /// The flags that override settings, from before and after the subcommand.
     pub fn flags(&self) -> Vec<Flag> {
         let own = match &self.command {
             Some(Command::Log(log)) => log.reach.flags(),
@@ -65,7 +65,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         None => check(args, around),
@@ -200,7 +199,7 @@ impl Show for Found {
                 customers, under_way, suspense, orders, banks, fees, opening, reserve, ..
             } = sum;
             text.push_str(&format!(
-                "\n  customers {customers} · under way {under_way} · suspense {suspense} · in orders {orders} · at banks {banks} · fees {fees} · opening {opening} · settled into the reserve {reserve}"
+                "\n  customers {customers} · in transit {under_way} · suspense {suspense} · in orders {orders} · at banks {banks} · fees {fees} · opening {opening} · settled into the reserve {reserve}"
             ));
             text.extend(sum.credit.as_ref().map(CreditBooks::text));
             if let Some(Income { collected, paid_out, payable }) = &sum.income {

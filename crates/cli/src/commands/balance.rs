@@ -1,4 +1,4 @@
-//! `paycore balance`: what an account has.
+//! `paycore balance`: an account's current or past balance.
 
 use client::{Freshness, Time, ValueDate};
 use jiff::Timestamp;
@@ -32,7 +32,6 @@ pub struct Args {
     pub reach: Connection,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let account = context.account(&args.account)?;
@@ -70,17 +69,16 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     })
 }
 
-/// How fresh an answer must be that may be stale or not.
 pub(super) const fn freshness(stale_ok: bool) -> Freshness {
     if stale_ok { Freshness::StaleOk } else { Freshness::Linearizable }
 }
 
-/// What an account had at a time.
+/// An account's balance at a past time.
 #[derive(Debug, Serialize)]
 struct Then {
     account: String,
     balance: Amount,
-    /// When it had come to that.
+    /// When the balance last changed before that time.
     #[serde(skip_serializing_if = "Option::is_none")]
     since: Option<String>,
 }

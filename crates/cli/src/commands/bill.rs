@@ -1,4 +1,4 @@
-//! `paycore bill`: what has become of an account in a month, and files of a day.
+//! `paycore bill`: an account's monthly totals and daily bills.
 
 use std::fs::File;
 use std::io::Write;
@@ -81,7 +81,6 @@ enum Kind {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Month(args) => &args.reach,
@@ -90,7 +89,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -163,7 +161,6 @@ fn read_month(text: &str) -> Result<(Time, Time), String> {
     Ok((first.start(), first.month().next().day(1).start()))
 }
 
-/// A summary as it is shown.
 #[derive(Debug, Serialize)]
 struct SummaryView {
     opening: Amount,
@@ -182,7 +179,7 @@ struct CreditView {
     amount: Amount,
 }
 
-/// One kind on one side.
+/// The total of one journal kind on the debit or the credit side.
 #[derive(Debug, Serialize)]
 struct LineView {
     kind: &'static str,

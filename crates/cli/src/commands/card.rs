@@ -276,7 +276,6 @@ struct Remind {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Bind(args) | Command::Verify(args) => &args.reach,
@@ -300,7 +299,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -453,10 +451,10 @@ pub(super) fn currency_of(
     })
 }
 
-/// The card that a person means: by its name, or by what he calls it.
+/// Finds a card by its id or its label.
 ///
 /// # Errors
-/// When he has none of this name, or several.
+/// `CARD_NOT_FOUND` if no card has the label, or several do.
 pub(super) async fn find(
     client: &Client,
     account: AccountId,
@@ -482,7 +480,6 @@ pub(super) async fn find(
     }
 }
 
-/// Changes something about a card.
 fn change(
     what: &'static str,
     (account, card): (&str, &str),
@@ -516,7 +513,7 @@ fn change_card(
     finish((what, None), key, context, send)
 }
 
-/// Sends a request, and says what was done. A refusal names amounts in the currency.
+/// Sends a request and prints the result. `currency` formats the amounts in a rejection.
 fn finish(
     (what, currency): (&'static str, Option<Currency>),
     key: &KeyArg,

@@ -22,7 +22,8 @@ use app::config::{GatewaySpec, Topology};
 use app::exit::Failure;
 use app::output::{Paint, Show};
 
-/// How long development certificates are good: long enough to forget them, short enough that nobody builds on them.
+/// The default validity: long enough not to interrupt development, but too short to rely on
+/// permanently.
 const GOOD_FOR_DAYS: u16 = 397;
 
 /// Replacing a production CA touches every process and client, so it outlasts many certificates.
@@ -58,7 +59,6 @@ pub(super) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What was written.
 #[derive(Serialize)]
 struct Made {
     directory: String,
@@ -71,18 +71,18 @@ impl Show for Made {
     }
 }
 
-/// Somebody who gets a certificate.
+/// A node, gateway or client that gets a certificate.
 struct Holder {
-    /// What its files are called.
+    /// The base name of its files.
     file: String,
     role: Role,
-    /// Which node it is, if it is one.
+    /// The node id, for a node.
     node: Option<u64>,
-    /// The names under which it is dialled.
+    /// The host names that peers connect to.
     hosts: Vec<String>,
 }
 
-/// Writes a new CA and everybody's certificates, and returns the names of the files.
+/// Writes a new CA and all certificates. Returns the file names.
 pub(super) fn make(
     topology: &Topology,
     out: &Path,
@@ -145,7 +145,7 @@ fn authority(
         Purpose::Production => ("authority", PRODUCTION_CA_DAYS),
     };
     let mut params = begun(&format!("paycore {cluster} {kind}"), Vec::new(), days)?;
-    // No authority below it: what it signs are ends.
+    // The CA signs only leaf certificates.
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     CertifiedIssuer::self_signed(params, KeyPair::generate()?)
@@ -163,7 +163,7 @@ fn certificate(
     names.extend(holder.node.map(|node| node_name(node, cluster)));
     let mut params = begun(&format!("paycore {cluster} {}", holder.file), names, days)?;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-    // Nodes and gateways dial and are dialled.
+    // Nodes and gateways are both TLS clients and TLS servers.
     params.extended_key_usages = match holder.role {
         Role::Node | Role::Gateway => {
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth]
@@ -179,7 +179,7 @@ fn begun(name: &str, names: Vec<String>, days: u16) -> Result<CertificateParams,
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
     let today = Timestamp::now().to_zoned(TimeZone::UTC).date();
-    // Clocks may differ by less than a day.
+    // Start a day early to allow for clock skew.
     let midnight = |date: Date| {
         let number = |field: i8| u8::try_from(field).expect("months and days are above 0");
         rcgen::date_time_ymd(date.year().into(), number(date.month()), number(date.day()))
@@ -189,12 +189,12 @@ fn begun(name: &str, names: Vec<String>, days: u16) -> Result<CertificateParams,
     Ok(params)
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "it is what `map_err` hands over")]
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
 fn broken(why: rcgen::Error) -> Failure {
     Failure::internal(format!("cannot generate a certificate: {why}"))
 }
 
-/// Writes a new file: what is there is somebody's, and a new authority beside old certificates would be a riddle.
+/// Creates a file and never overwrites one: a new CA would not match existing certificates.
 pub(super) fn write(path: &Path, text: &str, mode: u32) -> Result<(), Failure> {
     let new = File::options().write(true).create_new(true).mode(mode).open(path);
     new.and_then(|mut file| file.write_all(text.as_bytes()))

@@ -256,7 +256,6 @@ struct Find {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Create(args) => &args.reach,
@@ -273,7 +272,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -421,7 +419,6 @@ pub(super) fn read_charge(text: &str) -> Result<ChargeId, String> {
     text.strip_prefix("charges/").unwrap_or(text).parse().map_err(|why: IdError| why.to_string())
 }
 
-/// A charge as it is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct ChargeView {
     charge: String,

@@ -43,7 +43,6 @@ enum Command {
 }
 
 impl Args {
-    /// How the command reaches the cluster.
     #[must_use]
     pub const fn reach(&self) -> &Connection {
         let (Command::Show { reach } | Command::Advance { reach, .. }) = &self.command;
@@ -65,10 +64,6 @@ impl Show for Shown {
     }
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// When the cluster refuses or does not answer.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let reading = block_on(async {
         let client = around.settings.client.connect().await?;

@@ -122,7 +122,6 @@ impl Payout {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         &self.target().reach
     }
@@ -141,7 +140,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let wallet = context.account(&args.target().account)?;

@@ -1,7 +1,8 @@
-//! `paycore cluster`: see how a cluster does, and change who keeps and leads its shards, while it works.
+//! `paycore cluster`: inspects a running cluster, and changes its replicas and leaders.
 //!
-//! Every command looks at the whole cluster, plans from what it sees, and takes one step after the other, each a change
-//! that the cluster may be left at: who is killed in between is started again, and plans the rest. Nothing is kept here.
+//! Each command reads the cluster's status, plans from it, and runs the steps in order. The cluster
+//! is safe after every step, and the command keeps no state. An interrupted command can be run
+//! again, and then plans the remaining steps.
 
 mod admin_client;
 mod backup;
@@ -122,7 +123,7 @@ struct BackupKind {
 }
 
 impl BackupKind {
-    /// `None` for one whole backup.
+    /// The plan for a continuous backup, or `None` for a single full backup.
     fn continuous(&self, dir: &Path, timeout: Duration) -> Result<Option<follow::Plan>, Failure> {
         let location = Location::of(dir)?;
         let recipients = recipients(&self.encrypt_to)?;
@@ -429,7 +430,7 @@ enum Command {
 }
 
 impl Command {
-    /// How it reaches the cluster; nothing, when it does without.
+    /// The connection flags, or `None` for an offline command.
     fn around(&self) -> Option<&Around> {
         let around = match self {
             Self::Backup { kind, .. } if !kind.data.is_empty() => return None,
@@ -459,7 +460,6 @@ impl Command {
     }
 }
 
-/// Does what was asked for.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let Some(around) = args.command.around() else { return offline(&args.command, invocation) };
     let Around { topology, timeout, process, plaintext, reason } = around;
@@ -482,7 +482,7 @@ fn load(topology: Option<&PathBuf>, invocation: &Invocation) -> Result<Topology,
     Topology::load(&topology).map_err(|wrong| Failure::of_problems(&wrong))
 }
 
-/// What needs no cluster.
+/// Runs a command that needs no cluster.
 fn offline(command: &Command, invocation: &Invocation) -> Result<(), Failure> {
     match command {
         Command::Backup { dir, kind, around } => {

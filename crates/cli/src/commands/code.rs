@@ -1,4 +1,4 @@
-//! `paycore code`: the codes by which people pay each other face to face.
+//! `paycore code`: QR codes for payments in person.
 
 use clap::Subcommand;
 use client::ChargeId;
@@ -61,7 +61,6 @@ struct OfCharge {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Merchant(args) | Command::Payer { args, .. } => &args.reach,
@@ -70,7 +69,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let (code, expire_time) = match &args.command {
@@ -92,7 +90,6 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     context.screen().show(&CodeView { code, expire_time })
 }
 
-/// A code as it is shown.
 #[derive(Debug, Serialize)]
 struct CodeView {
     code: String,

@@ -1,4 +1,5 @@
-//! `paycore config`: what holds, and why.
+//! `paycore config`: validates configuration files, and shows the effective settings and their
+//! origins.
 
 use std::path::{Path, PathBuf};
 
@@ -40,7 +41,6 @@ enum Command {
     },
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Certs(args) => certs::run(args, around),
@@ -50,7 +50,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     }
 }
 
-/// One file that was checked.
+/// The result of validating one file.
 #[derive(Debug, Serialize)]
 struct Checked {
     file: String,
@@ -102,7 +102,7 @@ fn check(file: &Path) -> Checked {
     }
 }
 
-/// Settings have no nodes and no shards, and a topology is nothing without them.
+/// Only a topology file has `nodes` or `shards`.
 fn is_topology(file: &Path) -> bool {
     let table = app::input::read_text(file).ok().and_then(|text| text.parse::<toml::Table>().ok());
     table.is_some_and(|table| table.contains_key("nodes") || table.contains_key("shards"))
@@ -111,18 +111,17 @@ fn is_topology(file: &Path) -> bool {
 fn about(topology: &Topology) -> String {
     let nodes = topology.nodes.len();
     let spare = topology.spare_nodes();
-    // An even number of nodes survives no more deaths than one node fewer.
+    // An even number of nodes tolerates no more failures than one node fewer.
     let even =
         if nodes.is_multiple_of(2) { "; one fewer would tolerate as many failures" } else { "" };
     format!(
-        "topology {} of {nodes} nodes ({spare} may die{even}), {} gateways, {} shards",
+        "topology {} of {nodes} nodes ({spare} may fail{even}), {} gateways, {} shards",
         topology.name,
         topology.gateways.len(),
         topology.shards().count(),
     )
 }
 
-/// One setting.
 #[derive(Debug, Serialize)]
 struct Setting {
     key: String,
@@ -131,7 +130,6 @@ struct Setting {
     origin: Option<String>,
 }
 
-/// All settings.
 #[derive(Debug, Serialize)]
 struct AllSettings {
     settings: Vec<Setting>,

@@ -1,4 +1,4 @@
-//! Who takes a person's request to the cluster, and brings the answer back.
+//! The context of a client command: resolves aliases, sends requests and explains errors.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, IsTerminal, Read};
@@ -15,25 +15,26 @@ use app::exit::Failure;
 use app::options::KeyArg;
 use app::output::{Screen, money, time};
 
-/// How long the balances may take that are shown with what was done. Whoever waits for a yes should not wait for them.
+/// The timeout for reading balances to show with a result. It is short, so that it does not hold up
+/// the confirmation.
 pub(super) const READ_BACK_MAX: Duration = Duration::from_secs(2);
 
-/// Takes requests to the cluster, and knows what people call their accounts.
+/// Sends requests to the cluster and resolves account aliases.
 pub(super) struct CliContext<'a> {
     around: &'a Invocation,
     resolver: Resolver,
 }
 
-/// What was decided of something that is no money.
+/// The result of a directory change.
 #[derive(Debug, Serialize)]
 pub(super) struct Asked {
-    /// Where in the meta group's log it stands.
+    /// The request's position in the meta group's log.
     pub(super) transfer: String,
     pub(super) replayed: bool,
     pub(super) idempotency_key: String,
 }
 
-/// What was done, and how it was asked for.
+/// A successful request, with its idempotency key and the client that sent it.
 pub(super) struct Sent {
     pub(super) posted: Posted,
     pub(super) key: String,
@@ -42,10 +43,7 @@ pub(super) struct Sent {
 }
 
 impl<'a> CliContext<'a> {
-    /// Opens the counter: reads the context, and connects to nothing yet.
-    ///
-    /// # Errors
-    /// When the context file is spoilt.
+    /// Reads the context file, without connecting yet.
     pub(super) fn new(around: &'a Invocation) -> Result<Self, Failure> {
         let (aliases, client) = (around.aliases()?, &around.settings.client);
         if let Some(own) = client.api_key.as_ref().and_then(|key| aliases.endpoint_of(key))
@@ -68,10 +66,11 @@ impl<'a> CliContext<'a> {
         &self.resolver.aliases
     }
 
-    /// The account that an id or an alias means.
+    /// Resolves an account id or alias.
     ///
     /// # Errors
-    /// When it means none, the context file contradicts the cluster, or the cluster cannot be asked.
+    /// If the name is unknown, the context file contradicts the cluster, or the cluster is
+    /// unreachable.
     pub(super) fn account(&self, text: &str) -> Result<AccountId, Failure> {
         self.find_account(text)?.ok_or_else(|| self.aliases().unknown(text))
     }
@@ -81,7 +80,7 @@ impl<'a> CliContext<'a> {
         self.resolver.meaning(text)
     }
 
-    /// An alias that the account was given on this machine, and that still means it.
+    /// An alias that was created on this machine and still refers to the account.
     pub(super) fn alias_of(&self, account: AccountId) -> Option<&str> {
         let mut labels = self.aliases().labels_of(account).into_iter();
         labels.find(|alias| self.find_account(alias) == Ok(Some(account)))
@@ -97,10 +96,7 @@ impl<'a> CliContext<'a> {
         })
     }
 
-    /// Asks for a change that is no money, under the key that was given or one of its own, and shows what was decided.
-    ///
-    /// # Errors
-    /// As the cluster says.
+    /// Sends a directory change under the given key or a new one, and prints the result.
     pub(super) fn change<F>(
         &self,
         key: &KeyArg,
@@ -119,21 +115,18 @@ impl<'a> CliContext<'a> {
         })
     }
 
-    /// Reads a line that nobody is to see from the standard input. A person is asked for it.
-    ///
-    /// # Errors
-    /// When there is none to read.
+    /// Reads a secret line from standard input, with a prompt on a terminal.
     pub(super) fn read_secret(&self, what: &'static str) -> Result<String, Failure> {
         let from = format_args!("cannot read {what} from standard input");
         let stdin = std::io::stdin();
         if stdin.is_terminal() {
-            // What is typed is not shown.
+            // Input is not echoed.
             let typed = rpassword::prompt_password(format!("{what}: "));
             return typed.map_err(|why| Failure::io(from, &why));
         }
         let mut line = String::new();
         let read = stdin.lock().take(app::input::DOCUMENT_BYTES_MAX).read_line(&mut line);
-        // Nothing at all is no empty line.
+        // End of input differs from an empty line.
         if read.map_err(|why| Failure::io(from, &why))? == 0 {
             return Err(Failure::usage(format!(
                 "standard input ended before {what}; supply it on a line of its own"
@@ -142,26 +135,23 @@ impl<'a> CliContext<'a> {
         Ok(line.trim_end_matches(['\r', '\n']).to_owned())
     }
 
-    /// What a person calls an account.
+    /// An account's alias, or else its id.
     pub(super) fn name(&self, account: AccountId) -> String {
         self.alias_of(account).map_or_else(|| account.to_string(), str::to_owned)
     }
 
-    /// Connects.
-    ///
-    /// # Errors
-    /// When nobody answers at the endpoint, or the API key cannot be one.
     pub(super) async fn connect(&self) -> Result<Client, Failure> {
         self.around.settings.client.connect().await
     }
 
-    /// Sends a request under the key that was given, or one of its own. A refusal names amounts in `currency`.
+    /// Sends a request under the given key or a new one. `currency` formats the amounts in a
+    /// rejection.
     ///
-    /// Whatever happens, the key is told: with the answer, with the failure, or, where nobody sits before the screen
-    /// who could be told later, before anything is sent.
+    /// The key is always printed with the result or the failure. A generated key is also printed
+    /// before sending if the output is not interactive.
     ///
     /// # Errors
-    /// As the ledger or the cluster says, and when a person interrupts it.
+    /// If the request is rejected, fails or is interrupted.
     pub(super) async fn send(
         &self,
         request: Request,
@@ -177,10 +167,7 @@ impl<'a> CliContext<'a> {
         self.tell((made, key), currency, send).await
     }
 
-    /// The same of what a gateway makes and pays: `send` is told the key.
-    ///
-    /// # Errors
-    /// As [`Self::send`].
+    /// Like [`Self::send`], for any other call. `send` receives the key.
     pub(super) async fn send_new(
         &self,
         currency: impl Into<Option<Currency>>,
@@ -224,8 +211,8 @@ impl<'a> CliContext<'a> {
         Ok(Sent { posted, key: made, elapsed, client })
     }
 
-    /// Accounts as they are after a request, for showing. One may be another tenant's, or the cluster may just then
-    /// have lost its leader; what was done stays done, so nothing that goes wrong here is an error.
+    /// Reads accounts for display after a request. Errors are ignored because the request has
+    /// already succeeded: an account may be another tenant's, or the leader may just have failed.
     pub(super) async fn read_back(
         client: &Client,
         accounts: BTreeSet<AccountId>,
@@ -237,7 +224,7 @@ impl<'a> CliContext<'a> {
     }
 }
 
-/// What somebody does who wants to close an account that still has such a thing.
+/// How to remove something that blocks closing an account.
 const fn way_out(blocker: Blocker) -> &'static str {
     match blocker {
         Blocker::Balance => {
@@ -271,7 +258,7 @@ const NEWER_WAYS_OUT: [(Blockers, &str); 2] = [
     (Blockers::SERVICE_ORDERS, "have its service orders paid or cancelled"),
 ];
 
-/// A failure in a person's words: the ledger counts minor units, people do not.
+/// Converts an SDK error for display, with minor units formatted as money.
 pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure {
     if let Some(split) = error.returned_split() {
         return super::multi_transfer::returned(error.into(), &split);
@@ -311,11 +298,11 @@ pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure 
     }
 }
 
-/// Comes when the process is asked to stop.
+/// Completes on SIGINT or SIGTERM.
 pub(super) async fn interrupted() {
     use tokio::signal::unix::{SignalKind, signal};
 
-    // Where a signal cannot be listened to it does what it always did: it ends the process.
+    // If the handler cannot be installed, the signal's default action ends the process.
     let hear = async |kind| match signal(kind) {
         Ok(mut signal) => drop(signal.recv().await),
         Err(_) => std::future::pending().await,
@@ -326,10 +313,10 @@ pub(super) async fn interrupted() {
     }
 }
 
-/// An amount that a person wrote, in a currency that a person wrote.
+/// Parses an amount and a currency from the command line.
 ///
 /// # Errors
-/// When it is none: finer than the currency's minor unit, not above 0, or too large.
+/// If the amount has too many decimals, is not positive, or is too large.
 pub(super) fn read_money(amount: &str, currency: &str) -> Result<Money, Failure> {
     let currency = read_currency(currency)?;
     Money::parse(amount, currency).map_err(|rejection| {
@@ -350,10 +337,7 @@ pub(super) fn read_bound(amount: &str, currency: Currency) -> Result<i64, Failur
     Ok(read_money(amount, currency.code())?.amount.minor().cast_signed())
 }
 
-/// A currency that a person wrote, in either case.
-///
-/// # Errors
-/// When ISO 4217 does not know it.
+/// Parses a currency code, ignoring case.
 pub(super) fn read_currency(code: &str) -> Result<Currency, Failure> {
     Currency::from_code(&code.to_ascii_uppercase()).map_err(|rejection| {
         Failure::coded(rejection.code(), format!("`{code}` is not a known currency")).with_hint(
@@ -367,7 +351,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_cannot_close_an_account_hears_what_to_do_about_each_thing() {
+    fn a_refused_close_has_a_hint_for_each_blocker() {
         let names = Blocker::ALL.map(Blocker::name).join(",");
         let refused = client::Error::Rejected {
             code: "ACCOUNT_IN_USE".to_owned(),

@@ -99,7 +99,6 @@ struct Create {
 }
 
 impl SessionArgs {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         let SessionCommand::Create(args) = &self.command;
         &args.reach
@@ -107,7 +106,6 @@ impl SessionArgs {
 }
 
 impl MerchantKeyArgs {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         let MerchantKeyCommand::Create(args) = &self.command;
         &args.reach
@@ -115,7 +113,6 @@ impl MerchantKeyArgs {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         let (Command::List { reach, .. } | Command::Revoke { reach, .. }) = &self.command;
         reach

@@ -56,10 +56,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// When a flag is invalid, or the call fails.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::Change(command) => send::run(command, &CliContext::new(around)?),

@@ -1,4 +1,4 @@
-//! `paycore directory`: what the cluster knows of itself.
+//! `paycore directory`: shows the cluster's metadata and raises the feature level.
 
 use clap::Subcommand;
 use client::Client;
@@ -45,7 +45,6 @@ enum Command {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Show { reach } | Command::RaiseLevel { reach, .. } => reach,
@@ -53,7 +52,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -97,9 +95,9 @@ struct ShardLine {
     shard: u32,
     voters: Vec<u64>,
     learners: Vec<u64>,
-    /// `-` for the meta group, which tells itself nothing.
+    /// When the shard last received a directory update. `-` for the meta group itself.
     heard: String,
-    /// The last change that it has heard of, of those that concern shards.
+    /// The directory version of the last change that the shard received.
     heard_version: u64,
 }
 
@@ -186,7 +184,7 @@ impl Show for Known {
     fn text(&self, paint: Paint) -> String {
         let Self { version, level, told, aliases, .. } = self;
         let mut lines = vec![format!(
-            "version {version} · feature level {level} · shards told at {told} · aliases {aliases}"
+            "version {version} · feature level {level} · last sent to shards {told} · aliases {aliases}"
         )];
         let last = self.shards.iter().map(|shard| shard.shard).max();
         lines.extend(self.nodes.iter().map(|node| {
@@ -202,7 +200,7 @@ impl Show for Known {
                 _ => format!("shard {}", shard.shard),
             };
             let (voters, heard, version) = (&shard.voters, &shard.heard, shard.heard_version);
-            format!("{name} · on {voters:?} · heard {heard}, v{version}")
+            format!("{name} · on {voters:?} · last update {heard}, v{version}")
         }));
         lines.extend(self.tenants.iter().map(|tenant| {
             let rate = tenant.requests_per_second.zip(tenant.burst);

@@ -1,4 +1,4 @@
-//! `paycore envelope`: red envelopes, sent, claimed, and looked into.
+//! `paycore envelope`: sends, claims and shows red envelopes.
 
 use std::time::Duration;
 
@@ -111,7 +111,6 @@ struct ShowOne {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Send(args) => &args.reach,
@@ -121,7 +120,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -140,7 +138,7 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
     let named = args.for_whom.iter().map(|named| named_share(named, context));
     let named: Vec<(AccountId, String)> = named.collect::<Result<_, _>>()?;
     app::block_on(async {
-        // What a decimal means depends on the currency, and only the account knows that.
+        // Parsing the amount needs the account's currency.
         let account = context.connect().await?.account(sender, Freshness::Linearizable).await?;
         let money = |written: &str| read_money(written, account.currency.code());
         let Money { amount, currency } = money(&args.total)?;
@@ -174,7 +172,7 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
     })
 }
 
-/// `acc_wang=5.20`
+/// Parses a share such as `acc_wang=5.20`.
 fn named_share(text: &str, context: &CliContext<'_>) -> Result<(AccountId, String), Failure> {
     let (receiver, amount) = text.split_once('=').ok_or_else(|| {
         Failure::coded("INVALID_FIELD", format!("--for `{text}` is not RECEIVER=AMOUNT"))
@@ -188,7 +186,7 @@ fn claim(args: &Claim, context: &CliContext<'_>) -> Result<(), Failure> {
     app::block_on(async {
         let request = Request::claim_envelope(args.envelope, receiver);
         let sent = context.send(request, None, &args.key).await?;
-        // Which currency it was, only the envelope knows. What was claimed stays claimed when it cannot be read now.
+        // Read the envelope for its currency. The claim has succeeded even if this read fails.
         let envelope =
             sent.client.annotated_envelope(args.envelope, Freshness::Linearizable).await.ok();
         let mut done = Done::new("claimed", &sent);
@@ -204,7 +202,7 @@ pub(super) fn read_envelope(text: &str) -> Result<EnvelopeId, String> {
     text.strip_prefix("envelopes/").unwrap_or(text).parse().map_err(|why: IdError| why.to_string())
 }
 
-/// What was claimed, and what it left.
+/// A claim, and the envelope after it.
 #[derive(Debug, Serialize)]
 struct Claimed {
     #[serde(flatten)]
@@ -222,7 +220,6 @@ impl Show for Claimed {
     }
 }
 
-/// An envelope as it is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct EnvelopeView {
     envelope: String,
@@ -242,7 +239,6 @@ pub(super) struct EnvelopeView {
     sender: String,
 }
 
-/// A share as it is shown.
 #[derive(Debug, Serialize)]
 struct ShareView {
     account: String,
@@ -286,7 +282,7 @@ impl EnvelopeView {
         }
     }
 
-    /// What is left, and who has been luckiest so far.
+    /// A summary of what is left, and of the largest share so far.
     fn left(&self) -> String {
         let claimed = self.shares.len();
         let luckiest = self.shares.iter().find(|share| share.is_luckiest);

@@ -92,7 +92,6 @@ struct Watch {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::List(args) => &args.reach,
@@ -105,7 +104,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -180,7 +178,6 @@ fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
     })
 }
 
-/// An event as it is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct EventView {
     id: String,
@@ -269,7 +266,7 @@ impl EventView {
 
 impl Show for EventView {
     fn text(&self, paint: Paint) -> String {
-        // `paycore.charge.paid.v1` is for programs.
+        // Shorten `paycore.charge.paid.v1` to `charge.paid`.
         let word = self.r#type.trim_start_matches("paycore.").trim_end_matches(".v1");
         let amount = self.amount.as_ref().map(|amount| format!(" · {amount}")).unwrap_or_default();
         let payer = self.payer.as_ref().map(|payer| format!(" by {payer}")).unwrap_or_default();
@@ -291,7 +288,6 @@ impl Show for EventView {
     }
 }
 
-/// Events as they are shown.
 #[derive(Debug, Serialize)]
 struct EventsView {
     data: Vec<EventView>,

@@ -1,4 +1,4 @@
-//! `paycore hold`: money set aside, then moved, released, or timed out.
+//! `paycore hold`: places, posts, voids and shows holds.
 
 use std::time::Duration;
 
@@ -111,7 +111,6 @@ struct Show {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Place(args) => &args.reach,
@@ -122,7 +121,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -159,7 +157,7 @@ fn post(args: &Post, context: &CliContext<'_>) -> Result<(), Failure> {
         let money = match &args.amount {
             None => None,
             Some(written) => {
-                // What a decimal means depends on the currency, and only the hold knows that.
+                // Parsing the amount needs the hold's currency.
                 let hold = context.connect().await?.hold(args.hold, freshness(false)).await?;
                 Some(read_money(written, hold.currency.code())?)
             }

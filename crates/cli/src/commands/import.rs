@@ -94,7 +94,8 @@ impl Args {
         })
     }
 
-    /// The flags that are settings too. The time-out is not: it is of the whole import, not of a call.
+    /// The flags that override settings. `--timeout` is not one, because it limits the whole import
+    /// and not a call.
     pub fn flags(&self) -> Vec<Flag> {
         let Self { endpoint, credentials, .. } = self;
         Connection { endpoint: endpoint.clone(), timeout: None, credentials: credentials.clone() }
@@ -102,7 +103,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let job = Job {
         file: args.file.clone(),

@@ -78,7 +78,6 @@ struct New {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::New(args) => &args.reach,
@@ -88,7 +87,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::New(args) => new(args, around),

@@ -32,7 +32,6 @@ enum List {
 }
 
 impl Args {
-    /// How to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.list {
             List::Accounts(args) => &args.reach,
@@ -48,9 +47,6 @@ impl Args {
 }
 
 /// Prints one page of a list.
-///
-/// # Errors
-/// When a filter is invalid, or the call fails.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.list {

@@ -1,4 +1,4 @@
-//! `paycore log`: what lies in a node's log, for an operator who has to know.
+//! `paycore log`: inspects a node's Raft log on disk.
 
 use std::path::{Path, PathBuf};
 
@@ -32,13 +32,12 @@ enum Command {
     },
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let Command::Inspect { directory, brief } = &args.command;
     walk(directory, *brief, &around.screen)
 }
 
-/// One thing that was found.
+/// One finding, for output.
 #[derive(Debug, Serialize)]
 struct Found {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -52,7 +51,8 @@ impl Show for Found {
     }
 }
 
-/// A log may hold millions of records, so each is told as it is found; a JSON document of all of them would not do.
+/// Prints each finding at once, because a log may hold millions of records. That rules out a single
+/// JSON document.
 fn walk(directory: &Path, brief: bool, screen: &Screen) -> Result<(), Failure> {
     if screen.format() == Format::Json {
         return Err(Failure::usage(
@@ -86,7 +86,7 @@ fn walk(directory: &Path, brief: bool, screen: &Screen) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The log knows a group only as a number, which is its shard's in epoch 0.
+/// The log stores a group id as a number, which equals the shard number in epoch 0.
 fn describe(finding: &Finding) -> String {
     if let Finding::Record { offset, what, group, index, bytes } = finding
         && let group = GroupId::from_bits(*group)
@@ -113,7 +113,7 @@ fn find_log(directory: &Path) -> Result<RealDisk, Failure> {
         .with_hint("give the directory that one node has as --data"))
 }
 
-/// What recovery would not get past. A torn end is none: every crash may leave one.
+/// Whether a finding would stop recovery. A torn tail would not, since any crash may leave one.
 const fn is_damage(finding: &Finding) -> bool {
     match finding {
         Finding::NoIdentity | Finding::Damaged { .. } => true,

@@ -1,4 +1,4 @@
-//! `paycore lookup`: what became of a request, without sending it again.
+//! `paycore lookup`: shows a request's outcome without sending it again.
 
 use clap::ValueEnum;
 use client::{Operation, Posted, Subject};
@@ -69,7 +69,6 @@ enum Asked {
     Endpoint,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let unread =

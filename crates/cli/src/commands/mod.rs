@@ -1,8 +1,8 @@
-//! The commands, each with its `Args` and its `run`.
+//! The commands, one module per family, each with its `Args` and its `run`.
 //!
-//! One file a family of commands. Each reads its flags, makes one call, and shows the answer; where a call moves
-//! money, its idempotency key is made once, before the first attempt, and shown, so that whatever happens after can be
-//! asked for again.
+//! A command reads its flags, makes a call, and prints the result. If the call moves money, its
+//! idempotency key is generated once before the first attempt and printed, so that the call can be
+//! retried safely.
 
 pub mod account;
 pub mod alias;

@@ -52,7 +52,7 @@ pub struct Args {
     pub reach: Connection,
 }
 
-/// A leg as it is written.
+/// A leg as the user wrote it, before its names and amount are resolved.
 #[derive(Debug, PartialEq, Eq)]
 struct Written {
     debit: String,
@@ -60,7 +60,6 @@ struct Written {
     amount: String,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let currency = read_currency(&args.currency)?;

@@ -69,7 +69,6 @@ struct Add {
     topology: Option<PathBuf>,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let contexts = Contexts::of_user()?;
     match &args.command {
@@ -106,7 +105,8 @@ impl Add {
     }
 }
 
-/// The path of an existing file. Links stay, because a mounted secret is replaced behind one.
+/// The absolute path of an existing file. Symlinks are not resolved, because a mounted secret is
+/// rotated behind one.
 fn absolute(file: &Path) -> Result<PathBuf, Failure> {
     let path = file.metadata().and_then(|_| std::path::absolute(file));
     path.map_err(|why| Failure::io(file.display(), &why))

@@ -1,4 +1,4 @@
-//! `paycore offer`: transfers that their receiver confirms.
+//! `paycore offer`: transfers that the receiver must accept.
 
 use clap::Subcommand;
 use client::{Client, NewOffer, OfferId, OfferState, Request};
@@ -101,7 +101,6 @@ struct ShowOne {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Send(args) => &args.reach,
@@ -112,7 +111,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -161,7 +159,6 @@ pub(super) fn read_offer(text: &str) -> Result<OfferId, String> {
     text.strip_prefix("offers/").unwrap_or(text).parse().map_err(|why: IdError| why.to_string())
 }
 
-/// An offer as it is shown.
 #[derive(Debug, Serialize)]
 struct OfferView {
     offer: String,

@@ -1,4 +1,4 @@
-//! `paycore password`: the payment password of whoever owns an account.
+//! `paycore password`: sets and checks a customer's payment password.
 
 use clap::Subcommand;
 use client::{Client, PasswordRequest};
@@ -71,7 +71,6 @@ impl Password {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Set(args) => &args.reach,
@@ -80,7 +79,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {

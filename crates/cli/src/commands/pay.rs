@@ -45,7 +45,6 @@ pub struct Args {
     pub reach: Connection,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let payer = context.account(&args.payer)?;

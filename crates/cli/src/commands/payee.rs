@@ -50,14 +50,12 @@ enum Command {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         let (Command::Set { reach, .. } | Command::Show { reach, .. }) = &self.command;
         reach
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let (Command::Set { account, .. } | Command::Show { account, .. }) = &args.command;

@@ -64,7 +64,6 @@ pub struct Args {
     pub reach: Connection,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let total = read_money(&args.total, &args.currency)?;
@@ -266,7 +265,8 @@ impl Batch<'_> {
         )
     }
 
-    /// A row that looks like a paid one under a new id may be a second payment, whose twin is only hidden.
+    /// With hidden rows skipped, a row that matches a paid one under another id may be a real
+    /// second payment, with the first one hidden.
     fn check_hidden_matches(&self, plan: &Plan<'_>) -> Result<(), Failure> {
         if self.args.format.hidden_rows == Some(HiddenRows::Skip)
             && let Some(Step { row, id, .. }) =

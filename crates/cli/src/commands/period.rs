@@ -24,7 +24,6 @@ pub struct Args {
     pub reach: Connection,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     app::block_on(async {

@@ -1,7 +1,7 @@
-//! `paycore read-all`: every account, every hold and the money between shards, as one cut found them.
+//! `paycore read-all`: exports all accounts, holds and money in transit from one consistent cut.
 //!
-//! Pieces are written as they come, so that a reader of ten million accounts keeps none of them. As one JSON document the
-//! lists follow one another; it is complete, and valid, only when the command succeeds.
+//! Records are written as they arrive, so memory use does not grow with the number of accounts.
+//! With `-o json`, the document is complete and valid only if the command succeeds.
 
 use std::time::{Duration, Instant};
 
@@ -34,7 +34,6 @@ pub struct Args {
     pub reach: Connection,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let currency = args.currency.as_deref().map(read_currency).transpose()?;
@@ -79,7 +78,7 @@ async fn read_all(
     Err(Failure::internal("the export ended before its summary; run it again"))
 }
 
-/// The lists of a reading, in their order.
+/// The lists of an export, in output order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum List {
     Accounts,
@@ -99,12 +98,12 @@ impl List {
     }
 }
 
-/// A line of a list, for a person and for a program.
+/// A row of a list, as text or JSON.
 trait Row: Serialize {
     fn text(&self) -> String;
 }
 
-/// Writes lists as they come, in the format that was asked for.
+/// Streams the lists in the requested format.
 struct Writer<'a> {
     context: &'a CliContext<'a>,
     /// The list that is open in a JSON document, and whether it has a row.
@@ -135,7 +134,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Closes what is open and opens the lists up to this one.
+    /// Closes the open JSON list and opens `list`, writing any lists in between as empty.
     fn open(&mut self, list: List) -> Result<(), Failure> {
         if self.list.is_some_and(|(open, _)| open == list) {
             return Ok(());
@@ -175,7 +174,7 @@ fn json(record: &impl Serialize) -> Result<String, Failure> {
         .map_err(|why| Failure::internal(format!("cannot encode the result as JSON: {why}")))
 }
 
-/// A record with where it was found; `type` tells the lines of one stream apart.
+/// A record with its shard and tenant. `type` distinguishes the lines of a stream.
 #[derive(Debug, Serialize)]
 struct RecordView<T> {
     r#type: &'static str,

@@ -49,14 +49,12 @@ enum Command {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         let (Command::Show { reach, .. } | Command::Find { reach, .. }) = &self.command;
         reach
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let show = |refund: Refund| context.screen().show(&RefundView::new(&refund));
@@ -73,7 +71,6 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     }
 }
 
-/// A refund as it is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct RefundView {
     refund: String,

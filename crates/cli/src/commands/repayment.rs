@@ -1,4 +1,4 @@
-//! `paycore repayment`: credit cards, repaid from an account.
+//! `paycore repayment`: credit card repayments and bank reconciliation.
 
 mod bill;
 mod list;
@@ -25,7 +25,7 @@ use app::exit::Failure;
 use app::options::{Connection, KeyArg};
 use app::output::{Paint, Show, time};
 
-/// How often a repayment is looked at whose end is waited for.
+/// The polling interval of `--wait`.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// Repay credit cards and reconcile with banks
@@ -94,7 +94,7 @@ struct Send {
 }
 
 impl Send {
-    /// How the payer came to the amount, if he says so.
+    /// The portion of the bill that the flags select, if any.
     fn portion(&self) -> Option<Portion> {
         let said = [
             (self.full, Portion::Full),
@@ -179,7 +179,6 @@ struct Clear {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Send(args) => &args.reach,
@@ -193,7 +192,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -239,7 +237,7 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
     pay(args, (payer, read_money(amount, currency)?, args.portion()), None, context)
 }
 
-/// Sends the repayment, and shows it with the bill that has said how much, if one has.
+/// Sends the repayment and prints it, with the bill if that determined the amount.
 fn pay(
     args: &Send,
     (payer, money, portion): (AccountId, Money, Option<Portion>),
@@ -278,8 +276,8 @@ fn pay(
     })
 }
 
-/// The day on which a card's bank counts a repayment, when that is not the day on which it was sent. What was sent stays so, whether anybody
-/// can read it or not.
+/// The repayment's value date at the bank, if it is later than the day of payment. A failed read is
+/// ignored, because the repayment was already sent.
 async fn later_date(sent: &Sent) -> Option<String> {
     let id = sent.posted.repayment?;
     let repayment = sent.client.repayment(id, Freshness::Linearizable).await.ok()?;
@@ -307,7 +305,6 @@ fn read_repayment(text: &str) -> Result<RepaymentId, String> {
     id.parse().map_err(|why: IdError| why.to_string())
 }
 
-/// What a person calls it.
 pub(super) const fn word_of_kind(kind: RepaymentKind) -> &'static str {
     match kind {
         RepaymentKind::Repayment => "repayment",
@@ -343,7 +340,6 @@ impl StageView {
     }
 }
 
-/// A repayment as it is shown.
 #[derive(Debug, Serialize)]
 struct RepaymentView {
     repayment: String,

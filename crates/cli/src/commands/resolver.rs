@@ -51,7 +51,8 @@ impl Resolver {
     }
 }
 
-/// After one failed call, all later questions fail at once, so that a long list waits for only one time-out.
+/// After one failed call, all later lookups fail at once, so that a long list waits for only one
+/// timeout.
 async fn answer(
     settings: &settings::Client,
     aliases: &Aliases,

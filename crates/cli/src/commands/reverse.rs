@@ -50,7 +50,6 @@ pub(super) struct Part {
     date: ValueDateArg,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let Part { annotation, .. } = &args.part;
@@ -98,7 +97,7 @@ impl Part {
             .metadata(self.annotation.metadata()?);
         app::block_on(async {
             let mut what = self.date.value_date.into_iter().fold(what, NewReversal::value_date);
-            // The original says which currency an amount is in.
+            // Parsing an amount needs the original transaction's currency.
             if self.has_amounts() {
                 let client = context.connect().await?;
                 let original = match client.get_transfer(id).await {

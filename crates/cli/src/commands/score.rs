@@ -12,7 +12,6 @@ pub use self::args::Args;
 use self::args::{Change, Command, Decide};
 use super::context::CliContext;
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(around)?;
     let account = context.account(&args.customer().account)?;

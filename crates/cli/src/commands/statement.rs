@@ -104,7 +104,7 @@ enum ByCard {
 }
 
 impl Args {
-    /// The command that asks the same, but for where it begins.
+    /// This command line without `--cursor`, for the hint about the next page.
     fn again(&self) -> String {
         let mut words = format!("paycore statement {} --limit {}", self.account, self.limit);
         for (flag, time) in [("since", self.since), ("until", self.until)] {
@@ -122,7 +122,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let account = context.account(&args.account)?;
@@ -131,7 +130,7 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let statement = Statement::read(account, &page, &context)
         .ok_or_else(|| Failure::new(UNKNOWN, "the server's postings cannot be read"))?;
     screen.show(&statement)?;
-    // Where JSON has it as a field, nobody needs it as words.
+    // `-o json` has the cursor as a field, so it needs no hint.
     if let (Some(cursor), Format::Table | Format::Jsonl) = (&statement.next_cursor, screen.format())
     {
         screen.say(format_args!("more: {} --cursor {cursor}", args.again()));
@@ -139,8 +138,8 @@ pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     Ok(())
 }
 
-/// One page, as the wire has it: the SDK walks whole statements; a command line wants the cursor itself. Where only one kind is wanted, pages
-/// that have none of it are passed by.
+/// Fetches one raw page, because the SDK's statement stream hides the cursor. With a filter, pages
+/// without a match are skipped.
 async fn page(
     args: &Args,
     account: AccountId,
@@ -208,7 +207,6 @@ struct Statement {
     has_more: bool,
 }
 
-/// One line of it.
 #[derive(Debug, Serialize)]
 struct Line {
     post_time: String,
@@ -234,7 +232,7 @@ struct Line {
 }
 
 impl Statement {
-    /// Reads a page; `None` when it makes no sense.
+    /// Converts a page. `None` if it is malformed.
     fn read(
         account: AccountId,
         page: &v1::ListPostingsResponse,
@@ -358,7 +356,7 @@ impl Show for Statement {
     }
 }
 
-/// Why money moved, for a person: `top-up`, or `refund of withdrawal`.
+/// A posting's reason for display, such as `top-up` or `refund of withdrawal`.
 pub(super) fn reason(kind: &str, repayment_kind: Option<&str>) -> String {
     match repayment_kind {
         Some(what) if kind == "repayment" => what.to_owned(),
@@ -367,7 +365,7 @@ pub(super) fn reason(kind: &str, repayment_kind: Option<&str>) -> String {
     }
 }
 
-/// A time of the wire in milliseconds.
+/// Converts a protobuf timestamp to milliseconds.
 fn read_time(stamp: &prost_types::Timestamp) -> Option<Time> {
     let whole = u64::try_from(stamp.seconds).ok()?.checked_mul(1_000)?;
     let part = u64::try_from(stamp.nanos).ok()?.checked_div(1_000_000)?;

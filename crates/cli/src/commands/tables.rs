@@ -76,7 +76,6 @@ enum Command {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Publish(publish::Args { reach, .. })
@@ -86,7 +85,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {
@@ -155,7 +153,7 @@ impl Show for Found {
     }
 }
 
-/// A time of the wire, for people; `-` for none.
+/// Formats a protobuf timestamp, or `-` if there is none.
 pub(super) fn when(at: Option<&prost_types::Timestamp>) -> String {
     let read = at.and_then(wire::convert::read_time);
     read.map_or_else(|| "-".to_owned(), app::output::time)

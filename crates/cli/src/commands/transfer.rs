@@ -1,4 +1,4 @@
-//! `paycore transfer`: money from one account to another.
+//! `paycore transfer`: moves money from one account to another.
 
 use client::{Leg, Money, Request};
 
@@ -37,7 +37,6 @@ pub struct Args {
     pub reach: Connection,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     let (debit, credit) = (context.account(&args.debit)?, context.account(&args.credit)?);

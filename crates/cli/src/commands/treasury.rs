@@ -91,7 +91,6 @@ struct Payout {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         let (Command::Cap(Cap { reach, .. })
         | Command::Caps { reach }
@@ -101,7 +100,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {

@@ -1,4 +1,4 @@
-//! `paycore unclaimed`: money that its receivers could not take.
+//! `paycore unclaimed`: funds that could not be credited to their receivers.
 
 use clap::Subcommand;
 use client::{Client, Unclaimed, UnclaimedId};
@@ -57,7 +57,6 @@ struct Release {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::List(args) => &args.reach,
@@ -66,7 +65,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     match &args.command {

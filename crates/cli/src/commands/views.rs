@@ -1,4 +1,4 @@
-//! Answers as they are shown: one record for people and programs alike.
+//! Output views that several commands share. Each renders as text and as JSON.
 
 use std::time::Duration;
 
@@ -42,10 +42,10 @@ pub(super) enum AliasScope {
     Cluster,
 }
 
-/// What a request did.
+/// The result of a successful request.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Done {
-    /// The transfer, if it moved money; else where the request stands in the log.
+    /// The transfer id, or the request's log position if it moved no money.
     transfer: String,
     post_time: String,
     replayed: bool,
@@ -81,13 +81,13 @@ pub(super) struct Done {
     index: u64,
 }
 
-/// One line on one account.
+/// One posting.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Line {
     side: &'static str,
     account: String,
     amount: Amount,
-    /// What the account has after it, as read back; absent when it could not be read.
+    /// The balance read back afterwards. Absent if the read failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     balance: Option<Amount>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -99,7 +99,7 @@ pub(super) struct Line {
 }
 
 impl Done {
-    /// What a request did, in one word, such as `frozen`.
+    /// `what` names the result in one word, such as `frozen`.
     pub(super) fn new(what: &'static str, sent: &Sent) -> Self {
         let posted = &sent.posted;
         Self {
@@ -147,7 +147,7 @@ impl Done {
 }
 
 impl Line {
-    /// The lines of these legs, each with what its account has now.
+    /// The postings of these legs, each with its account's current balance.
     pub(super) async fn read_back(
         context: &CliContext<'_>,
         sent: &Sent,
@@ -218,7 +218,6 @@ impl Show for Done {
     }
 }
 
-/// An account as it is shown.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct AccountView {
     account: String,
@@ -338,7 +337,6 @@ impl Show for AccountView {
     }
 }
 
-/// A hold as it is shown.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct HoldView {
     hold: String,
@@ -400,12 +398,12 @@ const fn word_of_side(side: Side) -> &'static str {
     }
 }
 
-/// An amount in the form that balances have.
+/// An amount as signed minor units, the type of balances.
 pub(super) fn units(amount: ledger::Amount) -> i64 {
     i64::try_from(amount.minor()).expect("an amount is at most 10^15")
 }
 
-/// A duration in milliseconds, to the tenth.
+/// Formats a duration in milliseconds with one decimal.
 fn milliseconds(elapsed_us: u64) -> String {
     let elapsed = Duration::from_micros(elapsed_us);
     format!("{}.{} ms", elapsed.as_millis(), elapsed.subsec_micros() % 1_000 / 100)
@@ -453,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transfer_is_told_with_its_postings_its_balances_and_its_key() {
+    fn a_transfer_is_shown_with_its_postings_balances_and_key() {
         assert_eq!(
             done(false).text(Paint::new(false)),
             "OK tr_0-1042-3 · ¥8.88 · committed at 1042 in 3.1 ms\n\
@@ -471,7 +469,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_read_whole_minor_units() {
+    fn json_has_whole_minor_units() {
         let json: serde_json::Value =
             serde_json::from_str(&done(true).lines().unwrap()[0]).unwrap();
         assert_eq!(json["amount"], serde_json::json!({"amount": 888, "currency": "CNY"}));

@@ -140,7 +140,6 @@ enum Setting {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Protect(args) | Command::Unprotect(args) => &args.reach,
@@ -153,7 +152,6 @@ impl Args {
     }
 }
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(around)?;
     match &args.command {

@@ -1,6 +1,7 @@
-//! A store's documents: what it is, its bases and its segments.
+//! A store's documents: its description, its bases and its segments.
 //!
-//! Each is a line with the XXH3-128 checksum of all that follows, a line of JSON, and for a segment its payload.
+//! A document is a line with the XXH3-128 checksum of the rest, a line of JSON, and for a segment
+//! the payload.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
@@ -20,15 +21,15 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::encryption::{Identities, encrypt};
 use super::objects::{Location, Objects};
 
-/// The layout of a store. A release reads its own and those before it.
+/// The store format. A release reads its own format and all earlier ones.
 const FORMAT: u32 = 1;
 
 const ABOUT_NAME: &str = "store";
 
-/// The longest document that is read: several times the longest segment.
+/// The size limit for reading a document: several times the largest segment.
 const DOCUMENT_BYTES_MAX: u64 = 512 << 20;
 
-/// What a store is.
+/// The store's description.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct About {
     format: u32,
@@ -46,9 +47,9 @@ pub(crate) struct Base {
     /// The first segment that it needs.
     pub(crate) number: u64,
     pub(crate) chain: u64,
-    /// The earliest time that it restores to.
+    /// The earliest time that this base can restore.
     pub(crate) from_ms: u64,
-    /// [`Segment::log_bytes`] when it was begun.
+    /// [`Segment::log_bytes`] when the base was started.
     pub(crate) log_bytes: u64,
     pub(crate) groups: Vec<BaseGroup>,
 }
@@ -56,7 +57,8 @@ pub(crate) struct Base {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct BaseGroup {
     pub(crate) id: u32,
-    /// The node that it was read from. Only that one's volumes begin and end where the stored ones do.
+    /// The source node. Volume boundaries differ between nodes, so only this node's match the
+    /// stored volumes.
     pub(crate) node: u64,
     pub(crate) shards: Vec<BaseShard>,
 }
@@ -65,22 +67,22 @@ pub(crate) struct BaseGroup {
 pub(crate) struct BaseShard {
     /// The lengths and digests of its files, in base64.
     offer: String,
-    /// The objects with its pages, and then with each volume.
+    /// Object names: first the pages, then each volume.
     pub(crate) files: Vec<String>,
 }
 
-/// What a segment says about itself, and all that a writer needs to go on behind it.
+/// A segment's header. It holds all that a writer needs to resume after the segment.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Segment {
-    /// From 1 on, without gaps.
+    /// Starts at 1, without gaps.
     pub(crate) number: u64,
     /// The number of its chain's first segment.
     pub(crate) chain: u64,
-    /// No entry has a later time. It rises with each segment.
+    /// An upper bound on the entries' times. It increases with each segment.
     pub(crate) at_ms: u64,
-    /// The chain has everything that was acknowledged before this.
+    /// The chain contains everything acknowledged before this time.
     pub(crate) complete_ms: u64,
-    /// By group: the last entry that the chain has.
+    /// The index of the last stored entry, by group.
     pub(crate) cursors: BTreeMap<u32, u64>,
     /// Bytes of entries in all segments so far.
     pub(crate) log_bytes: u64,
@@ -129,14 +131,12 @@ pub(super) fn number_of(name: &str) -> Option<u64> {
     name.split('/').nth(1)?.parse().ok()
 }
 
-/// An open store.
 pub(crate) struct Store {
     pub(super) objects: Objects,
     pub(crate) about: About,
 }
 
 impl Store {
-    /// Opens a store that exists.
     pub(crate) fn open(location: &Location) -> Result<Self, Failure> {
         let objects = Objects::open(location)?;
         let missing = || {
@@ -153,7 +153,7 @@ impl Store {
         Ok(Self { objects, about: document.content })
     }
 
-    /// Opens a cluster's store, or creates it where there is nothing.
+    /// Opens a cluster's store, or creates it if the location is empty.
     pub(crate) fn open_or_create(
         location: &Location,
         cluster: &str,
@@ -196,12 +196,12 @@ impl Store {
         &self.objects.location
     }
 
-    /// The keys that read it.
+    /// Loads the private keys that decrypt the store.
     pub(crate) fn identities(&self, file: Option<&Path>) -> Result<Identities, Failure> {
         Identities::read(file, &self.about.recipients, &self.location().to_string())
     }
 
-    /// The numbers of its bases, oldest first.
+    /// The numbers of the bases, oldest first.
     pub(crate) fn base_numbers(&self) -> Result<Vec<u64>, Failure> {
         Ok(self.objects.list("bases", "")?.iter().filter_map(|(name, _)| number_of(name)).collect())
     }
@@ -210,7 +210,7 @@ impl Store {
         Ok(self.document(&base_name(number))?.0)
     }
 
-    /// Its newest base and its last segment.
+    /// The newest base and the last segment.
     pub(crate) fn newest(&self) -> Result<(Option<Base>, Option<Segment>), Failure> {
         let base = self.base_numbers()?.pop().map(|number| self.base(number)).transpose()?;
         let first = base.as_ref().map(|base| base.number);
@@ -265,7 +265,7 @@ impl Store {
         self.create(&name, segment, &payload)
     }
 
-    /// Lists a base whose files are stored, and returns the document's length.
+    /// Publishes a base whose files are already stored. Returns the document's length.
     pub(crate) fn add_base(&self, base: &Base) -> Result<u64, Failure> {
         self.create(&base_name(base.number), base, &[])
     }

@@ -45,7 +45,7 @@ fn recipient(text: &str) -> Result<String, Failure> {
     })
 }
 
-/// Has `fill` write to `out`, through encryption if there are recipients.
+/// Calls `fill` to write to `out`, encrypted if there are recipients.
 pub(super) fn encrypt(
     recipients: &[String],
     out: &mut dyn Write,

@@ -13,20 +13,21 @@ use super::catalog::{Base, Segment, Store, base_name};
 use super::encryption::Identities;
 use crate::backup::{self, Manifest, time_text};
 
-/// Entries that may wait for another group's log. With more, that log is taken to have ended.
+/// The limit on entries buffered while they wait for another group's log. Beyond it, that log is
+/// treated as ended.
 const WAITING_BYTES_MAX: usize = 1 << 30;
 
-/// What was extracted.
+/// The result of an extraction.
 pub(crate) struct Extracted {
     pub(crate) manifest: Manifest,
-    /// Asking for this time again gives the same state, however the store has grown.
+    /// Extracting at this time again gives the same state, even after the store has grown.
     pub(crate) until_ms: u64,
     /// Everything that was acknowledged before this is included.
     pub(crate) complete_ms: u64,
 }
 
 impl Store {
-    /// Writes the state at `until_ms`, or the newest one, into an empty folder, and proves it.
+    /// Writes the state at `until_ms`, or the newest state, into an empty folder and verifies it.
     pub(crate) fn extract(
         &self,
         until_ms: Option<u64>,
@@ -89,7 +90,8 @@ impl Store {
         Ok(Extracted { manifest, until_ms, complete_ms: last.complete_ms.min(until_ms) })
     }
 
-    /// The newest base that reaches a time, the last segment that it may need, and the time.
+    /// Returns the newest base that can restore the time, the last segment that it may need, and
+    /// the time.
     fn choose(&self, until_ms: Option<u64>) -> Result<(Base, u64, u64), Failure> {
         let (location, newest) = (self.location(), self.newest());
         let unfinished =
@@ -99,7 +101,7 @@ impl Store {
             let end = self.end_of_chain(base.chain, last)?;
             return Ok((base, end.number, end.at_ms));
         };
-        // Damage to what is newer must not keep an older base from being used.
+        // A damaged newer base must not prevent the use of an older one.
         let mut why_not = unfinished();
         for number in self.base_numbers()?.into_iter().rev() {
             match self.base(number) {
@@ -178,7 +180,7 @@ fn out_of_range(what: &str) -> Failure {
         .with_hint("`paycore cluster list-backups` shows the times that can be restored")
 }
 
-/// Fails at the end of a file whose bytes are not those that were written.
+/// A reader that fails at the end of the file if the digest does not match.
 struct Checked {
     input: Box<dyn Read>,
     left: u64,

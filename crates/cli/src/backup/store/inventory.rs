@@ -23,7 +23,7 @@ impl Inventory {
         segments.filter_map(|name| number_of(name)).max().unwrap_or(0)
     }
 
-    /// The first object that is missing or too short, of a base and its log up to the segment `end`.
+    /// The first missing or truncated object among a base's files and its log up to segment `end`.
     pub(crate) fn lacks(&self, base: &Base, end: u64) -> Result<Option<String>, Failure> {
         let mut needed = Vec::new();
         for shard in base.shards() {

@@ -22,7 +22,8 @@ use tokio::runtime::Runtime;
 /// How long a failed request to a bucket is repeated.
 const RETRY_FOR: Duration = Duration::from_secs(10);
 
-/// Any of these names credentials. Without one, the library would ask the machine's metadata service unbidden.
+/// One of these variables must be set. Otherwise the library would silently query the machine's
+/// metadata service for credentials.
 const CREDENTIALS: [&str; 5] = [
     "AWS_ACCESS_KEY_ID",
     "AWS_WEB_IDENTITY_TOKEN_FILE",
@@ -57,7 +58,7 @@ impl Location {
         }
     }
 
-    /// Whether it can only be a store, and no folder with a single backup.
+    /// Whether the location is a continuous backup and not a single backup's folder.
     pub(crate) fn is_store(&self) -> bool {
         match self {
             Self::Folder(dir) => {
@@ -218,7 +219,7 @@ fn write_file(
 ) -> io::Result<()> {
     let dir = path.parent().unwrap_or(path);
     let new_dirs = dir.ancestors().take_while(|dir| !dir.exists()).count();
-    // Not the store's own folder: if that is gone, a disk may have been unmounted.
+    // Never recreate the store's root folder. If it is missing, a disk may have been unmounted.
     if new_dirs > 0 && dir.ancestors().take(3).all(|above| !above.join("store").exists()) {
         return Err(io::ErrorKind::NotFound.into());
     }

@@ -1,4 +1,5 @@
-//! Deletes what no restore from some time on needs. It can run beside the writer, and be interrupted.
+//! Deletes the objects that are only needed to restore times before a cutoff. Pruning can run
+//! beside the writer, and can be interrupted.
 
 use std::collections::BTreeSet;
 

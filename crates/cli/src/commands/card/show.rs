@@ -1,4 +1,4 @@
-//! Customers, their cards and bills, as they are shown.
+//! Output views of customers, cards and card bills.
 
 use client::{
     AutopayEnd, CardBill, CardDetails, CardId, Cards, Customer, Identity, Part, Schedule,
@@ -10,7 +10,6 @@ use crate::commands::context::CliContext;
 use crate::commands::views::Amount;
 use app::output::{Paint, Show, time};
 
-/// A customer as he is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct CustomerView {
     account: String,
@@ -29,7 +28,6 @@ pub(super) struct CustomerView {
     name: String,
 }
 
-/// An account's cards.
 #[derive(Debug, Serialize)]
 struct CardsView {
     cards: Vec<CardView>,
@@ -52,7 +50,6 @@ struct EntryView {
     state: &'static str,
 }
 
-/// A card as it is shown.
 #[derive(Debug, Serialize)]
 struct CardView {
     card: String,
@@ -75,7 +72,6 @@ struct CardView {
     reminder_names: Vec<String>,
 }
 
-/// An autopay as it is shown.
 #[derive(Debug, Serialize)]
 struct AutopayView {
     day: u32,
@@ -240,14 +236,13 @@ impl Show for CardsView {
     }
 }
 
-/// A bill as it is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct BillView {
     card: String,
     amount: Amount,
     minimum: Amount,
     due_date: String,
-    /// The day on which the bank counts what is repaid now.
+    /// The date on which the bank would credit a repayment made now.
     value_date: String,
     fetch_time: String,
 }

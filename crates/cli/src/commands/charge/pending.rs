@@ -1,4 +1,4 @@
-//! `paycore charge pending`: what a merchant was paid and does not have yet.
+//! `paycore charge pending`: a merchant's paid but unsettled funds.
 
 use client::Bucket;
 use serde::Serialize;

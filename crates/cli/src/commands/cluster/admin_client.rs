@@ -1,4 +1,4 @@
-//! The nodes' operators' doors, as this command speaks to them.
+//! The client of the nodes' admin service.
 
 use std::time::Duration;
 
@@ -23,43 +23,42 @@ use wire::status::Said;
 
 use app::exit::Failure;
 
-/// How long a connection may take, and a node may take to say how it does.
+/// The timeout for connecting, and for a status request.
 const LOOK_MAX: Duration = Duration::from_secs(2);
 
-/// How long a change may take: longer than a node gives it.
+/// The timeout for a change. It exceeds the node's own timeout.
 const CHANGE_MAX: Duration = Duration::from_secs(15);
 
-/// Bytes of one group's state that may be on their way.
+/// The flow-control window for streaming one group's state.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
 
-/// How long a node may take to begin with a group's state: it waits for the cut meanwhile.
+/// The timeout for the start of a state stream, which includes the node's wait for the cut.
 const STATE_WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// How long a request may wait to be proposed.
 const DECIDE_MAX: Duration = Duration::from_secs(5);
 
-/// The longest message for a backup: a full page of the log, and then the longest entry.
+/// The largest backup message: a full log page plus the largest entry.
 const BACKUP_MESSAGE_BYTES_MAX: usize = 32 << 20;
 
 pub(super) type BackupClient = ClusterClient<Channel>;
 
-/// One change of one shard, asked of its leader.
+/// A membership or leadership change, sent to the group's leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Ask {
-    /// Give a node a replica that does not vote.
+    /// Add a non-voting replica, given the node's id and address.
     AddLearner(u64, String),
-    /// Change who votes.
+    /// Change the set of voters.
     Voters { add: Option<u64>, remove: Option<u64> },
-    /// Let a learner go.
+    /// Remove a non-voting replica.
     RemoveLearner(u64),
-    /// Hand over the lead.
+    /// Transfer leadership to a node.
     Lead(u64),
 }
 
-/// How this command reaches the nodes.
 #[derive(Clone, Debug)]
 pub(super) struct AdminClient {
-    /// With TLS: whom it trusts, and what it shows.
+    /// The trusted CAs and the client certificate, if TLS is on.
     tls: Option<ClientTlsConfig>,
     reason: Reason,
 }
@@ -81,7 +80,6 @@ fn root_cause(error: &dyn std::error::Error) -> String {
 }
 
 impl AdminClient {
-    /// A client that uses TLS if it is configured.
     pub(super) fn new(tls: Option<ClientTlsConfig>, reason: Option<&str>) -> Result<Self, Failure> {
         let reason = reason_header(reason.unwrap_or_default());
         let reason = reason.map_err(|why| failure(&wire::status::refusal(&why)))?;
@@ -106,7 +104,7 @@ impl AdminClient {
             .map_err(|why| unreachable(&why))?
             .connect_timeout(LOOK_MAX);
         let endpoint = match within {
-            // What is streamed is long, and comes in large pieces.
+            // Streams are long and have large messages.
             None => endpoint
                 .initial_stream_window_size(STREAM_WINDOW_BYTES)
                 .initial_connection_window_size(STREAM_WINDOW_BYTES),
@@ -125,7 +123,7 @@ impl AdminClient {
             .max_decoding_message_size(BACKUP_MESSAGE_BYTES_MAX))
     }
 
-    /// How a node does, or why it does not answer.
+    /// Fetches a node's status.
     pub(super) async fn look(&self, address: &str) -> Result<NodeStatus, String> {
         let client = self.connect(address, LOOK_MAX).await;
         let mut client = client.map_err(|why| why.message().to_owned())?;
@@ -135,7 +133,7 @@ impl AdminClient {
             .map_err(|why| format!("{address}: {}", root_cause(&why)))
     }
 
-    /// Asks for a change. Says whether anything was different before.
+    /// Requests a change. Returns whether anything changed.
     pub(super) async fn change(
         &self,
         address: &str,
@@ -164,7 +162,7 @@ impl AdminClient {
         said(answered)
     }
 
-    /// Pins the lead of a shard's group to the node that has it, or clears the pin.
+    /// Pins a group's leadership to its current leader, or clears the pin.
     pub(super) async fn set_pinned(
         &self,
         address: &str,
@@ -188,7 +186,7 @@ impl AdminClient {
         said(client.regroup(request).await)
     }
 
-    /// Begins a state cut on the first shard, as a gateway would ask for it.
+    /// Starts a state cut on the first shard, with the request that a gateway would send.
     pub(super) async fn begin_state_cut(
         &self,
         leader: &str,
@@ -204,7 +202,7 @@ impl AdminClient {
         self.decide(leader, 0, &request).await
     }
 
-    /// Asks a node for a group's state as a state cut found it. Waits until its replica has met the cut.
+    /// Streams a group's state at a cut from a node. Waits until its replica has reached the cut.
     pub(super) async fn read_state(
         &self,
         address: &str,
@@ -218,13 +216,14 @@ impl AdminClient {
         asked.map_err(late)?.map(tonic::Response::into_inner).map_err(|why| failure(&why))
     }
 
-    /// Says of a node that keeps nothing any more that it has left for good.
+    /// Permanently retires a node that has no replicas left.
     pub(super) async fn retire(&self, address: &str, node_id: u64) -> Result<bool, Failure> {
         let mut client = self.connect(address, CHANGE_MAX).await?;
         said(client.retire_node(RetireNodeRequest { node_id }).await)
     }
 
-    /// Drains a node by an operator's wish, or ends that and every other reason.
+    /// Drains a node at the operator's request. Undraining also clears every other reason for a
+    /// drain.
     pub(super) async fn set_drained(
         &self,
         address: &str,
@@ -234,7 +233,7 @@ impl AdminClient {
         said(client.set_drained(SetDrainedRequest { is_drained, for_restart: false }).await)
     }
 
-    /// Drains a node for a restart, or ends that alone.
+    /// Drains a node for a restart. Undraining clears only that reason.
     pub(super) async fn set_restarting(
         &self,
         address: &str,
@@ -244,13 +243,13 @@ impl AdminClient {
         said(client.set_drained(SetDrainedRequest { is_drained, for_restart: true }).await)
     }
 
-    /// Has a node follow the jump of the clocks that ends at `to`.
+    /// Tells a node to accept the clock jump that ends at `to`.
     pub(super) async fn accept_clock(&self, address: &str, to: Time) -> Result<bool, Failure> {
         let mut client = self.connect(address, CHANGE_MAX).await?;
         said(client.accept_clock(AcceptClockRequest { to_ms: to.0 }).await)
     }
 
-    /// Has a node name this operator in the audit log as having raised the level.
+    /// Records in the audit log that this operator raised the level.
     pub(super) async fn record_raise(&self, address: &str, level: u32) -> Result<(), Failure> {
         let mut client = self.connect(address, CHANGE_MAX).await?;
         client
@@ -267,13 +266,13 @@ impl AdminClient {
         Ok(answer.map_err(|why| failure(&why))?.into_inner().days)
     }
 
-    /// Ends one run of a node's process.
+    /// Asks a node's process to exit, if `run` identifies its current run.
     pub(super) async fn restart(&self, address: &str, run: u64) -> Result<bool, Failure> {
         let mut client = self.connect(address, CHANGE_MAX).await?;
         said(client.restart_node(RestartNodeRequest { run }).await)
     }
 
-    /// Has a shard decide one request, at the door at which gateways do: asked of its leader.
+    /// Submits one request to a shard's leader, over the session stream that gateways use.
     pub(super) async fn decide(
         &self,
         address: &str,
@@ -288,7 +287,7 @@ impl AdminClient {
         let frame = Frame { id: 1, shard, timeout_ms, count: 1, records, ..Frame::default() };
         let mut client = ShardClient::new(self.channel(address, Some(CHANGE_MAX)).await?);
         let asked = async {
-            // The stream stays open behind the frame, until its answer is here.
+            // Keep the stream open until the reply arrives.
             let (frames, outgoing) = tokio::sync::mpsc::channel(1);
             let _sent = frames.send(frame).await;
             let outgoing = tokio_stream::wrappers::ReceiverStream::new(outgoing);
@@ -319,7 +318,7 @@ fn said(answered: Result<tonic::Response<ChangeReply>, tonic::Status>) -> Result
     answered.map(|reply| reply.into_inner().is_new).map_err(|status| failure(&status))
 }
 
-/// Why a node did not do what it was asked.
+/// Converts a node's error status.
 pub(super) fn failure(status: &tonic::Status) -> Failure {
     match Said::read(status) {
         Said::Coded { entry, message, .. } => Failure::coded(entry.code, message),

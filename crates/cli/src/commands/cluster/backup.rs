@@ -1,9 +1,10 @@
-//! `paycore cluster backup`: the state of every group as one cut found it, into a folder, while the cluster works.
+//! `paycore cluster backup`: writes a consistent cut of a running cluster to a folder.
 //!
-//! The command begins a state cut on the first shard and asks one replica of every group for what the cut found, a
-//! follower where there is one. All are asked at once, so that all keep it; then one after the other is read, as fast as
-//! this disk takes it. What was written is read back and proven before the backup has its name. When a group's state is
-//! gone (its node died, or another cut came in between), all of it begins anew with another cut.
+//! The command starts a state cut on the first shard, and requests each group's state from one
+//! replica, preferably a follower. It opens all streams at once, so that every replica retains its
+//! state, and then reads them in turn at the speed of the local disk. The files are read back and
+//! verified before the manifest is written. If a group's state is lost (its node died, or another
+//! cut started), the backup restarts with a new cut.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -23,19 +24,20 @@ use crate::backup::{self, Manifest, group_folder};
 use app::exit::Failure;
 use app::output::{Paint, Show};
 
-/// How often a backup is begun before it is given up.
+/// The maximum number of attempts.
 const ATTEMPTS_MAX: u32 = 5;
 
-/// So many attempts that find no leader do not count. They are cheap, and a busy cluster can need several elections.
+/// This many attempts that find no leader do not count. They are cheap, and a busy cluster can need
+/// several elections.
 const LEADER_WAITS_MAX: u32 = 15;
 
-/// Between two attempts: a new leader is there within two seconds.
+/// The pause between attempts, long enough for an election.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// Pieces that wait for the disk: half a mebibyte each.
+/// The bound on pieces queued for the disk, of 512 KiB each.
 const PIECES_WAITING_MAX: usize = 4;
 
-/// A backup that was made.
+/// A completed backup.
 #[derive(Debug, Serialize)]
 struct Made {
     folder: PathBuf,
@@ -58,7 +60,6 @@ impl Show for Made {
 }
 
 impl Operator {
-    /// Makes a backup in a folder.
     pub(super) async fn backup(&self, dir: &Path, cluster: &str) -> Result<(), Failure> {
         app::private_files::restrict_new();
         let began = Instant::now();
@@ -111,7 +112,6 @@ impl Operator {
         proving.await.map_err(|why| Failure::internal(why.to_string()))?
     }
 
-    /// Begins the cut on the first shard.
     async fn begin_state_cut(&self, view: &View, shards: Shards, cut: u64) -> Result<(), Failure> {
         let leader = view.shards.get(&0).and_then(|shard| shard.leader);
         let address = leader.and_then(|leader| view.nodes.get(&leader));
@@ -142,20 +142,19 @@ impl Operator {
     }
 }
 
-/// Whom to ask for a group's state: its followers that answer, the least behind first among those of equal load; its
-/// leader last.
+/// The nodes to request a group's state from: its reachable followers first, its leader last.
 pub(super) fn sources(view: &View, group: u16) -> Vec<u64> {
     let Some(shard) = view.group_of(group) else { return Vec::new() };
     let mut nodes: Vec<u64> =
         shard.voters.iter().copied().filter(|node| view.is_up(*node)).collect();
-    // Groups begin at different nodes, so that no node sends everything.
+    // Rotate by group, so that no single node sends everything.
     let first = usize::from(group).checked_rem(nodes.len()).unwrap_or(0);
     nodes.rotate_left(first);
     nodes.sort_by_key(|node| shard.leader == Some(*node));
     nodes
 }
 
-/// Writes what comes into a group's folder, on a thread of its own, as fast as the disk takes it.
+/// Writes a state stream to a group's folder on a blocking thread, with backpressure.
 async fn receive(mut stream: Streaming<StatePiece>, folder: PathBuf) -> Result<(), Failure> {
     let (pieces, mut waiting) = mpsc::channel::<Piece>(PIECES_WAITING_MAX);
     let shown = folder.clone();
@@ -170,7 +169,7 @@ async fn receive(mut stream: Streaming<StatePiece>, folder: PathBuf) -> Result<(
     while let Some(piece) = stream.message().await.map_err(broken)? {
         let Some(piece) = piece.piece.map(off_the_wire) else { continue };
         if pieces.send(piece).await.is_err() {
-            // The writer has failed, and says why.
+            // The writer has failed. Its error is returned below.
             break;
         }
     }
@@ -179,7 +178,7 @@ async fn receive(mut stream: Streaming<StatePiece>, folder: PathBuf) -> Result<(
     written.map_err(|error| not_written(&shown, &error))
 }
 
-/// What was damaged or cut off on its way is worth another attempt; what a disk says is not.
+/// Data that was damaged or truncated in transit is worth a retry. A disk error is not.
 fn not_written(folder: &Path, error: &StoreError) -> Failure {
     let what = format!("{}: {error}", folder.display());
     match error {
@@ -198,7 +197,7 @@ fn off_the_wire(piece: state_piece::Piece) -> Piece {
     }
 }
 
-/// Whether another attempt may go better.
+/// Whether the failure is transient.
 fn is_passing(failure: &Failure) -> bool {
     matches!(
         failure.code(),
@@ -211,7 +210,7 @@ fn too_late() -> Failure {
         .with_hint("run it again with a longer --timeout")
 }
 
-/// The cut's number is the time: greater than that of any cut before it.
+/// The current time serves as the cut's id, so that ids increase.
 fn now_us() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)

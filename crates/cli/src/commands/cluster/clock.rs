@@ -1,7 +1,7 @@
 //! `paycore cluster accept-clock`: lets the cluster clock follow a jump of the machines' clocks.
 //!
-//! Every node that answers is told. The command then waits until the new time is in every group's log, where a node that is
-//! down finds it later.
+//! The command notifies every reachable node. It then waits until the new time is in every group's
+//! log, where a node that is down finds it later.
 
 use std::time::Instant;
 
@@ -18,12 +18,11 @@ use super::view::View;
 /// How far two nodes may disagree about where a jump ends.
 const SKEW_MS: u64 = 2_000;
 
-/// What the command did.
 #[derive(Debug, Default, Serialize)]
 struct Accepted {
     /// Absent when there was nothing to accept.
     jump: Option<Jump>,
-    /// The nodes that were waiting for it.
+    /// The nodes that were waiting for the jump to be accepted.
     nodes: Vec<u64>,
     /// The nodes that did not answer.
     down: Vec<u64>,
@@ -62,7 +61,7 @@ impl Show for Accepted {
     }
 }
 
-/// The line of `cluster status` that says what to do about a jump, if a node is waiting with one.
+/// The advice that `cluster status` prints if a node is waiting for a jump to be accepted.
 pub(super) fn advice(view: &View) -> Option<String> {
     let jump = Jump::of(waiting(view).next()?).describe();
     Some(format!(

@@ -1,14 +1,14 @@
-//! A typed confirmation, before anything is changed.
+//! Asks the operator to type a confirmation before a change.
 
 use std::io::{IsTerminal, stdin};
 
 use app::exit::Failure;
 use app::output::Screen;
 
-/// Asks for a word, unless `yes` was said. Without a terminal there is nobody to ask.
+/// Asks the operator to type `word`, unless `yes` is set.
 ///
 /// # Errors
-/// When another word was typed, or nobody can type.
+/// If another word is typed, or standard input is not a terminal.
 pub(super) fn confirm(screen: &Screen, what: &str, word: &str, yes: bool) -> Result<(), Failure> {
     if yes {
         return Ok(());

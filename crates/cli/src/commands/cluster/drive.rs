@@ -1,4 +1,4 @@
-//! Takes the steps of a plan, one after the other, each until it is seen to be done.
+//! Runs the steps of a plan in order, and polls the cluster until each is complete.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -17,24 +17,25 @@ use super::zones;
 use app::exit::Failure;
 use app::output::{Paint, Screen, Show};
 
-/// Between two looks at the cluster while something is under way.
+/// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// Codes that say "not now": the next look may find what is in the way gone.
+/// Transient errors, which are retried until the command times out.
 const NOT_NOW: [&str; 5] =
     ["NO_LEADER", "CHANGE_UNDER_WAY", "REPLICA_BEHIND", "OUTCOME_UNKNOWN", "NODE_MUST_NOT_LEAD"];
 
-/// Codes that say "not now" of what may also be wrong for good: connections between busy nodes break and come back.
+/// Errors that may be transient or permanent, because connections between busy nodes drop and
+/// recover.
 const PERHAPS_LATER: [&str; 5] =
     ["NODE_UNREACHABLE", "QUORUM_AT_RISK", "NO_HEIR", "LEVEL_NOT_READY", "LEVEL_TOO_LOW"];
 
-/// How long such a thing is waited for within one step.
+/// How long one step retries the errors in `PERHAPS_LATER`.
 pub(super) const PERHAPS_MAX: Duration = Duration::from_secs(20);
 
-/// How long no node at all may answer: one that has just been started, or a network that breaks and comes back.
+/// How long to wait if no node answers, as just after a start or during a network outage.
 const NOBODY_MAX: Duration = Duration::from_secs(5);
 
-/// Who carries plans out.
+/// Runs plans against the cluster.
 pub(super) struct Operator {
     known: BTreeMap<u64, String>,
     pub(super) admin: AdminClient,
@@ -42,7 +43,7 @@ pub(super) struct Operator {
     until: Instant,
 }
 
-/// What a command came to.
+/// The steps that a command completed.
 #[derive(Debug, Serialize)]
 struct Done {
     steps: Vec<String>,
@@ -59,7 +60,7 @@ impl Show for Done {
 }
 
 impl Operator {
-    /// An operator who knows these nodes, and has so much time.
+    /// `known` maps node ids to addresses. `timeout` limits the whole command.
     pub(super) fn new(
         known: BTreeMap<u64, String>,
         admin: AdminClient,
@@ -69,12 +70,11 @@ impl Operator {
         Self { known, admin, screen, until: after(timeout) }
     }
 
-    /// Shows the cluster.
     pub(super) async fn status(&self) -> Result<(), Failure> {
         self.screen.show(&Status::of(&somebody(self.gather().await)?))
     }
 
-    /// Gives a node its share.
+    /// Adds a node and moves its share of the replicas to it.
     pub(super) async fn add_node(
         &mut self,
         node: u64,
@@ -103,8 +103,8 @@ impl Operator {
         self.finish(&steps)
     }
 
-    /// Makes the acquaintance of a node that is to get something. Its process may have been started just now, and asks what
-    /// it has promised before it takes part.
+    /// Registers a new node's address and waits until the node is ready. A process that has just
+    /// started first checks its earlier Raft promises with its peers.
     pub(super) async fn meet(&mut self, node: u64, address: &str) -> Result<(), Failure> {
         self.known.insert(node, address.to_owned());
         let until = after(PERHAPS_MAX.min(self.left()));
@@ -129,7 +129,6 @@ impl Operator {
         }
     }
 
-    /// Moves one replica.
     pub(super) async fn move_replica(
         &mut self,
         shard: u16,
@@ -143,7 +142,7 @@ impl Operator {
             let what = format!("destination node {to} is unreachable, or is also the source");
             return Err(Failure::coded("NODE_UNREACHABLE", what));
         }
-        // What is left of a move that was cut short: the old replica has gone, the new one votes.
+        // An interrupted move may already have replaced the old replica with a voting new one.
         let is_moved = !at.has(from) && at.voters.contains(&to);
         if !at.has(from) && !is_moved {
             let what = format!("node {from} has no replica of shard {shard}");
@@ -164,7 +163,6 @@ impl Operator {
         self.take(steps).await
     }
 
-    /// Lets a node lead.
     pub(super) async fn transfer_leader(
         &mut self,
         shard: u16,
@@ -193,7 +191,7 @@ impl Operator {
         self.finish(&steps)
     }
 
-    /// Spreads leaders, and perhaps replicas.
+    /// Spreads the leaders evenly, and the replicas too if `replicas` is set.
     pub(super) async fn rebalance(&mut self, replicas: bool, yes: bool) -> Result<(), Failure> {
         let view = self.look().await?;
         let mut done: Vec<String> = Vec::new();
@@ -204,7 +202,7 @@ impl Operator {
             self.take_all(&moves).await?;
             done.extend(moves.iter().map(ToString::to_string));
         }
-        // Where the leaders are after that is seen, not guessed.
+        // Moving replicas moves leaders, so read the status again.
         let view = self.led().await?;
         self.agree(&view.leader_outline(), "move leaders", yes || replicas)?;
         done.extend(self.unpin_all().await?);
@@ -214,7 +212,7 @@ impl Operator {
         self.finish(&done)
     }
 
-    /// Drains a node, or ends that.
+    /// Drains or undrains a node.
     pub(super) async fn set_drained(
         &mut self,
         node: u64,
@@ -238,7 +236,7 @@ impl Operator {
         self.screen.show(&Done { steps })
     }
 
-    /// Moves everything away from a node.
+    /// Moves all replicas off a node and retires it.
     pub(super) async fn remove_node(&mut self, node: u64, yes: bool) -> Result<(), Failure> {
         let view = self.look().await?;
         let steps = plan::without(&view, node, None);
@@ -252,8 +250,8 @@ impl Operator {
         self.finish(&steps)
     }
 
-    /// Has the directory say that a node has left, so that nobody looks for it any more. The shards' leaders report first
-    /// that it keeps nothing.
+    /// Marks a node as retired in the directory, so that it is no longer contacted. Retries until
+    /// the leaders have reported that it has no replicas.
     pub(super) async fn retire(&self, node: u64) -> Result<(), Failure> {
         loop {
             let view = self.look().await?;
@@ -270,7 +268,7 @@ impl Operator {
         }
     }
 
-    /// The cluster as it is now, learning of nodes that others name.
+    /// Reads the cluster's status, including nodes that only other nodes know.
     pub(super) async fn look(&self) -> Result<View, Failure> {
         let until = after(NOBODY_MAX.min(self.left()));
         loop {
@@ -281,7 +279,7 @@ impl Operator {
         }
     }
 
-    /// The same, once a node takes part in it; as it is, when that takes too long.
+    /// Reads the cluster's status once `node` is up, or after `NOBODY_MAX` regardless.
     async fn once_up(&self, node: u64) -> Result<View, Failure> {
         let until = after(NOBODY_MAX.min(self.left()));
         loop {
@@ -297,7 +295,8 @@ impl Operator {
         View::gather(&self.known, &self.admin).await
     }
 
-    /// The same, and remembers whom the nodes name now: they may be all that is left when the others have gone.
+    /// Reads the cluster's status and remembers all node addresses in it, because the nodes known
+    /// so far may leave.
     pub(super) async fn look_around(&mut self) -> Result<View, Failure> {
         let view = self.look().await?;
         for (node, seen) in &view.nodes {
@@ -306,7 +305,7 @@ impl Operator {
         Ok(view)
     }
 
-    /// The same, once every shard has a leader.
+    /// Reads the cluster's status once every group has a leader.
     pub(super) async fn led(&self) -> Result<View, Failure> {
         loop {
             let view = self.look().await?;
@@ -317,7 +316,7 @@ impl Operator {
         }
     }
 
-    /// Shows a plan, and asks whether to go on.
+    /// Prints a plan and asks for confirmation.
     pub(super) fn agree(
         &self,
         steps: &[impl Display],
@@ -352,11 +351,11 @@ impl Operator {
         Ok(())
     }
 
-    /// Brings a step to its end: looks, does the next thing, and looks again.
+    /// Completes a step by alternately reading the status and taking the next action.
     async fn complete(&mut self, step: Step) -> Result<(), Failure> {
         let mut perhaps_until = None;
         loop {
-            // Whatever the nodes answer: this ends.
+            // Check the deadline on every pass, so that the loop always ends.
             self.in_time(&step.to_string())?;
             let view = self.look_around().await?;
             if !view.shards.contains_key(&step.shard()) {
@@ -372,7 +371,7 @@ impl Operator {
         }
     }
 
-    /// Does what a step needs next from a group. Returns whether the step is complete.
+    /// Takes a step's next action on a group. Returns whether the step is complete.
     pub(super) async fn advance(
         &self,
         view: &View,
@@ -421,7 +420,7 @@ impl Operator {
         self.later(step, failure, perhaps_until).await
     }
 
-    /// Waits a little after a "not now", and after what may be wrong for good only for a while.
+    /// Pauses if the failure should be retried, and returns it otherwise.
     pub(super) async fn later(
         &self,
         step: &impl Display,
@@ -438,19 +437,18 @@ impl Operator {
         Err(failure.saying(what))
     }
 
-    /// Waits a little; when there is no time left, what for is said.
+    /// Sleeps for one polling interval, or fails with `what` if the command has timed out.
     pub(super) async fn pause(&self, what: &str) -> Result<(), Failure> {
         self.in_time(what)?;
         tokio::time::sleep(LOOK_EVERY).await;
         Ok(())
     }
 
-    /// How much time there is left.
     pub(super) fn left(&self) -> Duration {
         self.until.saturating_duration_since(Instant::now())
     }
 
-    /// Whether there is time left; when there is none, what for is said.
+    /// Fails with `what` if the command has timed out.
     pub(super) fn in_time(&self, what: &str) -> Result<(), Failure> {
         if Instant::now() < self.until {
             return Ok(());
@@ -468,7 +466,7 @@ fn group_of(view: &View, shard: u16) -> Result<&ShardView, Failure> {
     })
 }
 
-/// What somebody has said; nobody may have.
+/// Fails if no node answered.
 fn somebody(view: View) -> Result<View, Failure> {
     if view.shards.is_empty() {
         return Err(view.nobody_answers());
@@ -476,13 +474,12 @@ fn somebody(view: View) -> Result<View, Failure> {
     Ok(view)
 }
 
-/// The moment after so long.
 pub(super) fn after(time: Duration) -> Instant {
     let now = Instant::now();
     now.checked_add(time).unwrap_or(now)
 }
 
-/// A shard would have too few replicas without a node.
+/// The error for a shard that would have too few replicas without `node`.
 pub(super) fn too_few(view: &View, shard: u16, node: u64) -> Failure {
     let what = format!(
         "shard {shard} would have fewer than {} replicas without node {node}",

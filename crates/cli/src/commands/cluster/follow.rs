@@ -1,8 +1,10 @@
-//! `paycore cluster backup --incremental` and `--follow`: keeps a [store](crate::backup::store) up with the cluster.
+//! `paycore cluster backup --incremental` and `--follow`: keeps a [store](crate::backup::store) up
+//! to date with the cluster.
 //!
-//! Once a second, a *round* asks every group's leader for its new entries, and stores them as one segment. A base is uploaded by another
-//! thread meanwhile, because nodes keep no log for a backup's sake. The command remembers nothing: after any failure of the store it
-//! reads the last segment, and goes on from there.
+//! Once a second, a *round* fetches the new entries from every group's leader, and stores them as
+//! one segment. Another thread uploads a base meanwhile, because nodes do not retain their logs for
+//! a backup. The command keeps no state: after any store failure, it reads the last segment and
+//! resumes from there.
 
 mod base;
 mod nodes;
@@ -30,16 +32,16 @@ const RETRY_AFTER: Duration = Duration::from_millis(300);
 /// An idle cluster gets an empty segment this often, which extends the times that can be restored.
 const IDLE_SEGMENT_MS: u64 = 30_000;
 
-/// A new base is due after so much log, which a restore would replay: about 100 million transfers.
+/// A new base is due after this much log, which a restore would have to replay: about 100 million
+/// transfers.
 const LOG_BYTES_PER_BASE: u64 = 8 << 30;
 
 /// A base that has failed is tried again after this time, unless there is no other.
 const BASE_RETRY_AFTER: Duration = Duration::from_secs(60);
 
-/// A lasting trouble is reported this often.
+/// A persistent failure is reported this often.
 const WARN_EVERY: Duration = Duration::from_secs(30);
 
-/// What the operator asked for.
 pub(super) struct Plan {
     pub(super) location: Location,
     pub(super) recipients: Vec<String>,
@@ -68,7 +70,7 @@ impl Show for CaughtUp {
     }
 }
 
-/// What outlives the failures of the store.
+/// The state that survives a store failure.
 struct Follower<'a> {
     plan: &'a Plan,
     topology: &'a Topology,
@@ -78,7 +80,7 @@ struct Follower<'a> {
     warned: Option<Instant>,
     uploaded_bytes: u64,
     new_bases: u64,
-    /// Whether the store has caught up since the last trouble.
+    /// Whether the store has caught up since the last failure.
     is_current: bool,
 }
 
@@ -94,7 +96,7 @@ struct Writer {
     safe_ms: u64,
 }
 
-/// Brings the store up to now, and with no time-out keeps it there.
+/// Brings the store up to date. Without a timeout, keeps following the cluster.
 pub(super) fn run(
     plan: &Plan,
     topology: &Topology,
@@ -168,7 +170,8 @@ impl Follower<'_> {
         self.nodes.statuses().map(|status| hex(&status.disk)).collect()
     }
 
-    /// Another cluster's entries would pass for the next ones of this cluster.
+    /// Refuses the store of another cluster, whose log would otherwise be continued with this
+    /// cluster's entries.
     fn check_cluster(&self, Writer { store, last, .. }: &Writer) -> Result<(), Failure> {
         let is_known = last.disks.is_empty() || !last.disks.is_disjoint(&self.disks());
         if is_known
@@ -185,7 +188,7 @@ impl Follower<'_> {
             .with_hint("use a new location; a restored cluster needs one too"))
     }
 
-    /// Stores what is new, and says how long to pause.
+    /// Stores the new entries. Returns how long to pause.
     fn round(&mut self, writer: &mut Writer) -> Result<Duration, Failure> {
         if self.nodes.is_stale() {
             self.nodes.look()?;
@@ -242,7 +245,7 @@ impl Follower<'_> {
         })
     }
 
-    /// Begins a base if one is due, and follows its upload. Says whether its files are all stored.
+    /// Starts a base if one is due, and polls its upload. Returns whether all its files are stored.
     fn tend_base(&mut self, writer: &mut Writer) -> Result<bool, Failure> {
         let groups = self.nodes.groups();
         let chain_groups = writer.upload.as_ref().map(|upload| upload.groups.clone());

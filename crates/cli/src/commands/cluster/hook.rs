@@ -1,23 +1,23 @@
-//! What an operator says is to be run on this machine, so that a node restarts.
+//! The operator's restart hook: a local shell command that restarts a node.
 
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use app::exit::{Failure, IO};
 
-/// How often a command that runs is looked at.
+/// How often the running command is polled.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// A command line for the shell, in which `{node}`, `{host}` and `{address}` stand for the node's.
+/// A shell command line with the placeholders `{node}`, `{host}` and `{address}`.
 #[derive(Clone, Debug)]
 pub(super) struct Hook(String);
 
-/// The shell while it runs. Dropped, it is killed.
+/// The running shell, which is killed on drop.
 struct Running(Child);
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Who has ended by himself cannot be killed any more.
+        // This fails harmlessly if the process has already exited.
         drop(self.0.kill());
         drop(self.0.wait());
     }
@@ -28,11 +28,11 @@ impl Hook {
         Self(words)
     }
 
-    /// Runs it for a node, and waits until it has ended. What it says goes where words go.
+    /// Runs the hook for a node and waits for it to exit. Its output goes to standard error.
     ///
     /// # Errors
-    /// When it fails, or has not ended in time; and when the node's address is not made of what addresses are made of:
-    /// it comes from the cluster, and the shell would read it.
+    /// If the hook fails or times out, or the address has unexpected characters. The address comes
+    /// from the cluster, and must not inject shell syntax.
     pub(super) async fn run(
         &self,
         node: u64,
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hook_is_told_whom_it_is_for() {
+    fn placeholders_in_a_hook_are_substituted() {
         let hook = Hook::new("ssh {host} systemctl restart paycore-node@{node} # {address}".into());
         let words = |address| hook.words(2, address);
         assert_eq!(

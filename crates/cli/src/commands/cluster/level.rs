@@ -9,11 +9,11 @@ use super::roll::{Due, Roll};
 use super::view::View;
 use app::exit::Failure;
 
-/// Whose request it is.
 const OPERATOR: TenantId = TenantId(0);
 
 impl Operator {
-    /// Restarts every node whose release does not know a level, and raises the cluster to it unless it is to `stay`.
+    /// Restarts every node whose release does not support `level`, then raises the level unless
+    /// `stay` is set.
     pub(super) async fn upgrade(
         &mut self,
         (level, stay): (u32, bool),
@@ -34,7 +34,6 @@ impl Operator {
         self.finish(&steps)
     }
 
-    /// Raises the level.
     pub(super) async fn raise_level(&mut self, level: u32, yes: bool) -> Result<(), Failure> {
         let steps = self.raise(level, yes).await?;
         self.finish(&steps)
@@ -59,7 +58,7 @@ impl Operator {
         Ok(told)
     }
 
-    /// Raises the level by one, and waits until every node has heard of it.
+    /// Raises the level by one, and waits until every node has applied it.
     async fn raise_one(&mut self, level: u32, step: &str) -> Result<(), Failure> {
         let mut perhaps_until = None;
         let mut asked: Option<String> = None;
@@ -73,7 +72,7 @@ impl Operator {
                 {
                     let why = why.message();
                     self.screen
-                        .warn(format_args!("the audit log lacks the actor of the raise: {why}"));
+                        .warn(format_args!("cannot record who raised the level in the audit log: {why}"));
                 }
                 return Ok(());
             }
@@ -92,7 +91,7 @@ impl Operator {
                 name: Name::Level,
                 record: Record::Level(level),
             };
-            // What was refused once is refused for ever under its key.
+            // A rejection is final for its key, so each attempt needs a new key.
             let request = Request { key: wire::convert::untimed_key(), tenant: OPERATOR, command };
             asked = Some(leader.address.clone());
             if let Err(failure) = self.admin.decide(&leader.address, meta, &request).await {
@@ -102,13 +101,14 @@ impl Operator {
     }
 }
 
-/// The greatest level that a node has heard of.
+/// The highest level that any node reports.
 pub(super) fn in_force(view: &View) -> u32 {
     let levels = view.nodes.values().filter_map(|seen| Some(seen.status.as_ref()?.level));
     levels.max().unwrap_or(0)
 }
 
-/// Whether every member answers, and its release knows a level: the directory may have heard of an earlier release last.
+/// Checks that every member is reachable and supports `level`. The directory's record of a node's
+/// release may be stale.
 fn is_known(view: &View, level: u32) -> Result<(), Failure> {
     for node in view.members() {
         let what = match view.status(node) {
@@ -128,7 +128,7 @@ fn is_known(view: &View, level: u32) -> Result<(), Failure> {
 
 #[cfg(next_level)]
 impl Operator {
-    /// Gives a hold of a tenant's another deadline: what the next release brings.
+    /// Sets a new expiry time for a hold. This is the feature of the `next_level` build.
     pub(super) async fn extend_hold(
         &mut self,
         hold: ledger::HoldId,

@@ -1,4 +1,4 @@
-//! `paycore cluster check-backup` and `paycore cluster restore`: what is done with a backup, without any cluster.
+//! `paycore cluster check-backup` and `paycore cluster restore`. Neither needs a running cluster.
 
 use std::path::{Path, PathBuf};
 
@@ -32,13 +32,14 @@ pub(super) struct Point {
 struct Source {
     dir: PathBuf,
     manifest: Manifest,
-    /// Of a store: the time that gives this state, and up to when it is complete.
+    /// For a store: the time that selects this state, and the time up to which it is complete.
     times: Option<(u64, u64)>,
     _temporary: Option<TempDir>,
 }
 
 impl Source {
-    /// A store is replayed in a temporary directory below `scratch`, and proven.
+    /// Opens a backup. A store is first replayed in a temporary directory under `scratch`, and
+    /// verified.
     fn open(path: &Path, point: &Point, scratch: &Path) -> Result<Self, Failure> {
         let location = Location::of(path)?;
         if !location.is_store() {
@@ -66,7 +67,7 @@ impl Source {
     }
 }
 
-/// A backup that was checked.
+/// The result of `check-backup`.
 #[derive(Debug, Serialize)]
 struct Checked {
     folder: PathBuf,
@@ -88,7 +89,7 @@ impl Show for Checked {
             let bytes = self.manifest.bytes();
             let groups = groups.len();
             return format!(
-                "{} {} · of {taken_at} · cut {cut} · {groups} ledgers · {bytes} bytes",
+                "{} {} · taken at {taken_at} · cut {cut} · {groups} ledgers · {bytes} bytes",
                 paint.good("SOUND"),
                 self.folder.display(),
             );
@@ -98,7 +99,7 @@ impl Show for Checked {
     }
 }
 
-/// Checks a backup: every byte, every record, the books.
+/// Verifies a backup's checksums, records and balances.
 pub(super) fn check(dir: &Path, point: &Point, around: &Invocation) -> Result<(), Failure> {
     app::private_files::restrict_new();
     let Source { manifest, times, .. } = Source::open(dir, point, &std::env::temp_dir())?;
@@ -112,22 +113,20 @@ pub(super) fn check(dir: &Path, point: &Point, around: &Invocation) -> Result<()
     first.map_or(Ok(()), |first| Err(Failure::coded("BACKUP_DAMAGED", first)))
 }
 
-/// What is to be restored where.
 #[derive(Clone, Debug)]
 pub(super) struct RestoreRequest<'a> {
-    /// The backup.
+    /// The backup's location.
     pub(super) dir: &'a Path,
-    /// Which node of the new cluster.
+    /// The node's id in the new cluster.
     pub(super) node: u64,
-    /// Its data directory.
     pub(super) data: &'a Path,
-    /// What the first node's restoration said, on all others.
+    /// The restore id that the first node's restore printed. `None` for the first node.
     pub(super) birth: Option<RestoreId>,
     pub(super) point: &'a Point,
     pub(super) is_drill: bool,
 }
 
-/// A node's directory that was made.
+/// The result of `restore`.
 #[derive(Debug, Serialize)]
 struct Ready {
     node: u64,
@@ -136,10 +135,10 @@ struct Ready {
     cut: u64,
     groups: Vec<Group>,
     drill: bool,
-    /// Of a continuous backup: what the other nodes must be given as `--until`.
+    /// For a continuous backup: the `--until` value for the other nodes.
     #[serde(skip_serializing_if = "Option::is_none")]
     until: Option<String>,
-    /// Of a continuous backup: everything that was acknowledged before this is restored.
+    /// For a continuous backup: everything acknowledged before this time is restored.
     #[serde(skip_serializing_if = "Option::is_none")]
     complete_until: Option<String>,
 }
@@ -157,10 +156,10 @@ impl Show for Ready {
         let reach = complete_until
             .as_ref()
             .map_or(format!("cut {cut}"), |time| format!("complete until {time}"));
-        let drill = if *drill { " · a drill: no bank and no webhook is called" } else { "" };
+        let drill = if *drill { " · drill: banks and webhooks are not called" } else { "" };
         let until = until.as_ref().map(|until| format!(" --until {until}")).unwrap_or_default();
         format!(
-            "{} node {node} in {} · {reach} · {} ledgers{drill}\nevery other node of this cluster: --restore-id {birth}{until}",
+            "{} node {node} in {} · {reach} · {} ledgers{drill}\nrestore the other nodes with: --restore-id {birth}{until}",
             paint.good("restored"),
             data.display(),
             groups.len(),
@@ -168,14 +167,14 @@ impl Show for Ready {
     }
 }
 
-/// Makes one node's data directory from a backup.
+/// Restores one node's data directory from a backup.
 pub(super) fn restore(
     order: &RestoreRequest<'_>,
     topology: &Topology,
     around: &Invocation,
 ) -> Result<(), Failure> {
     let config = config(order, topology)?;
-    // Before a replay, which may take long.
+    // Check this before the replay, which may take long.
     if std::fs::read_dir(order.data)
         .is_ok_and(|mut entries| entries.any(|it| it.is_ok_and(|it| !backup::is_work(&it.path()))))
     {
@@ -183,7 +182,7 @@ pub(super) fn restore(
     }
     check_restore_id(order, &config, around)?;
     if order.birth.is_some() && order.point.until.is_none() && Location::of(order.dir)?.is_store() {
-        return Err(Failure::usage("--until is missing, so this node could get another state")
+        return Err(Failure::usage("--until is missing, so this node could be restored to a different time")
             .with_hint("pass both flags that the first node's restore printed"));
     }
     let source = Source::open(order.dir, order.point, &scratch(order)?)?;
@@ -223,7 +222,8 @@ pub(super) fn restore(
     })
 }
 
-/// Where a store is replayed: in the data directory, which is on a disk with room and may be all that can be written.
+/// The directory for replaying a store. The data directory has room, and may be the only writable
+/// one.
 fn scratch(order: &RestoreRequest<'_>) -> Result<PathBuf, Failure> {
     if Location::of(order.dir)?.is_store() {
         let failed = |why| Failure::io(order.data.display(), &why);
@@ -249,7 +249,7 @@ fn new_restore_id(order: &RestoreRequest<'_>, config: &NodeConfig) -> RestoreId 
     RestoreId::new(now_ms, place.unwrap_or(0), order.is_drill, rand::random())
 }
 
-/// Refuses an id that would begin a second cluster.
+/// Refuses a restore id that would start a second cluster.
 fn check_restore_id(
     order: &RestoreRequest<'_>,
     config: &NodeConfig,
@@ -307,7 +307,7 @@ fn config(order: &RestoreRequest<'_>, topology: &Topology) -> Result<NodeConfig,
     Ok(config)
 }
 
-/// The groups' folders, each the one that the manifest names.
+/// Opens the group folders, and checks each one's index and digest against the manifest.
 fn folders(dir: &Path, manifest: &Manifest) -> Result<Vec<Folder>, Failure> {
     let open = |named: &backup::Group| {
         let damaged = |what: String| Failure::coded("BACKUP_DAMAGED", what);
@@ -339,7 +339,7 @@ fn not_restored(why: &RestoreError) -> Failure {
     }
 }
 
-/// Reads what another node's restoration said: 32 hexadecimal digits.
+/// Parses a restore id: 32 hexadecimal digits.
 pub(super) fn birth(text: &str) -> Result<RestoreId, String> {
     let number = u128::from_str_radix(text, 16).ok().filter(|_| text.len() == 32);
     number

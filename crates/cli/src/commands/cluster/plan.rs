@@ -1,4 +1,5 @@
-//! What is to be done, from what is seen: plain functions of a view, so that a plan that was cut short is made again.
+//! Plans replica and leader moves. Plans are pure functions of a view, so an interrupted command
+//! can plan again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -7,19 +8,19 @@ use super::admin_client::Ask;
 use super::view::{ShardView, View};
 use super::zones::{Zones, usable_nodes};
 
-/// Entries that a learner may lack when it is made a voter. A leader sends as many in a moment.
+/// The largest lag, in entries, at which a learner is promoted. A leader closes that gap quickly.
 const LAG_MAX: u64 = 256;
 
-/// One thing to be brought about.
+/// One step of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Step {
-    /// A shard gets one replica more.
+    /// Add a replica.
     Add { shard: u16, to: u64 },
-    /// A replica moves.
+    /// Move a replica.
     Move { shard: u16, from: u64, to: u64 },
-    /// A replica is let go.
+    /// Remove a replica.
     Drop { shard: u16, from: u64 },
-    /// Another node leads.
+    /// Transfer leadership.
     Lead { shard: u16, node: u64 },
 }
 
@@ -33,13 +34,12 @@ impl fmt::Display for Step {
             Self::Drop { shard, from } => {
                 write!(f, "shard {shard}: remove the replica of node {from}")
             }
-            Self::Lead { shard, node } => write!(f, "shard {shard}: led by node {node}"),
+            Self::Lead { shard, node } => write!(f, "shard {shard}: transfer leadership to node {node}"),
         }
     }
 }
 
 impl Step {
-    /// The shard that it is about.
     pub(super) const fn shard(self) -> u16 {
         match self {
             Self::Add { shard, .. }
@@ -50,20 +50,19 @@ impl Step {
     }
 }
 
-/// What to do next on the way to a step's end.
+/// The next action of a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Next {
-    /// Ask this of the leader.
+    /// Send this request to the leader.
     Ask(Ask),
-    /// Look again soon: a replica catches up, or a leader is elected.
+    /// Poll again, because a replica is catching up or an election is running.
     Wait,
-    /// It is so.
     Done,
-    /// Nobody may take the lead that has to be handed over.
+    /// Leadership must move, but no node is eligible.
     NoHeir,
 }
 
-/// What brings a step nearer to its end. Every state between is one that the shard may be left in.
+/// The next action of a step. It is safe to stop after any action.
 pub(super) fn next(view: &View, step: Step) -> Next {
     let Some(shard) = view.shards.get(&step.shard()) else { return Next::Wait };
     if shard.leader.is_none() {
@@ -94,12 +93,12 @@ fn towards(view: &View, shard: &ShardView, add: Option<u64>, remove: Option<u64>
         let heirs = heirs.filter(|node| view.may_lead(**node) && !lags(**node));
         return match (heirs.min_by_key(|node| view.leads(**node)), promoted) {
             (Some(heir), _) => Next::Ask(Ask::Lead(*heir)),
-            // Only the newcomer can take over: it has to vote first.
+            // Only the new replica can take over, so it must become a voter first.
             (None, Some(_)) => Next::Ask(Ask::Voters { add: promoted, remove: None }),
             (None, None) => Next::NoHeir,
         };
     }
-    // What an earlier leader left half done is completed by any change.
+    // Any voter change also completes one that an earlier leader left unfinished.
     if promoted.is_some() || demoted.is_some() || (shard.is_changing && add.is_some()) {
         return Next::Ask(Ask::Voters { add: promoted.or(add), remove: demoted });
     }
@@ -189,7 +188,7 @@ fn rezoned(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voter
     })
 }
 
-/// One move from a busy node to one with at least two replicas less, which crowds no zone.
+/// One move from a busy node to a node with at least two fewer replicas, without crowding a zone.
 fn evened(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voters) -> Option<Step> {
     let mut loads: Vec<(usize, u64)> =
         nodes.iter().map(|node| (load(voters, *node), *node)).collect();
@@ -200,7 +199,7 @@ fn evened(view: &View, zones: &Zones<'_>, nodes: &BTreeSet<u64>, voters: &Voters
                 && !now.contains(&to)
                 && zones.sharing(now, to, Some(from)) <= zones.sharing(now, from, Some(from))
         });
-        // First what is half done, and rather a follower than a leader.
+        // Prefer a half-finished move, and then a follower over a leader.
         let shard = movable.map(|(shard, _)| *shard).min_by_key(|shard| {
             let leads = view.shards.get(shard).is_some_and(|at| at.leader == Some(from));
             (!is_learner(view, *shard, to), leads)
@@ -218,7 +217,8 @@ pub(super) fn spread_leaders(view: &View) -> Vec<Step> {
     spread_leaders_of(view, |_| true)
 }
 
-/// The same for the groups that may move. The meta group is no load and moves last, as when the nodes spread leaders themselves.
+/// Spreads the leaders of the groups that may move. As in the nodes' own balancing, the meta group
+/// does not count as load and moves last.
 pub(super) fn spread_leaders_of(view: &View, may_move: impl Fn(u16) -> bool) -> Vec<Step> {
     let mut leaders: BTreeMap<u16, u64> =
         view.shards.iter().filter_map(|(shard, at)| Some((*shard, at.leader?))).collect();
@@ -244,7 +244,8 @@ pub(super) fn spread_leaders_of(view: &View, may_move: impl Fn(u16) -> bool) -> 
     }
 }
 
-/// Moves everything away from a node, to the heir where the zones allow it. Fails with a group that would have too few replicas.
+/// Moves all replicas off a node, to `heir` where the zones allow it. The error is a group that
+/// would have too few replicas.
 pub(super) fn without(view: &View, node: u64, heir: Option<u64>) -> Result<Vec<Step>, u16> {
     let others = usable_nodes(view).into_iter().chain(heir);
     let others: BTreeSet<u64> =

@@ -28,12 +28,12 @@ struct ShardLine {
     from: PathBuf,
     /// Every request with an earlier outcome is in the backup.
     complete_until: String,
-    /// Entries that are included although the disks do not say that they were committed.
+    /// Entries that are included although no disk records them as committed.
     unconfirmed_entries: u64,
     left_out: u64,
     /// The shard whose log lacks a message that these requests come after.
     left_out_because_of: Option<u16>,
-    /// The first 10,000 of them.
+    /// The first 10,000 requests that were left out.
     left_out_requests: Vec<RequestLine>,
 }
 

@@ -1,4 +1,4 @@
-//! What a dead node kept goes to another one.
+//! `paycore cluster replace-node`: moves a dead node's replicas to a new node.
 
 use super::drive::{Operator, PERHAPS_MAX, after, too_few};
 use super::plan;
@@ -7,7 +7,7 @@ use super::zones;
 use app::exit::Failure;
 
 impl Operator {
-    /// Gives everything that a dead node keeps to an heir, and has the directory say that the dead one never comes back.
+    /// Moves a dead node's replicas to `heir`, and retires the dead node permanently.
     pub(super) async fn replace_node(
         &mut self,
         dead: u64,
@@ -31,7 +31,7 @@ impl Operator {
         self.finish(&steps)
     }
 
-    /// The cluster, once nobody in it hears from a node any more.
+    /// Waits until no peer reports `node` as up, and returns that view.
     async fn is_dead(&self, node: u64) -> Result<View, Failure> {
         let until = after(PERHAPS_MAX);
         loop {
@@ -40,7 +40,7 @@ impl Operator {
                 return Err(Failure::coded("NODE_ALIVE", format!("node {node} is still running")));
             }
             let Some(other) = view.who_hears(node) else { return Ok(view) };
-            let what = format!("node {node} does not answer here, but node {other} hears from it");
+            let what = format!("node {node} does not answer here, but node {other} still reaches it");
             if std::time::Instant::now() >= until {
                 return Err(Failure::coded("NODE_ALIVE", what));
             }
@@ -49,10 +49,10 @@ impl Operator {
     }
 }
 
-/// Whether every shard of which a dead node has a replica can do without it.
+/// Checks that every group with a replica on the dead node still has a quorum.
 fn has_majorities(view: &View, dead: u64) -> Result<(), Failure> {
     for (shard, at) in &view.shards {
-        // Of a shard of which nobody tells anything, everybody is down.
+        // If no node reports a group, all its replicas are down.
         let is_concerned = at.has(dead) || at.voters.is_empty();
         let (alive, voters) = (at.voters.iter().filter(|node| view.is_up(**node)), at.voters.len());
         let alive = alive.count();

@@ -1,8 +1,9 @@
-//! Restarts nodes one after the other, while the others go on.
+//! Rolling restarts.
 //!
-//! A node is drained, ends, comes back, catches up, and may lead again before the next one's turn. All of that is seen on
-//! the nodes themselves: when each began to run, and whether it is drained for a restart. So whoever is killed in between is
-//! started again with the time at which he began, finds who is still to be restarted, and ends what was begun.
+//! Each node is drained, restarted and, once it has caught up, undrained before the next one
+//! starts. Progress is read from the nodes: their start times, and whether they are drained for a
+//! restart. So an interrupted command can be run again with `--since` and its original start time.
+//! It then completes the restart in progress and continues with the remaining nodes.
 
 use std::time::{Duration, Instant, SystemTime};
 
@@ -17,36 +18,35 @@ use super::turn::{self, Turn};
 use super::view::View;
 use app::exit::Failure;
 
-/// Who is restarted, and how.
+/// Which nodes to restart, and how.
 #[derive(Clone, Debug)]
 pub(super) struct Roll {
-    /// These nodes; all, when there are none.
+    /// Empty for all nodes.
     pub(super) nodes: Vec<u64>,
-    /// What restarts a node; without it the node is asked to end.
+    /// The command that restarts a node. Without one, the node is asked to exit.
     pub(super) hook: Option<Hook>,
     /// How long a node may take to come back.
     pub(super) wait: Duration,
-    /// Why a node is due.
     pub(super) due: Due,
 }
 
-/// Why a node is due to be restarted.
+/// The condition under which a node needs a restart.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Due {
-    /// It has run since before this.
+    /// The node was started before this time.
     Since(Timestamp),
-    /// Its release does not know this feature level.
+    /// The node's release does not support this feature level.
     Below(u32),
 }
 
-/// A node's turn: what this command itself has done about it.
+/// This command's progress with one node.
 #[derive(Clone, Copy, Debug, Default)]
 struct Begun {
-    /// The run that was ended.
+    /// The id of the process run that was stopped.
     ended: Option<u64>,
-    /// When a node that is away must be back.
+    /// The deadline for the node to come back.
     back_by: Option<Instant>,
-    /// When what may be wrong for good must have passed.
+    /// The deadline for retrying errors that may be permanent.
     perhaps_until: Option<Instant>,
 }
 
@@ -65,13 +65,12 @@ impl Roll {
 }
 
 impl Operator {
-    /// Restarts every node that is due.
     pub(super) async fn restart(&mut self, roll: &Roll, yes: bool) -> Result<(), Failure> {
         let steps = self.roll(roll, "restart these nodes one at a time", yes).await?;
         self.finish(&steps)
     }
 
-    /// The same, and gives what was done.
+    /// Restarts every node that is due, and returns the steps taken.
     pub(super) async fn roll(
         &mut self,
         roll: &Roll,
@@ -93,7 +92,7 @@ impl Operator {
             self.screen.say(format_args!("  done: {step}"));
         }
         if !nodes.is_empty() {
-            // Whoever came last leads nothing.
+            // The node that was restarted last leads no group, so rebalance.
             let view = self.led().await?;
             let leads = plan::spread_leaders_of(&view, |group| !view.is_pinned(group));
             self.take_all(&leads).await?;
@@ -102,13 +101,15 @@ impl Operator {
         Ok(done)
     }
 
-    /// The nodes that are due or whose restart was not brought to its end, the latter first. Waits for those that are away.
+    /// The nodes to restart, starting with those whose restart was interrupted. Waits for nodes
+    /// that are down.
     async fn all_due(&mut self, roll: &Roll) -> Result<Vec<u64>, Failure> {
         let back_by = after(roll.wait);
         let (view, asked_at) = loop {
             let asked_at = SystemTime::now();
             let view = self.look_around().await?;
-            // Who answers and does not take part yet does not know yet what it was drained for.
+            // A node that answers but has not finished starting does not yet know why it was
+            // drained.
             let away = view.members().into_iter().find(|node| !view.is_up(*node));
             match away {
                 None => break (view, asked_at),
@@ -123,7 +124,7 @@ impl Operator {
         let answer =
             view.nodes.iter().filter_map(|(node, seen)| Some((*node, seen.status.as_ref()?)));
         let due = answer.filter(|(_, status)| {
-            // A restart that was begun is ended, whoever is meant.
+            // Complete an interrupted restart even if that node was not selected.
             status.is_restarting || roll.is_due(status, asked_at)
         });
         let mut due: Vec<(bool, u64)> =
@@ -134,7 +135,7 @@ impl Operator {
         Ok(nodes)
     }
 
-    /// Brings one node's restart to its end.
+    /// Runs one node's restart to completion.
     async fn take_turn(&mut self, node: u64, roll: &Roll) -> Result<(), Failure> {
         let mut begun = Begun::default();
         loop {
@@ -164,12 +165,12 @@ impl Operator {
         }
     }
 
-    /// Waits for a node that is away, as long as it may be.
+    /// Pauses for a node that is down, or fails after `roll.wait`.
     async fn await_back(&self, node: u64, roll: &Roll, begun: &mut Begun) -> Result<(), Failure> {
         if Instant::now() >= *begun.back_by.get_or_insert_with(|| after(roll.wait)) {
             return Err(not_back(node));
         }
-        self.pause(&format!("node {node} comes back")).await
+        self.pause(&format!("waiting for node {node} to come back")).await
     }
 
     async fn do_turn(
@@ -212,7 +213,7 @@ impl Operator {
     }
 }
 
-/// Says how to go on after a failure.
+/// Adds a hint on how to resume.
 fn resumable(failure: Failure, due: Due) -> Failure {
     match due {
         Due::Since(since) => {
@@ -223,7 +224,7 @@ fn resumable(failure: Failure, due: Due) -> Failure {
     }
 }
 
-/// Whether the cluster is large enough for these restarts.
+/// Checks that every group keeps its quorum during each of these restarts.
 fn can_do_without(view: &View, nodes: &[u64]) -> Result<(), Failure> {
     let alone = nodes.iter().find_map(|node| Some((*node, turn::alone(view, *node)?)));
     let Some((node, shard)) = alone else { return Ok(()) };

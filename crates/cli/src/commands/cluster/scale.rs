@@ -49,7 +49,7 @@ impl Operator {
         self.screen.show(&Planned { steps: outline(&view, &steps) })
     }
 
-    /// Brings the cluster to so many groups, and returns the steps that it took.
+    /// Changes the number of groups to `groups`. Returns the steps taken.
     pub(super) async fn scale(&mut self, groups: u16, yes: bool) -> Result<Vec<String>, Failure> {
         let (view, mut steps) = self.plan_scale(groups).await?;
         self.warn_of_unused(&view);

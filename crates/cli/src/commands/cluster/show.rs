@@ -1,4 +1,4 @@
-//! A cluster for a person, and for a program.
+//! The output of `paycore cluster status`, as tables and as JSON.
 
 use std::fmt::Write as _;
 
@@ -11,7 +11,6 @@ use super::view::{Seen, ShardView, View};
 use super::zones::{self, Zones};
 use app::output::{Paint, Show};
 
-/// Everything that the nodes said.
 #[derive(Debug, Serialize)]
 pub(super) struct Status {
     nodes: Vec<NodeLine>,
@@ -24,7 +23,7 @@ pub(super) struct Status {
     /// What to do about a jump of the clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     clock_advice: Option<String>,
-    /// It was restored for a drill.
+    /// Whether the cluster was restored with `--drill`.
     drill: bool,
 }
 
@@ -34,13 +33,13 @@ struct NodeLine {
     address: String,
     zone: Option<String>,
     up: bool,
-    /// It answers this command, but no other node can connect to it.
+    /// The node answers this command, but no other node can connect to it.
     unreachable: bool,
     warnings: Vec<String>,
-    /// Why it does not answer this command.
+    /// Why the node does not answer this command.
     #[serde(skip_serializing_if = "Option::is_none")]
     down_because: Option<String>,
-    /// It has left the cluster permanently.
+    /// The node has left the cluster permanently.
     retired: bool,
     drained: bool,
     restarting: bool,
@@ -61,7 +60,7 @@ struct NodeLine {
 
 #[derive(Debug, Serialize)]
 struct GroupLine {
-    /// Its first shard.
+    /// The group's first shard.
     group: u16,
     /// As in `0-7`.
     shards: String,
@@ -80,7 +79,6 @@ struct GroupLine {
 struct ShardLine {
     shard: u16,
     group: u16,
-    /// It is the meta group.
     meta: bool,
     leader: Option<u64>,
     term: u64,
@@ -257,7 +255,7 @@ impl Show for Status {
         }
         let mut text = format!("{}\n\n{}", aligned(&nodes, paint), aligned(&shards, paint));
         if let Some(meta) = self.shards.iter().find(|shard| shard.meta) {
-            let _ = write!(text, "\n\nmeta is shard {} to the other commands", meta.shard);
+            let _ = write!(text, "\n\nto name the meta group in other commands, use shard {}", meta.shard);
         }
         let expiries = self.nodes.iter();
         let expiries =
@@ -265,17 +263,17 @@ impl Show for Status {
         if let Some((at, node)) = expiries.min() {
             let _ = write!(
                 text,
-                "\nof the nodes that answer, node {node} has the first certificate to expire: {at}"
+                "\nfirst certificate to expire on a reachable node: {at} (node {node})"
             );
         }
         if self.drill {
-            let _ = write!(text, "\nthis cluster is a drill: no bank and no webhook is called");
+            let _ = write!(text, "\nthis cluster is a drill: banks and webhooks are not called");
         }
         for shard in firsts().filter(|shard| shard.changing) {
-            let _ = write!(text, "\ngroup {}: a change of voters is not complete", shard.group);
+            let _ = write!(text, "\ngroup {}: a membership change is in progress", shard.group);
         }
         for group in self.groups.iter().filter(|group| group.regrouping) {
-            let _ = write!(text, "\ngroup {}: a split or a merge is not complete", group.group);
+            let _ = write!(text, "\ngroup {}: a split or merge is in progress", group.group);
         }
         for group in self.groups.iter().filter(|group| group.pinned) {
             let _ = write!(text, "\ngroup {}: the leader is pinned", group.group);
@@ -333,7 +331,7 @@ const fn state(node: &NodeLine) -> &'static str {
     }
 }
 
-/// The level that is in force there, and the greatest that its release knows.
+/// The node's current feature level, and the highest that its release supports.
 fn level(node: &NodeLine) -> String {
     match (node.level, node.level_max) {
         (Some(level), Some(level_max)) => format!("{level} of {level_max}"),
@@ -341,7 +339,7 @@ fn level(node: &NodeLine) -> String {
     }
 }
 
-/// What is free, in gigabytes and as a part of all.
+/// Free disk space, in GiB and as a percentage.
 fn free(node: &NodeLine) -> String {
     let (Some(free), Some(total)) = (node.free_bytes, node.total_bytes) else {
         return "-".to_owned();
@@ -358,7 +356,7 @@ fn row<const N: usize>(cells: [&str; N]) -> Vec<String> {
     cells.map(ToOwned::to_owned).to_vec()
 }
 
-/// Rows under their heads, two spaces between columns.
+/// Aligns rows into columns two spaces apart. The first row is the header.
 fn aligned(rows: &[Vec<String>], paint: Paint) -> String {
     let columns = rows.first().map_or(0, Vec::len);
     let width = |column: usize| {

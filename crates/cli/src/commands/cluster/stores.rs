@@ -26,9 +26,9 @@ struct BaseLine {
     from: String,
     until: String,
     groups: usize,
-    /// Of all its files, including those that it shares with other bases.
+    /// The size of all its files, including those shared with other bases.
     bytes: u64,
-    /// An object that it needs, and that is missing or cut short.
+    /// A required object that is missing or truncated.
     #[serde(skip_serializing_if = "Option::is_none")]
     lacks: Option<String>,
 }

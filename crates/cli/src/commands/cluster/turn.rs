@@ -1,36 +1,36 @@
-//! What a node whose turn it is to restart needs next: a plain function of what is seen.
+//! Chooses the next action in a node's restart, as a pure function of the view.
 //!
-//! Invariant: a node is ended only while every shard of it has a majority of voters beside it that have caught up, and while
-//! every other member of the cluster is up; so never two at once.
+//! Invariant: a node is stopped only while all other members are up, and each of its groups has a
+//! caught-up majority without it. So two nodes are never stopped at once.
 
 use wire::proto::cluster::NodeStatus;
 
 use super::view::View;
 
-/// Entries that a replica may lack and yet count as caught up: what a busy shard commits in a few round trips.
+/// The largest lag, in entries, that counts as caught up. A busy group commits this many in a few
+/// round trips.
 const LAG_MAX: u64 = 1_000;
 
-/// What brings a node's restart nearer to its end.
+/// The next action in a node's restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Turn {
-    /// Let nothing be led from it.
+    /// Move leadership off the node.
     Drain,
-    /// End its process.
+    /// Stop its process.
     End,
-    /// It is back: let it lead again.
+    /// Allow the restarted node to lead again.
     Undrain,
-    /// Look again soon; for what.
+    /// Poll again, for the given reason.
     Wait(String),
-    /// It is so.
     Done,
 }
 
-/// What comes next for a node that answers; `is_due` says that it has not been restarted yet.
+/// The next action for a reachable node. `is_due` means that it has not been restarted yet.
 pub(super) fn next(view: &View, status: &NodeStatus, is_due: bool) -> Turn {
     let node = status.node_id;
     if !is_due {
         return match lags(view, node) {
-            Some(shard) => Turn::Wait(format!("node {node} catches up with shard {shard}")),
+            Some(shard) => Turn::Wait(format!("node {node} is catching up on shard {shard}")),
             None if status.is_restarting => Turn::Undrain,
             None => Turn::Done,
         };
@@ -47,7 +47,7 @@ pub(super) fn next(view: &View, status: &NodeStatus, is_due: bool) -> Turn {
     Turn::End
 }
 
-/// Why the cluster cannot do without a node now; nothing, when it can.
+/// Why the node cannot be stopped now, or `None` if it can.
 fn needs(view: &View, node: u64) -> Option<String> {
     if let Some(down) =
         view.members().into_iter().find(|other| *other != node && !view.is_up(*other))
@@ -64,31 +64,31 @@ fn needs(view: &View, node: u64) -> Option<String> {
         let others = at.voters.iter().filter(|voter| **voter != node);
         let ready = others.filter(|voter| has_caught_up(view, *shard, **voter)).count();
         if at.voters.contains(&node) && ready <= at.voters.len() / 2 {
-            return Some(format!("shard {shard} has no majority that has caught up without it"));
+            return Some(format!("shard {shard} has no caught-up majority without this node"));
         }
     }
     None
 }
 
-/// A shard that could not do without one of its voters even if all others were well: its restart would be an outage.
+/// A group that loses its quorum without `node`, even if all other voters are healthy.
 pub(super) fn alone(view: &View, node: u64) -> Option<u16> {
     let is_alone = |voters: usize| voters.saturating_sub(1) <= voters / 2;
     let mut shards = view.shards.iter().filter(|(_, at)| at.voters.contains(&node));
     shards.find(|(_, at)| is_alone(at.voters.len())).map(|(shard, _)| *shard)
 }
 
-/// A shard of a node's with which it has not caught up.
+/// A group in which the node's replica has not caught up.
 fn lags(view: &View, node: u64) -> Option<u16> {
     if !view.is_up(node) {
-        // What it keeps shows when it takes part.
+        // A node reports its replicas only after it has finished starting.
         return view.shards.iter().find(|(_, at)| at.has(node)).map(|(shard, _)| *shard);
     }
     let mut shards = view.shards.iter().filter(|(_, at)| at.has(node));
     shards.find(|(shard, _)| !has_caught_up(view, **shard, node)).map(|(shard, _)| *shard)
 }
 
-/// Whether a replica follows its shard's present leader closely, as it says itself; the leader's own memory of it may be of
-/// an earlier run.
+/// Whether a replica is close behind its current leader. This uses the replica's own report,
+/// because the leader's record may predate the restart.
 fn has_caught_up(view: &View, shard: u16, node: u64) -> bool {
     let leader = view.shards.get(&shard).and_then(|at| at.leader);
     let Some(leader) = leader.filter(|_| view.is_up(node)) else { return false };
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
     use crate::commands::cluster::view::Seen;
 
-    /// Three nodes that keep one shard, which node 1 leads.
+    /// Three nodes with one shard, which node 1 leads.
     fn cluster() -> BTreeMap<u64, Seen> {
         let member = |node_id| MemberState { node_id, is_voter: true, ..MemberState::default() };
         let replica = |node| ReplicaState {
@@ -154,17 +154,17 @@ mod tests {
         assert!(matches!(turn(&nodes, 2, false), Turn::Wait(_)));
         let here = &mut status(&mut nodes, 2).replicas[0];
         (here.last_log_index, here.leader) = (4_900, 0);
-        assert!(matches!(turn(&nodes, 2, false), Turn::Wait(_)), "it hears no leader yet");
+        assert!(matches!(turn(&nodes, 2, false), Turn::Wait(_)), "it knows no leader yet");
         status(&mut nodes, 2).replicas[0].leader = 1;
         assert_eq!(turn(&nodes, 2, false), Turn::Undrain);
         status(&mut nodes, 2).is_restarting = false;
         assert_eq!(turn(&nodes, 2, false), Turn::Done);
         status(&mut nodes, 2).is_started = false;
-        assert!(matches!(turn(&nodes, 2, false), Turn::Wait(_)), "it does not take part yet");
+        assert!(matches!(turn(&nodes, 2, false), Turn::Wait(_)), "it is still starting");
     }
 
     #[test]
-    fn nobody_is_ended_whom_a_shard_needs() {
+    fn a_node_that_a_quorum_needs_is_not_stopped() {
         let mut nodes = cluster();
         status(&mut nodes, 1).is_restarting = true;
         assert!(matches!(turn(&nodes, 1, true), Turn::Wait(_)), "it still leads");
@@ -178,11 +178,11 @@ mod tests {
         assert!(matches!(turn(&nodes, 2, true), Turn::Wait(_)), "another one is down");
         let mut nodes = cluster();
         status(&mut nodes, 1).replicas[0].role = Role::Voter.into();
-        assert!(matches!(turn(&nodes, 2, true), Turn::Wait(_)), "nobody leads");
+        assert!(matches!(turn(&nodes, 2, true), Turn::Wait(_)), "there is no leader");
     }
 
     #[test]
-    fn who_has_at_most_one_companion_is_alone() {
+    fn a_group_of_at_most_two_voters_needs_each_of_them() {
         let mut nodes = cluster();
         assert_eq!(alone(&View::of(nodes.clone()), 1), None);
         for node in 1..=3 {

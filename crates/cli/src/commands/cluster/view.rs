@@ -1,4 +1,4 @@
-//! The cluster as its nodes show it, put together.
+//! A view of the cluster, merged from the status of every reachable node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,17 +10,17 @@ use wire::{ChangedSetting, FixedSettings};
 
 use super::admin_client::AdminClient;
 
-/// How often nodes that others named are asked in turn: the cluster's nodes all know each other, or nearly.
+/// Rounds of discovery, each of which queries the nodes learned in the one before. Nearly all nodes
+/// know each other, so few are needed.
 const ROUNDS: usize = 3;
 
-/// A cluster at one moment, or nearly.
+/// An approximate snapshot of the cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct View {
-    /// Every node that is known, by its id.
     pub(super) nodes: BTreeMap<u64, Seen>,
     /// Every Raft group, by its first shard. The meta group's number follows the last shard's.
     pub(super) shards: BTreeMap<u16, ShardView>,
-    /// The meta group's number, once a node has said how many shards there are.
+    /// The meta group's number, once a node has reported the shard count.
     pub(super) meta: Option<u16>,
     /// How many replicas each shard should have.
     pub(super) replication: usize,
@@ -28,38 +28,33 @@ pub(super) struct View {
     pub(super) silent: BTreeMap<u64, String>,
 }
 
-/// A node.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Seen {
-    /// Where it listens.
     pub(super) address: String,
-    /// What it says; nothing, when it does not answer.
+    /// `None` if the node does not answer.
     pub(super) status: Option<NodeStatus>,
 }
 
-/// A group, as its leader shows it; without a leader, as the replica with the latest term does.
+/// A group as its leader reports it, or else as the replica with the highest term does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ShardView {
     /// Its shards and its epoch.
     pub(super) id: GroupId,
-    /// It has ended in a split or a merge, and no node runs its successor yet.
+    /// The group has ended in a split or a merge, and no node runs its successor yet.
     pub(super) is_sealed: bool,
-    /// Who leads.
     pub(super) leader: Option<u64>,
-    /// The term.
     pub(super) term: u64,
-    /// Who votes; of both sets, while they change.
+    /// The union of the old and new voters during a change.
     pub(super) voters: BTreeSet<u64>,
-    /// Who receives entries and does not vote.
     pub(super) learners: BTreeSet<u64>,
-    /// A change of voters was begun and is not complete.
+    /// A voter change is in progress.
     pub(super) is_changing: bool,
-    /// The entries that each member lacks.
+    /// The number of entries that each member is behind.
     pub(super) lag: BTreeMap<u64, u64>,
 }
 
 impl View {
-    /// Asks every node that is known, and those whom they name.
+    /// Queries all known nodes, and the nodes that they report.
     pub(super) async fn gather(known: &BTreeMap<u64, String>, admin: &AdminClient) -> Self {
         let mut nodes: BTreeMap<u64, Seen> = known
             .iter()
@@ -100,7 +95,7 @@ impl View {
         )
     }
 
-    /// Puts together what the nodes have said.
+    /// Merges the nodes' reports.
     pub(super) fn of(nodes: BTreeMap<u64, Seen>) -> Self {
         let statuses = || nodes.values().filter_map(|seen| seen.status.as_ref());
         let count = statuses().map(|status| status.shards).max();
@@ -111,7 +106,7 @@ impl View {
         for shard in meta.into_iter().flat_map(|meta| 0..=meta) {
             let said = reports.iter().filter(|(_, at)| at.shard == u32::from(shard));
             let is_sealed = said.clone().any(|(_, at)| at.is_sealed);
-            // A leader's word counts more than a follower's of the same term.
+            // Within a term, prefer the leader's report.
             let group = match said.max_by_key(|(_, at)| (at.term, at.role() == Role::Leader)) {
                 Some((node, at)) => ShardView { is_sealed, ..ShardView::of(*node, at) },
                 None => ShardView { id: GroupId::single(shard), ..ShardView::default() },
@@ -122,17 +117,17 @@ impl View {
         Self { nodes, shards, meta, replication, silent: BTreeMap::new() }
     }
 
-    /// Whether a node answers and takes part.
+    /// Whether a node answers and has finished starting.
     pub(super) fn is_up(&self, node: u64) -> bool {
         self.status(node).is_some_and(|status| status.is_started)
     }
 
-    /// What a node says; nothing, when it does not answer.
+    /// A node's status, or `None` if it does not answer.
     pub(super) fn status(&self, node: u64) -> Option<&NodeStatus> {
         self.nodes.get(&node)?.status.as_ref()
     }
 
-    /// Who hears from a node that perhaps does not answer here.
+    /// Another node that sees `node` as up, although this command may not reach it.
     pub(super) fn who_hears(&self, node: u64) -> Option<u64> {
         let is_heard = |status: &&NodeStatus| {
             status.node_id != node
@@ -203,7 +198,7 @@ impl View {
         statuses.any(|status| status.retired_nodes.contains(&node))
     }
 
-    /// What a node says of its replica of a shard, unless it belongs to a superseded group.
+    /// A node's report of its replica of a shard, unless that belongs to a superseded group.
     pub(super) fn replica(&self, shard: u16, node: u64) -> Option<&ReplicaState> {
         let state = self.status(node)?.replicas.iter().find(|at| at.shard == u32::from(shard))?;
         (self.group_of(shard)?.id == group_id(state)).then_some(state)
@@ -214,7 +209,7 @@ impl View {
         self.status(node).is_some_and(|status| status.is_started && !status.is_drained)
     }
 
-    /// The nodes that vote somewhere.
+    /// The nodes that vote in any group.
     pub(super) fn members(&self) -> BTreeSet<u64> {
         self.shards.values().flat_map(|shard| shard.voters.iter().copied()).collect()
     }
@@ -253,7 +248,7 @@ impl ShardView {
         }
     }
 
-    /// Whether a node is in the shard in any part.
+    /// Whether a node is a voter or a learner.
     pub(super) fn has(&self, node: u64) -> bool {
         self.voters.contains(&node) || self.learners.contains(&node)
     }
@@ -264,8 +259,9 @@ fn group_id(replica: &ReplicaState) -> GroupId {
     GroupId::from_bits(replica.group_id.unwrap_or(replica.shard))
 }
 
-/// Each replica with its node, except those of superseded groups: a lagging node still reports them, and their terms do not
-/// compare with a successor's. A replica without members has not heard from its group yet.
+/// Each replica with its node. Replicas of superseded groups are left out: a lagging node still
+/// reports them, and their terms are not comparable with a successor's. So are replicas without
+/// members, which their group has not contacted yet.
 fn current_reports<'a>(
     statuses: impl Iterator<Item = &'a NodeStatus>,
 ) -> Vec<(u64, &'a ReplicaState)> {
@@ -276,7 +272,7 @@ fn current_reports<'a>(
     reports
 }
 
-/// The nodes that a node names, and where they listen.
+/// The ids and addresses of the nodes in a status report.
 fn named(status: &NodeStatus) -> Vec<(u64, String)> {
     let members = status.replicas.iter().flat_map(|at| &at.members);
     let members = members.map(|member| (member.node_id, member.address.clone()));
@@ -290,7 +286,8 @@ mod tests {
 
     use super::*;
 
-    /// One of two nodes with four shards. It believes that it leads these groups.
+    /// One of two nodes in a cluster of four shards. It reports itself as the leader of these
+    /// groups.
     fn node(node_id: u64, term: u64, groups: &[GroupId]) -> (u64, Seen) {
         let member = |node_id| MemberState { node_id, is_voter: true, ..MemberState::default() };
         let mut status = NodeStatus { node_id, shards: 4, ..NodeStatus::default() };

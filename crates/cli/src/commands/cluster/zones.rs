@@ -10,7 +10,7 @@ use app::exit::Failure;
 pub(super) struct Zones<'a>(BTreeMap<u64, &'a str>);
 
 impl<'a> Zones<'a> {
-    /// A node's own word counts. Its peers speak for it while it is down.
+    /// Uses a node's own report, or its peers' while it is down.
     pub(super) fn of(view: &'a View) -> Self {
         let statuses = || view.nodes.values().filter_map(|seen| seen.status.as_ref());
         let peers =

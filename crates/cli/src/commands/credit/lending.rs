@@ -141,7 +141,7 @@ fn portfolio(rows: &[PortfolioRow]) -> View {
     View { json: json!({ "data": rows.iter().map(to_json).collect::<Vec<_>>() }), text }
 }
 
-/// Reads whole lists, and returns the items with the earliest deadlines and the number of all.
+/// Reads whole lists. Returns the items with the earliest deadlines, and the total count.
 async fn most_urgent(
     client: &Client,
     lists: &[WorkList],

@@ -30,11 +30,11 @@ const OPTIONAL: [&str; 6] = ["rate", "day_count", "bill_day", "arrears", "penalt
 pub(super) struct Loan {
     pub(super) row: u64,
     pub(super) request: ImportLoanRequest,
-    /// About when its first unpaid period began.
+    /// The approximate start of its first unpaid period.
     pub(super) unpaid_from: Option<BusinessDate>,
 }
 
-/// The first bad rows of a file, and the number of all.
+/// The first bad rows of a file, and their total count.
 #[derive(Default)]
 pub(super) struct BadRows {
     pub(super) first: BTreeMap<u64, String>,

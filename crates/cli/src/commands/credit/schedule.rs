@@ -1,4 +1,4 @@
-//! A repayment schedule as it is shown.
+//! The output view of a repayment schedule.
 
 use app::output::{Paint, Show};
 use comfy_table::{CellAlignment, Table, presets};

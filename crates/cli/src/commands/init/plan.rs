@@ -1,4 +1,4 @@
-//! Where each process of a new cluster runs, and the topology that says so.
+//! Places the processes of a new cluster on hosts, and writes the topology.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -32,7 +32,7 @@ impl NodeHost {
     }
 }
 
-/// A host in its one spelling. It is safe as a folder's name and as a word of a shell command.
+/// Parses and normalizes a host. The result is safe as a folder name and as a shell word.
 pub(super) fn parse_host(text: &str) -> Result<String, String> {
     let is_label = |label: &str| {
         (1..=LABEL_BYTES_MAX).contains(&label.len())
@@ -53,7 +53,7 @@ pub(super) fn parse_host(text: &str) -> Result<String, String> {
     }
 }
 
-/// A host as it stands before a colon.
+/// A host for use in `HOST:PORT`, with brackets for IPv6.
 pub(super) fn bracketed(host: &str) -> String {
     if host.contains(':') { format!("[{host}]") } else { host.to_owned() }
 }

@@ -44,9 +44,6 @@ impl ListFlags {
     }
 
     /// Prints a page. `row` gives an item's JSON form and its cells under `header`.
-    ///
-    /// # Errors
-    /// When stdout fails.
     pub fn show<T, J: Serialize, const N: usize>(
         screen: &Screen,
         page: &ListPage<T>,
@@ -75,10 +72,7 @@ impl ListFlags {
     }
 }
 
-/// Parses the value of a list's `--metadata` flag.
-///
-/// # Errors
-/// When it has no `=`.
+/// Parses the `KEY=VALUE` of a list's `--metadata` flag.
 pub fn metadata_pair(text: &str) -> Result<(String, String), &'static str> {
     let (key, value) = text.split_once('=').ok_or("write KEY=VALUE, such as order=1042")?;
     Ok((key.to_owned(), value.to_owned()))

@@ -1,7 +1,8 @@
-//! `paycore repayment send --full` and `--minimum`: the card's bill says how much.
+//! `paycore repayment send --full` and `--minimum`, which take the amount from the card's bill.
 //!
-//! A bill changes, not least by being repaid, and a key is good for one amount. So a key that was given is looked up first, and what was repaid
-//! under it is sent again: the ledger then repeats its answer, or says that the key was used for another card.
+//! A bill changes, for example by being repaid, but a key is valid for only one amount. So a given
+//! key is looked up first, and its original amount is sent again. The ledger then replays the
+//! outcome, or reports that the key was used for another card.
 
 use client::{AccountId, Freshness, Money, Operation, Portion, RepaymentId, Subject};
 use ledger::{AccountKind, Currency, Rejection};
@@ -15,7 +16,7 @@ use app::block_on;
 use app::exit::Failure;
 use app::output::{Paint, Show, time};
 
-/// What a bill asks for.
+/// The amount due on a bill.
 #[derive(Debug, Serialize)]
 pub(super) struct Billed {
     part: &'static str,
@@ -24,13 +25,13 @@ pub(super) struct Billed {
     fetch_time: String,
 }
 
-/// A repayment as it is shown when it is sent.
+/// The output of `repayment send`.
 #[derive(Debug, Serialize)]
 pub(super) struct Repaid<'a> {
-    /// Absent when the bill asks for nothing.
+    /// Absent if nothing is due.
     #[serde(flatten)]
     pub(super) done: Option<Done>,
-    /// Absent when no bill was asked for.
+    /// Absent if the amount did not come from a bill.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) bill: Option<&'a Billed>,
 }
@@ -77,7 +78,7 @@ pub(super) fn repay(
     else {
         return Ok(());
     };
-    // An earlier attempt may have been on its way when the key was looked up.
+    // An earlier attempt may have been in flight when the key was looked up.
     if failure.code() == Some(Rejection::KeyReused.code())
         && let Some(before) = repaid_before(args, payer, context)?
     {
@@ -86,10 +87,10 @@ pub(super) fn repay(
     Err(failure)
 }
 
-/// How much went under the key that was given, if anything did.
+/// The amount already repaid under the given key, if any.
 ///
 /// # Errors
-/// What the ledger has said under it, if that was no.
+/// The key's rejection, if that was its outcome.
 fn repaid_before(
     args: &Send,
     payer: AccountId,

@@ -1,4 +1,4 @@
-//! `paycore repayment list`: what went from and to an account's cards.
+//! `paycore repayment list`: payments to and from an account's cards.
 
 use client::EventId;
 use serde::Serialize;
@@ -35,7 +35,7 @@ pub(super) struct Args {
 #[derive(Debug, Serialize)]
 struct Listed {
     repayments: Vec<RepaymentView>,
-    /// What `--after` takes, where there may be more.
+    /// The `--after` value for the next page, if there may be one.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_after: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! `paycore repayment reconcile`: a bank's file of a day beside the books.
+//! `paycore repayment reconcile`: compares a bank's daily file with the ledger.
 
 use std::path::PathBuf;
 

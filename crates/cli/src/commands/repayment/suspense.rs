@@ -1,4 +1,4 @@
-//! `paycore repayment suspense`: what was booked to suspense and is not cleared.
+//! `paycore repayment suspense`: lists the uncleared payments in suspense.
 
 use client::SuspenseCase;
 use serde::Serialize;
@@ -29,10 +29,10 @@ struct Listed {
 #[derive(Debug, Serialize)]
 struct Case {
     reference: String,
-    /// With its bank; empty when it is another tenant's.
+    /// The card with its bank. Empty if it is another tenant's.
     card: String,
     amount: Amount,
-    /// Whether somebody owes it; otherwise it is owed to somebody.
+    /// Whether the amount must be collected, as opposed to paid out.
     collect: bool,
     book_time: String,
 }
@@ -53,7 +53,7 @@ pub(super) fn run(around: &Invocation) -> Result<(), Failure> {
     let context = CliContext::new(around)?;
     app::block_on(async {
         let (client, mut cases) = (context.connect().await?, Vec::<SuspenseCase>::new());
-        // The audit says which currencies there are.
+        // The audit lists the currencies in use.
         for sum in client.audit().await?.sums {
             cases.extend(client.suspense(sum.currency).await?);
         }

@@ -177,7 +177,6 @@ impl Inputs {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         &self.customer().reach
     }

@@ -240,7 +240,6 @@ fn stages(allowed: &'static [Stage]) -> impl TypedValueParser<Value = ServiceSta
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Apply(Apply { reach, .. })

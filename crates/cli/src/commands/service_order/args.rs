@@ -236,7 +236,6 @@ pub(super) struct Funding {
 }
 
 impl Args {
-    /// The flags that say how to connect to the cluster.
     pub const fn reach(&self) -> &Connection {
         match &self.command {
             Command::Confirm { target, .. }

@@ -18,11 +18,11 @@ use crate::commands::context::{CliContext, read_currency, read_money};
 use crate::commands::list::flags::ListFlags;
 use crate::commands::service;
 
-/// How long a command waits for an attempt's result, and how often it looks. Only a slow bank takes longer.
+/// How long a command waits for an attempt's result, and how often it polls. Only a slow bank takes
+/// longer.
 const WAIT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(25);
 
-/// Runs the command.
 pub fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     let context = &CliContext::new(around)?;
     let reason = args.reach().credentials.reason.clone().unwrap_or_default();

@@ -25,7 +25,7 @@ use crate::backup::store::{Base, BaseGroup, BaseShard, Segment, Store};
 const CHECKPOINT_WAIT_MAX: Duration = Duration::from_secs(300);
 const PIECE_WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// A base on its way. Dropping it ends its thread at the next piece.
+/// A base upload in progress. Dropping it ends its thread at the next piece.
 pub(super) struct Upload {
     pub(super) groups: BTreeSet<u32>,
     number: u64,
@@ -34,9 +34,9 @@ pub(super) struct Upload {
     reports: Receiver<Report>,
 }
 
-/// What the writer of the log must know.
+/// Events that the upload reports to the log writer.
 pub(super) enum Progress {
-    /// The group's log is needed from behind this entry on.
+    /// The group's log is needed after this entry.
     Opened {
         group: u32,
         index: u64,
@@ -52,7 +52,7 @@ enum Report {
     Group(BaseGroup),
 }
 
-/// The thread's part.
+/// The state of the upload thread.
 struct Uploader {
     store: Arc<Store>,
     number: u64,
@@ -108,7 +108,7 @@ impl Upload {
         Ok(Self { groups, number, log_bytes: last.log_bytes, stored: Vec::new(), reports })
     }
 
-    /// The next news, if there is any.
+    /// The next event, if there is one.
     pub(super) fn progress(&mut self) -> Option<Progress> {
         loop {
             match self.reports.try_recv() {
@@ -187,7 +187,7 @@ impl Uploader {
             .map_err(|why| broken(&why))
     }
 
-    /// Copies one file from the node. A volume that has rotted there must not reach the store.
+    /// Copies one file from the node. A volume that is corrupt there must not reach the store.
     fn copy(
         &self,
         file: OfferedFile,

@@ -19,24 +19,24 @@ const ROUND_BYTES_MAX: u64 = 64 << 20;
 /// How long a leader may take for a page.
 const PAGE_WAIT_MAX: Duration = Duration::from_secs(3);
 
-/// The nodes are asked how they do after every failure, and otherwise this often.
+/// The nodes' status is read after every failure, and otherwise this often.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 
 pub(super) struct Nodes {
     known: BTreeMap<u64, String>,
     pub(super) admin: AdminClient,
     pub(super) view: View,
-    /// `None` once the view is in doubt.
+    /// When the view was read. `None` if it may be stale.
     looked: Option<Instant>,
     /// Connections to the leaders, by node.
     clients: BTreeMap<u64, BackupClient>,
     runtime: Runtime,
 }
 
-/// What the leaders said in one round.
+/// The leaders' replies in one round.
 #[derive(Default)]
 pub(super) struct Round {
-    /// Those that have entries.
+    /// The non-empty pages.
     pub(super) pages: Vec<LogPage>,
     /// No entry has a later time.
     pub(super) at_ms: u64,
@@ -74,7 +74,7 @@ impl Nodes {
         })
     }
 
-    /// Asks every node how it does, connects to the leaders, and returns the shard count.
+    /// Reads every node's status, connects to the leaders, and returns the shard count.
     pub(super) fn look(&mut self) -> Result<u16, Failure> {
         self.view = self.runtime.block_on(View::gather(&self.known, &self.admin));
         let shards = self.view.meta.ok_or_else(|| self.view.nobody_answers())?;
@@ -117,7 +117,7 @@ impl Nodes {
             .collect()
     }
 
-    /// Reads each group's log behind its cursor.
+    /// Reads each group's log after its cursor.
     pub(super) fn read_logs(&mut self, cursors: &BTreeMap<u32, u64>, backed_up_ms: u64) -> Round {
         let share = ROUND_BYTES_MAX.checked_div(cursors.len() as u64).unwrap_or(0);
         let reads = cursors.iter().map(|(&group_id, &after)| {
@@ -144,7 +144,7 @@ impl Nodes {
         round
     }
 
-    /// Reads pages up to where the log ended at the first one, or until they have `bytes_max`.
+    /// Reads pages up to the log end that the first page reports, or up to `bytes_max`.
     async fn read_log(
         &self,
         mut request: ReadLogRequest,

@@ -4,7 +4,7 @@ use super::*;
 use crate::commands::cluster::view::Seen;
 use crate::commands::cluster::zones::{check_all, check_no_worse, warnings};
 
-/// A cluster in which these nodes are up; each shard by its leader and its voters.
+/// A cluster with all nodes up. Each shard is given as its leader and its voters.
 fn view(nodes: u64, replication: usize, shards: &[(u64, &[u64])]) -> View {
     let seen = |node: u64| {
         let status = NodeStatus { node_id: node, is_started: true, ..NodeStatus::default() };
@@ -19,7 +19,7 @@ fn view(nodes: u64, replication: usize, shards: &[(u64, &[u64])]) -> View {
     View { nodes, shards: shards.collect(), meta: None, replication, ..View::default() }
 }
 
-/// Does what a leader would do when it is asked.
+/// Applies a request to the view as a leader would.
 fn obey(view: &mut View, shard: u16, ask: &Ask) {
     let at = view.shards.get_mut(&shard).unwrap();
     match ask {
@@ -80,7 +80,7 @@ fn from_one_node_to_five_every_node_gets_its_share() {
         let loads: Vec<usize> = members.iter().map(|node| view.load(*node)).collect();
         let (least, most) = (loads.iter().min().unwrap(), loads.iter().max().unwrap());
         assert!(most - least <= 1, "{count} nodes: {loads:?}");
-        assert_eq!(spread(&view, &members), [], "a plan that was carried out is none any more");
+        assert_eq!(spread(&view, &members), [], "nothing is left to plan");
     }
     let steps = spread_leaders(&view);
     carry_out(&mut view, &steps);
@@ -92,11 +92,11 @@ fn from_one_node_to_five_every_node_gets_its_share() {
         assert_eq!(view.load(node), 0);
         assert!(view.shards.values().all(|at| at.voters.len() == 3));
     }
-    assert!(without(&view, 3, None).is_err(), "nobody is left to take its replicas");
+    assert!(without(&view, 3, None).is_err(), "no node is left to take its replicas");
 }
 
 #[test]
-fn a_plan_that_was_cut_short_anywhere_is_made_again_and_ends_the_same() {
+fn replanning_after_any_interruption_gives_the_same_result() {
     let begun = view(4, 3, &[(1, &[1, 2, 3]), (2, &[1, 2, 3]), (3, &[1, 2, 3]), (1, &[1, 2, 3])]);
     for cut in 0..40 {
         let mut view = begun.clone();
@@ -134,7 +134,7 @@ fn nothing_moves_before_it_has_caught_up_and_a_leader_hands_over_first() {
     obey(&mut view, 0, &swap);
     assert_eq!(next(&view, step), Next::Ask(Ask::RemoveLearner(1)));
     view.shards.get_mut(&0).unwrap().leader = None;
-    assert_eq!(next(&view, step), Next::Wait, "nobody leads");
+    assert_eq!(next(&view, step), Next::Wait, "there is no leader");
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn the_only_voter_hands_over_to_the_newcomer_once_it_votes() {
 }
 
 #[test]
-fn who_is_drained_is_given_no_lead() {
+fn a_drained_node_gets_no_leadership() {
     let mut view = view(3, 3, &[(1, &[1, 2, 3]), (1, &[1, 2, 3]), (1, &[1, 2, 3])]);
     view.nodes.get_mut(&2).unwrap().status.as_mut().unwrap().is_drained = true;
     let steps = spread_leaders(&view);

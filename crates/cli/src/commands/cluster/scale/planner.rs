@@ -21,7 +21,7 @@ pub(super) struct Target {
 }
 
 impl Target {
-    /// Checks that the cluster can get so many groups.
+    /// Checks that the cluster can have this many groups.
     pub(super) fn new(view: &View, groups: u16) -> Result<Self, Failure> {
         let count = view.meta.unwrap_or(0);
         let runs = Shards::new(count).and_then(|shards| shards.runs(groups)).ok_or_else(|| {
@@ -179,7 +179,7 @@ fn common_voters(view: &View, sources: &[ShardView], nodes: &BTreeSet<u64>) -> B
     voters
 }
 
-/// What gives a group exactly these voters, and no learner.
+/// The steps that give a group exactly these voters, and no learner.
 fn moves(view: &View, group: &ShardView, voters: &BTreeSet<u64>) -> Vec<Step> {
     let (shard, zones) = (group.id.first(), Zones::of(view));
     let drop = |from: &u64| Step::Drop { shard, from: *from };

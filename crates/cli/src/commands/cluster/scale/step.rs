@@ -28,7 +28,7 @@ pub(super) enum ScaleStep {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Action {
-    /// Go on as in any other cluster command.
+    /// Continue as in any other cluster command.
     Advance(Next),
     /// Send the request to this address.
     Regroup { leader: String, request: RegroupRequest },

@@ -55,8 +55,8 @@ impl Connection {
         }
     }
 
-    /// The client reconnects by itself, but never gives up or says why it fails. So a broken connection is also opened anew,
-    /// which reads renewed credentials.
+    /// The client reconnects by itself, but never gives up or reports why it fails. So a broken
+    /// connection is also reopened, which picks up renewed credentials.
     pub(super) async fn jetstream(
         &mut self,
         servers: &Servers,

@@ -1,4 +1,4 @@
-//! Which errors the feed waits out, and which need an operator.
+//! Separates errors that the feed retries from those that need an operator.
 
 use std::error::Error as _;
 use std::fmt::Display;
