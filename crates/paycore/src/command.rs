@@ -109,8 +109,8 @@ pub(crate) enum Command {
 }
 
 impl Command {
-    /// The command's own flags that are settings too; `None` for a command that has nothing to do with a person's
-    /// context: a node must start whatever its operator called his accounts.
+    /// The command's flags that override settings. `None` for a command that ignores the user's
+    /// context file, such as `node`, which must start even if that file is broken.
     fn flags(&self) -> Option<Vec<Flag>> {
         match self {
             Self::Account(args) => Some(args.reach().flags()),
@@ -183,7 +183,7 @@ impl Command {
     }
 }
 
-/// Reads the command line, does what it says, and gives the exit code.
+/// Parses the command line, runs the command, and returns the exit code.
 pub(crate) fn main() -> ExitCode {
     let cli = match parse(std::env::args_os()) {
         Ok(cli) => cli,
@@ -280,7 +280,7 @@ fn dispatch(command: &Command, around: &Invocation) -> Result<(), Failure> {
 
 fn parse(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Cli, clap::Error> {
     let args: Vec<_> = args.into_iter().collect();
-    // What clap writes itself, help and errors, is coloured before the flag has been read.
+    // clap prints help and errors before `--no-color` is parsed, so look for it first.
     let color = if args.iter().any(|arg| arg == "--no-color") {
         ColorChoice::Never
     } else {
@@ -291,9 +291,9 @@ fn parse(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Cli, clap
     Cli::from_arg_matches(&matches)
 }
 
-/// Help and version are what was asked for; anything else is bad usage.
+/// Prints clap's output. Help and version exit with success, and anything else is a usage error.
 fn shown(error: &clap::Error) -> ExitCode {
-    // A closed pipe is nobody to complain to.
+    // Ignore a closed pipe.
     drop(error.print());
     let was_asked_for = matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion);
     if was_asked_for { ExitCode::SUCCESS } else { ExitCode::from(USAGE) }

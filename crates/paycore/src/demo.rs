@@ -1,7 +1,8 @@
-//! `paycore demo`: three real replicas and a gateway in one process, for looking.
+//! `paycore demo`: three real nodes and a gateway in one process, for trying paycore out.
 //!
-//! Each node has a thread, a port, a log and a data directory of its own, and syncs what it writes; only the process is
-//! shared. Three accounts are opened, a bank stands ready whose cards can be repaid, and the screen shows what to type next.
+//! Each node has its own thread, port, log and data directory, and syncs its writes. Only the
+//! process is shared. The demo opens sample accounts, starts a simulated bank, and prints commands
+//! to try.
 
 mod bench;
 mod customers;
@@ -59,16 +60,16 @@ const GROUPS: u16 = 2;
 /// The topology's file in the data directory.
 const TOPOLOGY: &str = "cluster.toml";
 
-/// How far the gateway's HTTP port lies above its gRPC port.
+/// The offset of the gateway's HTTP port from its gRPC port.
 const HTTP_ABOVE: u16 = 100;
 
-/// How far the bank's lies above it.
+/// The offset of the bank's port from the gateway's gRPC port.
 const BANK_ABOVE: u16 = 200;
 
-/// How long the cluster may take to agree on a leader before something is wrong.
+/// The timeout for the first election.
 const READY_MAX: Duration = Duration::from_secs(30);
 
-/// How often the nodes are asked whether they have.
+/// The polling interval while waiting for it.
 const ASK_EVERY: Duration = Duration::from_millis(20);
 
 /// The accounts of the demo: alias, and opening balance in fen.
@@ -78,7 +79,7 @@ const ACCOUNTS: [(&str, i64); 3] =
 /// The accounts in data that release 0.1.0 kept. Their keys replay only with these balances.
 const RELEASED_ACCOUNTS: [(&str, i64); 2] = [("acc_lin", 100_000), ("acc_wang", 50_000)];
 
-/// How far above a process's door its admin port lies.
+/// The offset of a process's admin port from its gRPC port.
 const ADMIN_ABOVE: u16 = 300;
 
 /// Run a local demo cluster with sample accounts
@@ -133,8 +134,8 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
     }
     let mut log = around.settings.log.clone();
     if log.level == "info" {
-        // The screen belongs to the demo; what goes wrong is still said, but for what is usual in a first second: a
-        // node that knocks before the other has opened.
+        // Keep the screen for the demo's output. Warnings still show, except openraft's, which are
+        // normal while the nodes start.
         log.level = "warn,openraft=error".to_owned();
     }
     app::logging::begin(&log)?;
@@ -161,7 +162,7 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         if has_wallet {
             Box::pin(services::open(gateway_address(&topology))).await?;
         }
-        // A bench has no use for them, and their loans would be in its audit.
+        // A bench does not need the sample customers, and their loans would appear in its audit.
         let customers = match args.bench {
             None => Box::pin(Customers::open(gateway_address(&topology), &around.screen)).await?,
             Some(_) => None,
@@ -192,12 +193,12 @@ pub(crate) fn run(args: &Args, around: &Invocation) -> Result<(), Failure> {
         Ok(ended) => ended,
         Err(_panic) => Err(Failure::internal("a part of the demo panicked")),
     });
-    // Why a part ended says more than that it did.
+    // A thread's own error is more informative than the report that it ended.
     ended.fold(Ok(()), Result::and).and(shown)
 }
 
-/// The gateway's ports, then the nodes': of each the door, and the admin port; then the gateway's for HTTP, and the bank's. All
-/// are open, and stay so.
+/// Binds all ports and keeps them open. The order is gRPC and admin for the gateway and for each
+/// node, then HTTP, then the bank.
 fn open_ports(args: &Args) -> Result<(Vec<u16>, Sockets), Failure> {
     let (mut ports, mut open) = (Vec::new(), Vec::new());
     let both = |number: u16| [number, number.saturating_add(ADMIN_ABOVE)];
@@ -210,7 +211,7 @@ fn open_ports(args: &Args) -> Result<(Vec<u16>, Sockets), Failure> {
     Ok((ports, Sockets::opened(open)))
 }
 
-/// Opens the port that lies so far above the base port, or any free one.
+/// Binds the port at an offset from the base port, or any free port.
 fn bind(args: &Args, above: u16) -> Result<TcpListener, Failure> {
     let wanted = if args.random_ports { 0 } else { args.base_port.saturating_add(above) };
     TcpListener::bind(("127.0.0.1", wanted)).map_err(|why| {
@@ -219,7 +220,7 @@ fn bind(args: &Args, above: u16) -> Result<TcpListener, Failure> {
     })
 }
 
-/// Writes the demo's topology where its data is, and reads it like any other.
+/// Writes the demo's topology into its data directory, and loads it.
 fn topology(data: &Path, ports: &[u16], args: &Args) -> Result<Topology, Failure> {
     use std::fmt::Write as _;
     let (shards, test_clock) = (shard_count(data), args.test_clock);
@@ -252,7 +253,7 @@ fn topology(data: &Path, ports: &[u16], args: &Args) -> Result<Topology, Failure
     for name in ["bank.secret", "callbacks.secret", "passwords.secret"] {
         let secret = MacKey::random().map_err(|why| Failure::internal(why.to_string()))?.reveal();
         let path = data.join(name);
-        // Data that is kept has passwords and fingerprints under the secrets beside it.
+        // Keep existing secrets, because stored passwords and fingerprints depend on them.
         if path.exists() {
             continue;
         }
@@ -265,7 +266,7 @@ fn topology(data: &Path, ports: &[u16], args: &Args) -> Result<Topology, Failure
     Topology::load(&path).map_err(|wrong| Failure::of_problems(&wrong))
 }
 
-/// Kept data keeps its count. The first release recorded none, and its demos had one shard.
+/// Existing data keeps its shard count. Data that records none has one shard.
 fn shard_count(data: &Path) -> u16 {
     let nodes = || (1..=NODES).map(|id| data.join(format!("n{id}")));
     let recorded = nodes().find_map(|node| consensus::recorded_shard_count(&node));
@@ -355,7 +356,7 @@ fn start(
 }
 
 async fn asked(mut stopping: watch::Receiver<bool>) -> Result<(), Failure> {
-    // The sender lives as long as the demo; without it there is nothing to run for.
+    // A dropped sender means that the demo has ended, so stop then too.
     let _ = stopping.wait_for(|stop| *stop).await;
     Ok(())
 }
@@ -414,7 +415,7 @@ async fn connect(address: &str) -> Result<Channel, tonic::transport::Error> {
     Endpoint::from_shared(format!("http://{address}"))?.connect().await
 }
 
-/// How a node's replica does, if the node answers.
+/// A replica's status, if its node answers.
 async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
     let mut node = ShardClient::new(connect(address).await.ok()?);
     let question = Some(Question::Status(StatusQuestion::default()));
@@ -439,7 +440,7 @@ async fn status(address: &str, group: u16) -> Option<ReplicaStatus> {
     }
 }
 
-/// Opens the demo's accounts, under keys that name the same accounts every time.
+/// Opens the demo's accounts. Fixed idempotency keys give the same accounts on every start.
 async fn open_accounts(topology: &Topology) -> Result<(), Failure> {
     let connected = connect(gateway_address(topology)).await;
     let channel = connected
@@ -591,7 +592,7 @@ fn show_commands(screen: &Screen, topology: &Topology, has_wallet: bool) -> Resu
     Ok(())
 }
 
-/// How this program was called, so that the lines shown can be copied.
+/// The path of this program, for commands that can be copied.
 fn program() -> String {
     let called = std::env::current_exe().ok();
     let here = std::env::current_dir().ok();
@@ -603,7 +604,7 @@ fn program() -> String {
     }
 }
 
-/// Returns when a part has ended by itself.
+/// Returns when any of the demo's threads has exited.
 async fn any_ended(threads: &[Part]) {
     while !threads.iter().any(JoinHandle::is_finished) {
         tokio::time::sleep(ASK_EVERY).await;

@@ -1,7 +1,8 @@
-//! One binary: the cluster's processes, and the command line of everybody who uses them.
+//! The `paycore` binary: the cluster's server processes, and the command line for users and
+//! operators.
 //!
-//! What is here only reads flags, asks, and shows. It decides nothing about money: every command is one request
-//! through the public door, under a key that its caller can repeat.
+//! This crate parses flags and dispatches. It decides nothing about money: a client command sends
+//! its requests through the public API, under an idempotency key that makes a retry safe.
 
 mod command;
 mod completions;
@@ -9,14 +10,14 @@ mod demo;
 mod man;
 mod reference;
 
-/// Requests are many small allocations of short life, made on one thread and dropped on another; mimalloc costs about
-/// a fifth less CPU per request there than the system's allocator.
+/// Requests make many small, short-lived allocations that are freed on another thread. With
+/// mimalloc, a request costs about a fifth less CPU than with the system allocator.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> std::process::ExitCode {
     consensus::failpoint::arm();
-    // The bench's children end with it, however it ends.
+    // A process that a bench started exits when that bench does, even if it was killed.
     if let Err(gone) = loadtest::bench::follow_parent() {
         let failure = app::exit::Failure::from(gone);
         return std::process::ExitCode::from(failure.exit());

@@ -1,6 +1,6 @@
 use super::*;
 
-/// Every command that does something, with the words that lead to it.
+/// Visits every leaf command with its full path.
 fn leaves(command: &clap::Command, path: &str, see: &mut impl FnMut(&str, &clap::Command)) {
     if command.get_subcommands().next().is_none() {
         see(path, command);

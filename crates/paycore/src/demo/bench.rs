@@ -1,4 +1,4 @@
-//! `demo --bench`: this program's bench in a process of its own, as the demo's users are.
+//! `demo --bench`: runs `paycore bench` as a separate process, like any other client.
 
 use std::process::Command;
 
@@ -6,7 +6,8 @@ use super::{ASK_EVERY, Args};
 use app::exit::{Failure, INTERNAL};
 use loadtest::bench::{PARENT, Workload};
 
-/// Runs a bench that starts its own cluster. The demo's would only take processor and disk from it, and is not started.
+/// Runs a bench that starts its own cluster. The demo's cluster is not started, because it would
+/// compete for CPU and disk.
 pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {
     if args.data.is_some() {
         let why = format!(
@@ -26,7 +27,7 @@ pub(super) fn alone(args: &Args, workload: Workload) -> Result<(), Failure> {
     app::block_on(run(args, workload, None))
 }
 
-/// Runs a bench to its end: at a gateway, or on a cluster that it starts.
+/// Runs a bench to completion, against a gateway or on its own cluster.
 pub(super) async fn run(
     args: &Args,
     workload: Workload,
@@ -52,7 +53,7 @@ pub(super) async fn run(
         }
         tokio::select! {
             () = tokio::time::sleep(ASK_EVERY) => {}
-            // Whoever interrupts the demo in a terminal has interrupted its bench, too; and who asks by a signal means both.
+            // Ctrl-C reaches the bench too, but a signal to the demo alone must also stop it.
             asked = &mut asked => {
                 drop(running.kill());
                 drop(running.wait());

@@ -23,9 +23,9 @@ const CUSTOMERS: [(&str, &str); 3] =
 /// A customer's opening balance, in fen.
 const OPENING: u64 = 1_200_000;
 
-/// What the demo tells of its customers.
+/// What the demo prints about its customers.
 pub(super) struct Customers {
-    /// The id of the shop's service order, until somebody confirms it.
+    /// The id of the shop's service order, until a customer confirms it.
     waiting_order: Option<String>,
 }
 

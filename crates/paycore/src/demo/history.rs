@@ -86,7 +86,7 @@ impl Story<'_> {
         self.client.send_repayment(&repayment.with_key(self.key("repay"))).await.map(drop)
     }
 
-    /// Autopay keeps the line out of arrears while a test clock runs on.
+    /// Autopay keeps the line out of arrears when a test clock is advanced.
     async fn credit_line(&self) -> Result<(), Error> {
         let line = LineId::pay_later(self.me.id);
         let send = async |step: &str, request: CreditRequest| {

@@ -1,6 +1,6 @@
 //! A program written against the first release of the Rust SDK, run against a real cluster.
 //!
-//! It must go on working unchanged. `crates/client/tests` pins the rest of the API at compile time.
+//! It must keep working unchanged. `crates/client/tests` pins the rest of the API at compile time.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use std::time::Duration;

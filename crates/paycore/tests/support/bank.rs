@@ -8,17 +8,17 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::PATIENCE;
 
-/// Requests of a frame, and frames under way.
+/// Requests per frame, and frames in flight.
 const FRAME: usize = 250;
 const FRAMES: usize = 8;
 
-/// How long one frame's answers may take, elections and the machine's other work included.
+/// The timeout of one frame, which allows for elections and a busy machine.
 const FRAME_MAX: Duration = Duration::from_secs(20);
 
-/// What was answered: the ledger's yes or its no, whole.
+/// A final outcome: posted or rejected.
 pub(crate) type Answer = Result<Posted, Error>;
 
-/// The test's side of the counter.
+/// A blocking client for bulk requests.
 pub(crate) struct Bank {
     pub(crate) client: Client,
     session: Session,
@@ -37,7 +37,7 @@ impl Bank {
         Self { client, session, runtime }
     }
 
-    /// The outcome of each request, in order; what has none yet is sent again, with the same key.
+    /// Each request's outcome, in order. A request is resent under the same key until it has one.
     pub(crate) fn answers(&self, requests: &[&Request]) -> Vec<Answer> {
         let began = Instant::now();
         let mut answers: Vec<Option<Answer>> = vec![None; requests.len()];

@@ -14,13 +14,13 @@ use tonic::transport::ClientTlsConfig;
 use super::wait::POLL_MIN;
 use super::{PATIENCE, free, get, until};
 
-/// How a node ends that an operator has restarted.
+/// The exit code of a node that an operator has asked to restart.
 const ASKS_TO_BE_RESTARTED: i32 = 75;
 
-/// So much of each node's log is shown when a test fails.
+/// The number of log lines per node that a failed test prints.
 const LAST_LINES: usize = 30;
 
-/// A cluster. Dropped, it is killed.
+/// A cluster of real processes, which are killed on drop.
 pub(crate) struct Cluster {
     pub(super) program: PathBuf,
     pub(crate) home: tempfile::TempDir,
@@ -31,7 +31,7 @@ pub(crate) struct Cluster {
     pub(super) joining: BTreeSet<u64>,
     pub(super) gateway: Option<Child>,
     pub(crate) endpoint: String,
-    /// How a gateway of a cluster with TLS speaks to its nodes.
+    /// The TLS configuration for connecting to the nodes as a gateway.
     pub(super) tls: Option<ClientTlsConfig>,
     /// The gateway's HTTP address.
     pub(crate) http: String,
@@ -39,7 +39,7 @@ pub(crate) struct Cluster {
     pub(super) flags: Vec<String>,
     /// Every process's admin port, by the process's name.
     pub(super) admin: BTreeMap<String, String>,
-    /// What is in every process's environment.
+    /// Variables for every process's environment.
     pub(super) environment: Vec<(String, String)>,
     /// The shared cluster whose processes this one uses.
     pub(super) host: Option<Arc<Cluster>>,
@@ -55,17 +55,17 @@ impl Cluster {
         self.start_gateway();
     }
 
-    /// Where a node keeps what it knows.
+    /// A node's data directory.
     pub(crate) fn data(&self, id: u64) -> PathBuf {
         self.home.path().join(format!("n{id}"))
     }
 
-    /// Where files say at which failpoint a process is to die.
+    /// The directory of the files that arm failpoints.
     pub(crate) fn failpoints(&self) -> PathBuf {
         self.home.path().join("failpoints")
     }
 
-    /// What a process has said about itself.
+    /// A process's log output.
     pub(crate) fn log_of(&self, name: &str) -> String {
         std::fs::read_to_string(self.home.path().join(format!("{name}.log"))).unwrap()
     }
@@ -75,7 +75,7 @@ impl Cluster {
         self.start_node_with(id, &self.topology.clone());
     }
 
-    /// The same, with a topology file of its own.
+    /// Like [`Self::start_node`], with another topology file.
     pub(crate) fn start_node_with(&mut self, id: u64, topology: &Path) {
         let (topology, data) = (topology.to_str().unwrap().to_owned(), self.data(id));
         let (number, data) = (id.to_string(), data.to_str().unwrap().to_owned());
@@ -87,7 +87,7 @@ impl Cluster {
         assert!(self.nodes.insert(id, child).is_none(), "node {id} runs already");
     }
 
-    /// Starts a node that is to join: the topology names it from now on. Gives its address.
+    /// Adds a node to the topology and starts it with `--join`. Returns its address.
     pub(crate) fn join_node(&mut self, id: u64) -> String {
         let address = self.name_node(id);
         self.start_node(id);
@@ -95,7 +95,7 @@ impl Cluster {
         address
     }
 
-    /// Has the topology name a node no more that has left, and stops it.
+    /// Removes a retired node from the topology, and stops it.
     pub(crate) fn retire_node(&mut self, id: u64) -> ExitStatus {
         self.forget_node(id);
         self.stop_node(id)
@@ -106,7 +106,7 @@ impl Cluster {
         self.start_gateway_with(&self.topology.clone());
     }
 
-    /// The same, with a topology file of its own.
+    /// Like [`Self::start_gateway`], with another topology file.
     pub(crate) fn start_gateway_with(&mut self, topology: &Path) {
         let topology = topology.to_str().unwrap().to_owned();
         let flags = self.flags.clone();
@@ -133,14 +133,14 @@ impl Cluster {
         child.wait().unwrap();
     }
 
-    /// Kills a node as a power cut would.
+    /// Kills a node with SIGKILL.
     pub(crate) fn kill_node(&mut self, id: u64) {
         let mut child = self.nodes.remove(&id).unwrap();
         child.kill().unwrap();
         child.wait().unwrap();
     }
 
-    /// Keeps a node's process from running for a while.
+    /// Pauses a node's process for `time`.
     pub(crate) fn suspend_node(&self, id: u64, time: std::time::Duration) {
         let pid = Pid::from_child(&self.nodes[&id]);
         kill_process(pid, Signal::STOP).unwrap();
@@ -171,8 +171,8 @@ impl Cluster {
         program.clone_into(&mut self.program);
     }
 
-    /// Watches over the nodes as a supervisor does, as long as `goes_on` says: who ends in good order, or asks to be
-    /// started again, is started again. Gives who that was, in turn.
+    /// Acts as a supervisor while `goes_on` returns true: restarts each node that exits with 0
+    /// or 75. Returns the restarted nodes in order.
     pub(crate) fn supervise(&mut self, mut goes_on: impl FnMut() -> bool) -> Vec<u64> {
         let began = Instant::now();
         let mut restarted = Vec::new();
@@ -191,7 +191,7 @@ impl Cluster {
         }
     }
 
-    /// Prints how each node does, and its last words: on another machine that is all that stays of a failure.
+    /// Prints each node's state and last log lines. In CI, that is all that remains of a failure.
     fn print_nodes(&mut self) {
         for id in self.ids() {
             let ended = self.nodes.get_mut(&id).map(Child::try_wait);
@@ -239,7 +239,7 @@ impl Drop for Cluster {
             drop(child.wait());
         }
         if std::thread::panicking() {
-            // Its logs say why.
+            // Keep the logs for diagnosis.
             self.home.disable_cleanup(true);
             eprintln!("the cluster's files are left in {}", self.home.path().display());
         }

@@ -14,7 +14,7 @@ use tokio_stream::wrappers::TcpListenerStream;
 use tonic::transport::{Identity, Server, ServerTlsConfig};
 use tonic::{Request, Response, Status};
 
-/// Everything that was sent to it, with the role of who sent it.
+/// Every received span, with the role of its sender.
 #[derive(Clone, Default)]
 pub(crate) struct Collector(pub(crate) Arc<Mutex<Vec<(String, Span)>>>);
 
@@ -42,7 +42,7 @@ impl Collector {
         self.serve_on(runtime, Server::builder(), "http")
     }
 
-    /// The same with TLS.
+    /// Like [`Self::serve`], with TLS.
     pub(crate) fn serve_tls(&self, runtime: &Runtime, identity: Identity) -> String {
         let server = Server::builder().tls_config(ServerTlsConfig::new().identity(identity));
         self.serve_on(runtime, server.unwrap(), "https")

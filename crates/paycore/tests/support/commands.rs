@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{Cluster, PATIENCE, until};
 
 impl Cluster {
-    /// A command line of the project's, which speaks to the gateway.
+    /// A `paycore` command that is configured to use this cluster's gateway.
     pub(crate) fn command(&self, words: &str) -> Command {
         let mut command = self.process();
         let endpoint = format!("{}://{}", self.scheme(), self.endpoint);
@@ -50,7 +50,8 @@ impl Cluster {
         (code.unwrap_or_else(|| panic!("{words}: it kept running")), self.log_of("refused"))
     }
 
-    /// Runs a command while somebody watches over the nodes: exit code, stdout, stderr, and who was started again.
+    /// Runs a command while restarting the nodes that exit. Returns the exit code, stdout, stderr
+    /// and the restarted nodes.
     pub(crate) fn run_supervised(&mut self, words: &str) -> (i32, String, String, Vec<u64>) {
         let mut command = self.command(words);
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -61,7 +62,7 @@ impl Cluster {
         (code, text(output.stdout), text(output.stderr), restarted)
     }
 
-    /// Makes so many transfers between a hundred accounts, and has them verified.
+    /// Runs and verifies `count` transfers between 100 accounts.
     pub(crate) fn load(&self, count: u64, name: &str) {
         let out = self.home.path().join(name);
         let words = format!(
@@ -73,7 +74,8 @@ impl Cluster {
         assert_eq!(code, 0, "{err}");
     }
 
-    /// Begins to make transfers between a hundred accounts, as long as `how` says, to be verified at the end.
+    /// Starts a background bench of transfers between 100 accounts. `how` has the flags for its
+    /// length.
     pub(crate) fn begin_load(&self, how: &str, name: &str) -> Child {
         let out = self.home.path().join(name);
         let words = format!(
@@ -87,7 +89,7 @@ impl Cluster {
         command.spawn().unwrap()
     }
 
-    /// Waits for a load that was begun, and has nothing lost and nothing doubled.
+    /// Waits for a background bench, and checks that it found no lost or duplicated transfer.
     pub(crate) fn end_load(&self, mut load: Child, name: &str) {
         let ended = until("the load ends", || load.try_wait().unwrap());
         assert!(ended.success(), "{name}: {ended}: {}", self.log_of(name));

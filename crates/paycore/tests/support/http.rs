@@ -5,7 +5,7 @@ use std::net::TcpStream;
 
 use super::PATIENCE;
 
-/// One HTTP request: the status, and the body; `None` when nobody listens, or hangs up.
+/// Returns the status and the body, or `None` if the connection fails.
 pub(crate) fn get(address: &str, path: &str) -> Option<(u16, String)> {
     ask(address, &format!("GET {path} HTTP/1.1\r\n"), "")
 }
@@ -19,7 +19,7 @@ pub(crate) fn post(address: &str, path: &str, key: &str, body: &str) -> Option<(
     ask(address, &head, body)
 }
 
-/// The same without an idempotency key.
+/// Like [`post`], without an idempotency key.
 pub(crate) fn post_without_key(address: &str, path: &str, body: &str) -> Option<(u16, String)> {
     let length = body.len();
     let head = format!(

@@ -31,7 +31,7 @@ impl Payment {
         (200..300).contains(&status).then(|| serde_json::from_str(&body).unwrap())
     }
 
-    /// Sends it until it succeeds, and says whether the cluster had it already.
+    /// Sends the payment until it succeeds. Returns whether it was a replay.
     pub(crate) fn is_replayed_by(&self, cluster: &Cluster) -> bool {
         until("the payment succeeds", || self.try_at(&cluster.http))["replayed"] == true
     }
@@ -58,7 +58,7 @@ pub(crate) struct Payers {
 }
 
 impl Payers {
-    /// Each payer waits so long between its payments.
+    /// Starts the payers. Each waits for `pause` between its payments.
     pub(crate) fn start(cluster: &Cluster, accounts: &[String], pause: Duration) -> Self {
         let mut payers =
             Self { acknowledged: Arc::default(), is_stopped: Arc::default(), threads: Vec::new() };
@@ -81,7 +81,7 @@ impl Payers {
         payers
     }
 
-    /// Waits until so many more payments are acknowledged.
+    /// Waits until `more` further payments are acknowledged.
     pub(crate) fn wait_for(&self, more: usize) {
         let count = || self.acknowledged.lock().unwrap().len();
         let wanted = count() + more;

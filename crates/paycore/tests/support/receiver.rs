@@ -1,16 +1,16 @@
-//! Who receives a merchant's events: he refuses some, does not answer to some that he has taken, and remembers all.
+//! A webhook receiver that records every delivery, and can refuse some or leave them unanswered.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-/// A message as it came.
+/// One webhook delivery.
 #[derive(Clone, Debug)]
 pub(crate) struct Message {
     pub(crate) headers: BTreeMap<String, String>,
     pub(crate) body: String,
-    /// What it was answered; 0 for nothing.
+    /// The response status, or 0 for no response.
     pub(crate) status: u16,
 }
 
@@ -20,14 +20,15 @@ impl Message {
     }
 }
 
-/// A receiver, for as long as the test runs.
+/// A receiver that runs until the test ends.
 pub(crate) struct Receiver {
     pub(crate) url: String,
     messages: Arc<Mutex<Vec<Message>>>,
 }
 
 impl Receiver {
-    /// Begins to listen. `answer` says what a message is answered of whose event so many came before: a status, or 0 for nothing.
+    /// Starts listening. `answer` gets the event id and its number of earlier deliveries, and
+    /// returns a status, or 0 for no response.
     pub(crate) fn start(answer: fn(&str, usize) -> u16) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/hook?shop=1", listener.local_addr().unwrap());
@@ -42,7 +43,6 @@ impl Receiver {
         Self { url, messages }
     }
 
-    /// Everything that has come.
     pub(crate) fn messages(&self) -> Vec<Message> {
         self.messages.lock().unwrap().clone()
     }

@@ -1,4 +1,4 @@
-//! A bank whose cards a cluster repays: a process of its own, which misbehaves as it is told to.
+//! Runs `paycore bank-sim` as a separate process, with configurable faults.
 
 use std::net::TcpStream;
 use std::process::{Child, Stdio};
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{Builder, Cluster, get, until};
 
-/// A bank in a process of its own. Dropped, it is killed.
+/// The simulated bank's process, which is killed on drop.
 pub(crate) struct BankSim {
     address: String,
     process: Child,
@@ -30,7 +30,7 @@ impl BankSim {
         Self { address: address.to_owned(), process }
     }
 
-    /// What was paid into a card, and by how many payments.
+    /// The amount paid to a card, and the number of payments.
     pub(crate) fn card(&self, card: &str) -> (u64, u64) {
         let (status, body) = get(&self.address, &format!("/cards/{card}")).unwrap();
         assert_eq!(status, 200, "{body}");

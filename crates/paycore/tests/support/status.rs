@@ -12,7 +12,7 @@ use wire::proto::cluster::{ReadRequest, ReplicaStatus, StatusQuestion};
 use super::{Cluster, PATIENCE, get, until};
 
 impl Cluster {
-    /// What a process says at its admin port: the status, and the body.
+    /// The status and the body of a GET on a process's admin port.
     pub(crate) fn ask(&self, name: &str, path: &str) -> Option<(u16, String)> {
         get(self.admin_of(name), path)
     }
@@ -24,17 +24,17 @@ impl Cluster {
         lines.map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect()
     }
 
-    /// Where a process's admin port is.
+    /// The address of a process's admin port.
     pub(crate) fn admin_of(&self, name: &str) -> &str {
         &self.admin[name]
     }
 
-    /// How a node says it does, if it answers.
+    /// The status of a node's replica of shard 0, if the node answers.
     pub(crate) fn status(&self, id: u64) -> Option<ReplicaStatus> {
         self.status_of(id, 0)
     }
 
-    /// How a node says its replica of a shard does, if it answers and has one.
+    /// The status of a node's replica of a shard, if it answers and has one.
     pub(crate) fn status_of(&self, id: u64, shard: u32) -> Option<ReplicaStatus> {
         let scheme = self.scheme();
         let address = Endpoint::from_shared(format!("{scheme}://{}", self.addresses[&id])).unwrap();
@@ -48,7 +48,7 @@ impl Cluster {
             let asked = ReadRequest { shard, stale_ok: true, timeout_ms: 1_000, question };
             let answer = node.read(asked).await.ok()?.into_inner().answer?;
             let Answer::Status(status) = answer else {
-                panic!("asked for its status, a node says {answer:?}");
+                panic!("unexpected answer to a status request: {answer:?}");
             };
             Some(status)
         })
@@ -61,28 +61,29 @@ impl Cluster {
         groups.map(|group| group["shards"].as_str().unwrap().to_owned()).collect()
     }
 
-    /// Who leads, once somebody does.
+    /// Waits for a leader of shard 0.
     pub(crate) fn leader(&self) -> u64 {
         self.leader_of(0)
     }
 
-    /// Who leads a shard, once somebody does.
+    /// Waits for a leader of a shard.
     pub(crate) fn leader_of(&self, shard: u32) -> u64 {
         let leads = |id: &u64| self.status_of(*id, shard).is_some_and(|at| at.leads);
-        until("somebody leads", || self.nodes.keys().copied().find(leads))
+        until("a leader is elected", || self.nodes.keys().copied().find(leads))
     }
 
-    /// Waits until all nodes that run have applied the same entries, and gives their one digest.
+    /// Waits until all running nodes have applied the same entries of shard 0, and returns their
+    /// common digest.
     pub(crate) fn settled(&self) -> Vec<u8> {
         self.settled_of(0)
     }
 
-    /// The same of a shard's replicas.
+    /// Like [`Self::settled`], for any shard.
     pub(crate) fn settled_of(&self, shard: u32) -> Vec<u8> {
         let began = Instant::now();
         until("replicas at the same index have the same digest", || {
             let all: Vec<_> = self.nodes.keys().map(|id| self.status_of(*id, shard)).collect();
-            assert!(began.elapsed() < PATIENCE, "replicas do not come to one index: {all:?}");
+            assert!(began.elapsed() < PATIENCE, "replicas do not converge: {all:?}");
             let all = all.into_iter().collect::<Option<Vec<_>>>()?;
             let (index, digest) = (all[0].applied_index, all[0].digest.clone());
             let same_index = all.iter().all(|at| at.applied_index == index);
@@ -95,11 +96,12 @@ impl Cluster {
         })
     }
 
-    /// Waits until the directory knows everybody, and every shard has heard from it: until then it changes by itself.
-    /// Call it before storing an alias or a key: shards do not hear of those versions.
+    /// Waits until the directory lists every node and every shard has its latest version, after
+    /// which it stops changing by itself. Call it before storing an alias or a key, because those
+    /// versions are not sent to the shards.
     pub(crate) fn introduced(&self) {
         let nodes = self.ids().len();
-        until("the directory knows everybody", || {
+        until("the directory lists every node", || {
             let (_, shown, _) = self.run("directory show -o json");
             let known: Value = serde_json::from_str(&shown).ok()?;
             let shards = known["shards"].as_array()?;

@@ -9,7 +9,6 @@ use tonic::transport::{Certificate, ClientTlsConfig, Identity};
 use super::Cluster;
 
 impl Cluster {
-    /// The topology's file.
     pub(crate) fn topology(&self) -> &Path {
         &self.topology
     }
@@ -32,22 +31,20 @@ impl Cluster {
         path
     }
 
-    /// Every node's id.
     pub(crate) fn ids(&self) -> Vec<u64> {
         self.addresses.keys().copied().collect()
     }
 
-    /// Where a node listens.
     pub(crate) fn address(&self, id: u64) -> String {
         self.addresses[&id].clone()
     }
 
-    /// Every address that somebody listens on.
+    /// The gRPC and HTTP addresses of all processes.
     pub(crate) fn listeners(&self) -> Vec<String> {
         self.addresses.values().chain([&self.endpoint, &self.http]).cloned().collect()
     }
 
-    /// Has the topology name a node that is to join, whenever it is started. Gives its address.
+    /// Adds a node to the topology, to be started later with `--join`. Returns its address.
     pub(crate) fn name_node(&mut self, id: u64) -> String {
         let free = free();
         let text = std::fs::read_to_string(&self.topology).unwrap();
@@ -57,7 +54,7 @@ impl Cluster {
         free
     }
 
-    /// Has the topology name a node no more that has left or is dead.
+    /// Removes a node from the topology.
     pub(crate) fn forget_node(&mut self, id: u64) {
         let address = self.addresses.remove(&id).unwrap();
         let text = std::fs::read_to_string(&self.topology).unwrap();
@@ -66,17 +63,17 @@ impl Cluster {
         };
         let others = text.split("[[").filter(|table| !is_its(table));
         let others: Vec<&str> = others.collect();
-        assert_eq!(others.len() + 1, text.split("[[").count(), "one node is named no more");
+        assert_eq!(others.len() + 1, text.split("[[").count(), "exactly one node is removed");
         std::fs::write(&self.topology, others.join("[[")).unwrap();
     }
 
-    /// Makes an authority and certificates for everybody, in a directory of the cluster's.
+    /// Generates a CA and all certificates in a subdirectory of the cluster's.
     pub(crate) fn make_certs(&self, directory: &str) {
         let words = ["config", "certs", "--out", directory, "--topology", "cluster.toml"];
         assert!(self.process().args(words).output().unwrap().status.success());
     }
 
-    /// Speaks to nodes with the certificates that lie there now.
+    /// Reloads the certificates with which the test connects to nodes.
     pub(crate) fn read_certs(&mut self) {
         let read = |name: &str| std::fs::read(self.home.path().join("certs").join(name)).unwrap();
         let identity = Identity::from_pem(read("gateway-1.pem"), read("gateway-1.key"));
@@ -89,16 +86,16 @@ impl Cluster {
     }
 }
 
-/// A node in a topology.
+/// A node's section of a topology file.
 fn named(id: u64, address: &str) -> String {
     format!("\n[[nodes]]\nid = {id}\ngrpc = \"{address}\"\n")
 }
 
-/// An address where nobody listens, below the ports that the system gives to whoever connects: of those, one could be taken
-/// before the process that is to listen there has begun.
+/// A free address below the ephemeral port range. An ephemeral port could be taken by an outgoing
+/// connection before the process binds it.
 pub(crate) fn free() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
-    // Test binaries that run side by side begin far apart.
+    // Concurrent test binaries start at distant ports.
     let first = std::process::id().wrapping_mul(997);
     let mut addresses = std::iter::repeat_with(|| {
         let port = 10_000 + (first.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed))) % 22_000;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-/// As long as anything here may take on a machine that has other work.
+/// A timeout that is generous enough for a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The shortest and the longest pause between two checks of a condition.

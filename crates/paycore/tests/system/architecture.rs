@@ -1,4 +1,4 @@
-//! The crate graph is a test: an edge between crates that ARCHITECTURE.md does not draw fails it.
+//! Checks the crate graph: any dependency between crates that is not listed here fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -87,7 +87,7 @@ fn crates_depend_in_one_direction() {
 }
 
 #[test]
-fn what_must_be_absent_is() {
+fn forbidden_dependencies_are_absent() {
     let metadata =
         MetadataCommand::new().exec().expect("cargo metadata runs where cargo test does");
     let resolve = metadata.resolve.as_ref().expect("the graph is resolved");

@@ -1,4 +1,4 @@
-//! The live audit over real processes: while money moves between shards, the books add up.
+//! The live audit on real processes: the books balance while money moves between shards.
 
 #![allow(
     clippy::unwrap_used,
@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::support::{BINARY, PATIENCE, sample};
 
-/// The gateway of the cluster that a bench has started, once it is written down.
+/// The gateway address of a bench's cluster, once its topology is written.
 fn gateway(dir: &Path) -> Option<String> {
     let text = std::fs::read_to_string(dir.join("cluster.toml")).ok()?;
     let topology: toml::Table = text.parse().ok()?;
@@ -61,7 +61,7 @@ fn the_books_add_up_while_money_moves_between_shards() {
         let (code, found) = audit(&endpoint);
         assert_ne!(code, Some(1), "the books are off: {found:?}");
         let (Some(0), Some(found)) = (code, found) else {
-            // Before the cluster is ready, and after it was stopped, nobody answers.
+            // The audit fails before the cluster is ready and after it has stopped.
             continue;
         };
         assert_eq!(found["shards"], 4);
@@ -71,5 +71,5 @@ fn the_books_add_up_while_money_moves_between_shards() {
     };
     assert!(ended.success(), "the bench has its own verdict");
     assert!(balanced >= 3, "{balanced} audits were answered");
-    assert!(caught_money_under_way, "money was on its way when a cut was made");
+    assert!(caught_money_under_way, "some cut had money in transit");
 }

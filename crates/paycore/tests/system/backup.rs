@@ -1,5 +1,5 @@
-//! Backups over real processes: taken under load, checked without a cluster, and made the beginning of clusters of other
-//! sizes, in which all the money is there, old keys are answered as before, and old history is read.
+//! Backups on real processes: taken under load, checked offline, and restored into clusters of
+//! other sizes. These must have all the money, replay old keys and serve old history.
 
 #![allow(
     clippy::unwrap_used,
@@ -17,7 +17,7 @@ use serde_json::Value;
 
 const SHARDS: u16 = 4;
 
-/// A cluster whose gateway asks for keys, what was done there before the load, and a backup of it.
+/// The source cluster, with API keys, and what was written to it before the load.
 struct Old {
     cluster: Cluster,
     root: String,
@@ -47,7 +47,7 @@ impl Old {
             opened["account"].as_str().unwrap().to_owned()
         };
         let payer = open();
-        // Another shard's, most probably after a few.
+        // Open accounts until one is on another shard.
         let payee = until("an account on another shard", || {
             let other = open();
             (shard(&other) != shard(&payer)).then_some(other)
@@ -64,7 +64,7 @@ impl Old {
         Self { cluster, root, shop, payer, payee, key, transfer, statement }
     }
 
-    /// Has money cross between all shards, until it is all there and verified.
+    /// Starts a verified load of cross-shard transfers.
     fn begin_load(&self, out: &str) -> Child {
         let (count, batch) = sample::size((10_000, 50), (60_000, 200));
         let words = format!(
@@ -90,7 +90,7 @@ fn a_backup_under_load_is_sound_and_begins_clusters_of_other_sizes() {
     let old = Old::start();
     let home = old.cluster.home.path().to_owned();
     let load = old.begin_load("first");
-    until("the load is on its way", || has_history(&old.cluster));
+    until("the load is running", || has_history(&old.cluster));
     let mut made = Vec::new();
     for number in 0..sample::size(1, 3) {
         let dir = home.join(format!("backup-{number}"));
@@ -101,7 +101,7 @@ fn a_backup_under_load_is_sound_and_begins_clusters_of_other_sizes() {
     let load = load.wait_with_output().unwrap();
     assert!(
         load.status.success(),
-        "nobody was disturbed: {}",
+        "the load was not disturbed: {}",
         String::from_utf8_lossy(&load.stderr)
     );
 
@@ -115,15 +115,15 @@ fn a_backup_under_load_is_sound_and_begins_clusters_of_other_sizes() {
         let sums = &checked["manifest"]["sums"][0];
         let sum = |name: &str| sums[name].as_i64().unwrap();
         assert_eq!(sum("customers") + sum("under_way") + sum("suspense"), sum("opening"));
-        eprintln!("under way at the cut: {}", sum("under_way"));
+        eprintln!("in transit at the cut: {}", sum("under_way"));
     }
-    // While the old cluster goes on: nobody of it is reached, and nobody of it reaches anybody.
+    // The old cluster keeps running, and must stay isolated from the restored ones.
     for (nodes, groups) in [(1, 1), (5, SHARDS)] {
         restored(&old, dir, &last["manifest"], nodes, groups);
     }
 }
 
-/// Restores, and looks at everything.
+/// Restores the backup into a new cluster, and checks its contents.
 fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64, groups: u16) {
     let builder = Cluster::builder().nodes(nodes).shards(SHARDS).groups(groups);
     let new = builder.api_keys().start_after(|new| {
@@ -137,7 +137,7 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64, groups: u16) {
                 let number = group["group"].as_u64().unwrap();
                 let named = &manifest["groups"][usize::try_from(number).unwrap()];
                 assert_eq!(group["index"], named["index"]);
-                // The meta group's names the new nodes.
+                // The meta group's digest differs, because it lists the new nodes.
                 if number < u64::from(SHARDS) {
                     assert_eq!(group["digest"], named["digest"], "shard {number} of node {node}");
                 }
@@ -145,7 +145,7 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64, groups: u16) {
         }
     });
     let root = &old.root;
-    until("the books add up, and nothing is under way", || {
+    until("the books balance, and nothing is in transit", || {
         let (code, out, _) = new.run(&format!("audit --api-key {root} -o json"));
         let found: Value = serde_json::from_str(&out).ok().filter(|_| code == 0)?;
         let sums = found["sums"].as_array()?;
@@ -155,17 +155,17 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64, groups: u16) {
     let all = json(&new, "read-all --timeout 60s", root);
     let wanted = &manifest["sums"][0];
     let money: i64 = all["accounts"].as_array().unwrap().iter().map(customers).sum();
-    assert_eq!(money, wanted["opening"].as_i64().unwrap(), "all the money is there");
-    assert_eq!(all["holds"].as_array().unwrap().len(), 1, "and what was held of it");
+    assert_eq!(money, wanted["opening"].as_i64().unwrap(), "no money is lost");
+    assert_eq!(all["holds"].as_array().unwrap().len(), 1, "the hold is restored");
 
-    // What was decided stays decided; who was known is known; what was written is read.
+    // Outcomes, keys, aliases and history all survive.
     let again = json(&new, &pay(&old.payer, &old.payee, &old.key), root);
     assert_eq!(
         (&again["replayed"], &again["transfer"]),
         (&Value::Bool(true), &old.transfer["transfer"])
     );
     let statement = json(&new, &format!("statement {} --tenant 7", old.payer), root);
-    assert_eq!(statement, old.statement, "nobody else paid from it");
+    assert_eq!(statement, old.statement, "the statement is unchanged");
     let (code, _, err) = new.run(&format!("balance acc_till --api-key {}", old.shop));
     assert_eq!(code, 0, "the tenant's key and its alias: {err}");
     let fresh = json(&new, &pay(&old.payer, &old.payee, &format!("after-{nodes}")), root);
@@ -194,14 +194,14 @@ fn restored(old: &Old, dir: &Path, manifest: &Value, nodes: u64, groups: u16) {
 }
 
 #[test]
-fn whoever_was_restored_otherwise_is_turned_away() {
+fn a_node_from_another_restore_is_refused() {
     let old = Old::start();
     let dir = old.cluster.home.path().join("backup");
     assert!(old.backup(&dir).output().unwrap().status.success());
     let mut birth = String::new();
     let mut new = Cluster::builder().nodes(3).shards(SHARDS).api_keys().start_after(|new| {
         for node in 1..=3 {
-            // The third is another cluster's: nobody told it the others' birth.
+            // Node 3 is restored without the others' restore id, so it belongs to another cluster.
             let given = if node == 3 { String::new() } else { birth.clone() };
             let said = restore(new, &dir, node, &given);
             if node == 1 {
@@ -212,14 +212,14 @@ fn whoever_was_restored_otherwise_is_turned_away() {
             .unwrap();
     });
     turned_away(&mut new);
-    // So is a node of the old cluster, which comes with a longer log.
+    // A node of the old cluster is refused too, although its log is longer.
     let mut old = old;
     old.cluster.kill_node(3);
     std::fs::remove_dir_all(new.data(3)).unwrap();
     copy_dir(&old.cluster.data(3), &new.data(3));
     new.start_node(3);
     turned_away(&mut new);
-    // And one that was restored into other groups.
+    // So is a node that was restored with another group layout.
     std::fs::remove_dir_all(new.data(3)).unwrap();
     let topology = std::fs::read_to_string(new.topology()).unwrap();
     std::fs::write(new.topology(), format!("groups = 1\n{topology}")).unwrap();
@@ -229,7 +229,7 @@ fn whoever_was_restored_otherwise_is_turned_away() {
     turned_away(&mut new);
 
     let occupied = restore_command(&new, &dir, 3, &birth).output().unwrap();
-    assert_eq!(occupied.status.code(), Some(3), "there is something in it");
+    assert_eq!(occupied.status.code(), Some(3), "the directory is not empty");
     assert!(String::from_utf8_lossy(&occupied.stderr).contains("DIRECTORY_NOT_EMPTY"));
     std::fs::remove_dir_all(new.data(3)).unwrap();
     restore(&new, &dir, 3, &birth);
@@ -244,7 +244,7 @@ fn whoever_was_restored_otherwise_is_turned_away() {
 fn a_backup_outlives_the_nodes_that_it_reads() {
     let mut old = Old::start();
     let load = old.begin_load("load");
-    until("there is something to write", || has_history(&old.cluster));
+    until("there is history to back up", || has_history(&old.cluster));
     let home = old.cluster.home.path().to_owned();
     for (number, wanted) in ["manifest.json.new", "shard-01/pages"].into_iter().enumerate() {
         let dir = home.join(format!("backup-{number}"));
@@ -259,13 +259,13 @@ fn a_backup_outlives_the_nodes_that_it_reads() {
         old.cluster.start_node(leader);
         assert_eq!(check(&old.cluster, &dir).0, 0);
     }
-    // What becomes of the load is another test's business.
+    // Another test checks the load's verdict.
     let mut load = load;
     let _ended = load.kill();
     load.wait().unwrap();
 }
 
-/// A backup is read at the doors of nodes, which let nodes and gateways in and nobody else.
+/// A backup reads from the nodes' ports, which admit only node and gateway certificates.
 #[test]
 fn with_tls_a_client_makes_no_backup() {
     let cluster = Cluster::builder().tls("required").start();
@@ -286,7 +286,7 @@ fn with_tls_a_client_makes_no_backup() {
     assert_eq!(code, 0, "{err}");
 }
 
-/// The third node is nobody's: it is turned away, turns the others away, and nobody stops for that.
+/// Checks that node 3 is refused and leads nothing, and that the other nodes keep running.
 fn turned_away(new: &mut Cluster) {
     let before = ["n1", "n2"].map(|name| new.log_of(name).matches("turned a node away").count());
     until("it is turned away", || {
@@ -297,7 +297,7 @@ fn turned_away(new: &mut Cluster) {
         assert_ne!(new.leader_of(shard), 3, "it takes no part");
         assert!(new.status_of(3, shard).is_none_or(|status| !status.leads));
     }
-    assert!(new.ended().is_none(), "nobody else stops because of it");
+    assert!(new.ended().is_none(), "no other node stops");
     new.kill_node(3);
 }
 
@@ -307,8 +307,8 @@ fn what_is_damaged_or_unfinished_is_found_and_named() {
     let home = old.cluster.home.path().to_owned();
     let dir = home.join("backup");
     let load = old.begin_load("load");
-    until("there is something to write", || has_history(&old.cluster));
-    // Killed at different moments, it leaves nothing that passes for a backup.
+    until("there is history to back up", || has_history(&old.cluster));
+    // A backup that is killed at any point must not look complete.
     for wanted in ["manifest.json.new", "shard-00/pages", "shard-02/pages"] {
         let mut killed =
             old.backup(&dir).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
@@ -320,7 +320,7 @@ fn what_is_damaged_or_unfinished_is_found_and_named() {
             assert_eq!(code, 3, "{err}");
             assert!(err.contains("BACKUP_UNFINISHED"), "{err}");
         } else {
-            // It was quicker than the look.
+            // The backup finished before the kill.
             std::fs::remove_dir_all(&dir).unwrap();
         }
     }
@@ -356,8 +356,8 @@ fn what_is_damaged_or_unfinished_is_found_and_named() {
     std::fs::write(dir.join("meta/note"), "x").unwrap();
     assert!(check(&old.cluster, &dir).2.contains("meta/note"));
     std::fs::remove_file(dir.join("meta/note")).unwrap();
-    assert_eq!(check(&old.cluster, &dir).0, 0, "it is as it was");
-    // A folder that is a backup is never written into.
+    assert_eq!(check(&old.cluster, &dir).0, 0, "the backup is intact again");
+    // A complete backup is never overwritten.
     let again = old.backup(&dir).output().unwrap();
     assert_eq!(again.status.code(), Some(3));
 }
@@ -388,7 +388,7 @@ fn restore(new: &Cluster, dir: &Path, node: u64, birth: &str) -> Value {
 fn json(cluster: &Cluster, words: &str, key: &str) -> Value {
     until("the command is answered", || {
         let (code, out, err) = cluster.run(&format!("{words} --api-key {key} -o json"));
-        // Nobody leads yet, or the outcome is not known yet.
+        // There is no leader yet, or the outcome is unknown.
         if matches!(code, 75 | 76) {
             return None;
         }
@@ -405,7 +405,7 @@ fn is_zero(amount: &Value) -> bool {
     amount.as_i64().or_else(|| amount["amount"].as_i64()) == Some(0)
 }
 
-/// What a customer has.
+/// A wallet's balance, or 0 for any other account.
 fn customers(account: &Value) -> i64 {
     let is_wallet = account["kind"] == "wallet";
     if is_wallet { account["balance"]["amount"].as_i64().unwrap() } else { 0 }

@@ -9,9 +9,9 @@ use crate::support::{sample, until};
 
 fn paycore(home: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_paycore"));
-    // Nobody's settings but the defaults.
+    // Ignore the user's settings.
     command.env("HOME", home).env_remove("XDG_CONFIG_HOME").env_remove("PAYCORE_CONTEXT");
-    // And nobody's browser.
+    // Never open a real browser.
     command.env("BROWSER", home.join("no-browser"));
     command.args(args);
     command
@@ -25,7 +25,7 @@ fn errors(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// How much a check has looked at, by the first words of its claim.
+/// The number of facts that a check examined. `claim` is a prefix of its claim.
 fn facts(summary: &Value, claim: &str) -> u64 {
     let checks = summary.pointer("/verdict/checks").and_then(Value::as_array);
     let found = checks.into_iter().flatten().find(|check| {
@@ -86,7 +86,7 @@ fn a_rush_for_envelopes_outlives_its_leader() {
     let dir = out.to_str().unwrap();
     let duration = sample::size("5s", "8s");
     let load = ["bench", "envelope-rush", "--spawn", "3", "--shards", "2", "--duration", duration];
-    // So few shares that most come too late however slow the machine is.
+    // With so few shares, most claims come too late however slow the machine is.
     let rush = ["--shares", "2", "--claims", "5", "--views", "2", "--accounts", "400"];
     let rest = ["--connections", "8", "--chaos", "leader-kill@2s", "--out", dir, "-o", "json"];
     let output = run(home.path(), &[&load[..], &rush[..], &rest[..]].concat());
@@ -98,17 +98,17 @@ fn a_rush_for_envelopes_outlives_its_leader() {
     assert!(paid > 100 && late > 2 * paid, "{summary}");
     assert_eq!(number(&summary["requests"]), paid + late);
     assert!(number(&summary["views"]) >= 2 * paid);
-    assert!(facts(&summary, "every change of an order is reported once") > 100);
+    assert!(facts(&summary, "order changes and events match") > 100);
     let yuan = |place: &str| number(&summary["conservation"][0][place]);
     assert!(yuan("orders") > 0, "envelopes are sent ahead of their claims: {summary}");
     assert_eq!(yuan("customers") + yuan("orders") + yuan("under_way"), yuan("opening"));
     let page = std::fs::read_to_string(out.join("report.html")).unwrap();
     assert!(page.contains("\"share_sizes_expected\":[") && page.contains("\"applied\":[{"));
-    assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
+    assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "the fault took effect");
 
     let again = run(home.path(), &["verify", dir]);
     assert_eq!(again.status.code(), Some(0), "{}", errors(&again));
-    // Somebody was told that he got ten times as much as he did.
+    // Forge the history: one claim reports ten times its real share.
     let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
     let told = history.find("\"type\":\"ok\"").unwrap();
     let amount = told + history[told..].find("\"amount\":").unwrap();
@@ -141,15 +141,15 @@ fn checkouts_offers_and_repayments_are_judged_by_what_became_of_them() {
         let (done, refunded) = (number(&ended["done"]), number(&ended["refunded"]));
         assert!(done + refunded == 600 && done > 400 && refunded > 10, "{summary}");
         let events = if workload == "offer" { 1_800 } else { 1_200 };
-        assert!(facts(&summary, "every change of an order is reported once") >= events);
-        assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "it bit");
-        assert_eq!(facts(&summary, "what customers are owed is covered"), 1);
+        assert!(facts(&summary, "order changes and events match") >= events);
+        assert!(summary["faults"][0]["victims"][0]["new_pid"].is_u64(), "the fault took effect");
+        assert_eq!(facts(&summary, "customer funds are covered"), 1);
         if workload == "checkout" {
-            assert_eq!(facts(&summary, "every charge is refunded as its customer was told"), 600);
+            assert_eq!(facts(&summary, "each charge's refunds match the acknowledged ones"), 600);
         }
 
         assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
-        // Somebody was told that his money was back, and it is not.
+        // Forge the history: one successful operation is reported as failed.
         let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
         let forged = history.replacen("\"type\":\"ok\"", "\"type\":\"fail\"", 1);
         std::fs::write(out.join("history.jsonl"), forged).unwrap();
@@ -173,11 +173,11 @@ fn all_that_is_done_with_a_wallet_is_judged_with_its_fees_and_limits() {
         assert!(summary["ended"][kind].as_u64() > Some(0), "{kind}: {summary}");
     }
     assert!(summary["conservation"][0]["fees"].as_i64() > Some(0), "{summary}");
-    assert_eq!(facts(&summary, "what counts against a customer's limits"), 30);
-    assert!(facts(&summary, "an account's events lead from its opening") > 1_000);
+    assert_eq!(facts(&summary, "each customer's limit counters"), 30);
+    assert!(facts(&summary, "each account's events add up") > 1_000);
 
     assert_eq!(run(home.path(), &["verify", dir]).status.code(), Some(0));
-    // The service has a fee more than anybody has paid.
+    // Forge the history: the fee total exceeds what was paid.
     let history = std::fs::read_to_string(out.join("history.jsonl")).unwrap();
     let (before, after) = history.rsplit_once("\"fees\":").unwrap();
     std::fs::write(out.join("history.jsonl"), format!("{before}\"fees\":1{after}")).unwrap();
@@ -185,7 +185,7 @@ fn all_that_is_done_with_a_wallet_is_judged_with_its_fees_and_limits() {
 }
 
 #[test]
-fn a_ledger_that_gives_somebody_two_shares_is_found_out() {
+fn a_ledger_that_pays_a_second_share_is_detected() {
     let program = crate::support::BINARY;
     let home = tempfile::tempdir().unwrap();
     let out = home.path().join("run");
@@ -236,7 +236,7 @@ fn marketplace_purchases_are_posted_whole_across_a_leader_kill() {
     assert_eq!(verify(), Some(0));
     let told = std::fs::read(out.join("told.bin")).unwrap();
     std::fs::write(out.join("told.bin"), &told[..8]).unwrap();
-    assert_eq!(verify(), Some(1), "nobody asked for the later purchases");
+    assert_eq!(verify(), Some(1), "the later purchases are not in the history");
 }
 
 #[test]
@@ -331,7 +331,7 @@ fn what_the_bench_started_ends_with_it_however_it_ends() {
     }
 }
 
-/// Processes whose parent has this id, and which are what they were started as.
+/// The `paycore` child processes of a process.
 fn children_of(parent: u32) -> Vec<u32> {
     let processes = std::fs::read_dir("/proc").expect("there is a /proc").flatten();
     let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
@@ -344,7 +344,7 @@ fn children_of(parent: u32) -> Vec<u32> {
     ids.filter(is_child).collect()
 }
 
-/// A dead process whose new parent has not noticed yet is dead all the same.
+/// A zombie counts as dead.
 fn is_alive(id: u32) -> bool {
     let state = status(id).and_then(|status| {
         status
@@ -379,7 +379,7 @@ fn a_mass_billing_day_bills_every_line_once() {
     let summary = mass_event("credit-cycle");
     assert_eq!(facts(&summary, "each sampled line has one bill"), due());
     assert_eq!(facts(&summary, "the receivables are"), due());
-    assert_eq!(facts(&summary, "no node has seen an order fail"), 3);
+    assert_eq!(facts(&summary, "no order's deadline step failed"), 3);
     let phases = summary["phases"].as_array().unwrap();
     let names: Vec<_> = phases.iter().map(|phase| &phase["name"]).collect();
     assert_eq!(names, ["before", "during", "after"]);

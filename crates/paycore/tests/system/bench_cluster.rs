@@ -1,4 +1,4 @@
-//! `bench --cluster`: load on a cluster that is there, and the verdict on what the run itself did.
+//! `bench --cluster`: load on an existing cluster, with a verdict on the run's own changes.
 
 #![allow(
     clippy::unwrap_used,
@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::support::{BINARY, Cluster};
 
-/// A new key in the home's file of keys.
+/// Creates an API key in the key file in `home`.
 fn key(home: &Path, words: &str) -> String {
     let mut made = Command::new(BINARY);
     made.env_clear().env("HOME", home).current_dir(home);
@@ -44,7 +44,7 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
     };
     let boss = format!("--api-key {}", keys[0]);
 
-    // Money that is there before does not count.
+    // Money from before the run does not count.
     let beside = format!("--baseline {}", cluster.home.path().join("first").display());
     for (out, more) in [("first", ""), ("second", beside.as_str())] {
         let (code, summary, err) =
@@ -59,15 +59,15 @@ fn a_cluster_with_tls_and_keys_is_judged_by_what_the_run_changed() {
         let checks = summary["verdict"]["checks"].as_array().unwrap();
         let has = |claim: &str| checks.iter().any(|check| check["claim"] == claim);
         assert!(has("the trial balance of every shard is zero"), "{checks:?}");
-        let covered = "what customers are owed is covered, but for what banks have paid in error";
+        let covered = "customer funds are covered, except for what banks paid in error";
         assert!(has(covered), "{checks:?}");
-        assert!(has("by the live audit, the books of all shards add up"), "{checks:?}");
+        assert!(has("the live audit finds the books of all shards balanced"), "{checks:?}");
     }
 
     new_years_eve(&cluster, &boss);
 
     let wrong = [
-        (format!("{boss} --shards 2"), 64, "the cluster has 1 shards, and not 2"),
+        (format!("{boss} --shards 2"), 64, "the cluster has 1 shards, not 2"),
         (String::new(), 77, "UNAUTHENTICATED"),
         (format!("--api-key {}", keys[1]), 77, "PERMISSION_DENIED"),
         (format!("{boss} --slo pause_max<=1us"), 99, "pause_max<=1us missed"),
@@ -89,7 +89,7 @@ fn the_shard_count_of_a_running_cluster_is_discovered() {
     assert!(code == 64 && error.contains("two accounts for each shard"), "{code}: {error}");
 }
 
-/// It ends with envelopes that expire, by the cluster's own clock.
+/// The workload ends with envelopes that expire by the cluster's own clock.
 fn new_years_eve(cluster: &Cluster, boss: &str) {
     let summary = cluster.json(&format!(
         "bench spring-festival --cluster https://{} --duration 1s --rate 200 --accounts 201 \
@@ -99,7 +99,7 @@ fn new_years_eve(cluster: &Cluster, boss: &str) {
     let expiry = |name: &str| summary["expiry"][name].as_u64().unwrap();
     assert_eq!((expiry("envelopes"), expiry("claimed") + expiry("refunded")), (64, 64 * 8_888));
     let checks = summary["verdict"]["checks"].as_array().unwrap();
-    let claim = "the rest of every expired envelope is back with its sender";
+    let claim = "every expired envelope's remainder returned to its sender";
     assert!(
         checks.iter().any(|check| check["claim"] == claim && check["facts"] == 64),
         "{summary}"

@@ -18,7 +18,8 @@ use crate::tenants::key;
 
 const TOPOLOGY: &str = "--topology cluster.toml";
 
-/// Waits until all three replicas of so many ledgers have hashed a date, and returns the ledgers' hashes.
+/// Waits until all three replicas of each ledger have hashed a date, and returns the ledgers'
+/// hashes.
 pub(crate) fn agreed_hashes(cluster: &Cluster, date: &str, ledgers: usize) -> Vec<String> {
     let rows = until(&format!("every replica has hashed {date}"), || {
         let report = cluster.json(&format!("cluster seals {TOPOLOGY}"));

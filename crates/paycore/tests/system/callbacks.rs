@@ -1,5 +1,5 @@
-//! A merchant's events on their way to him, over a leader's death and to a receiver that does not always take them: each arrives, signed and
-//! sealed, and whoever watches is told each once.
+//! A merchant's events across a leader failure. Every webhook reaches an unreliable receiver,
+//! signed and encrypted, and a stream delivers each event once.
 
 #![allow(
     clippy::unwrap_used,
@@ -25,11 +25,11 @@ use crate::support::receiver::{Message, Receiver};
 use crate::support::{Cluster, get, until};
 
 const CHARGES: u64 = 60;
-/// The merchant's opening balance; and for each charge that it was made, paid and refunded, and a tip.
+/// The opening balance, and for each charge its creation, payment and refund, and a tip.
 const EVENTS: u64 = 1 + 4 * CHARGES;
 const ENVELOPES: usize = 40;
 
-/// Every fifth event is refused at first, and to every seventh nothing is said.
+/// On the first attempt, refuses every fifth event and does not answer every seventh.
 fn moody(event: &str, before: usize) -> u16 {
     let number: u64 = event.split('-').nth(1).unwrap().parse().unwrap();
     match before {
@@ -68,7 +68,7 @@ impl Shop {
         self.bank.runtime.block_on(self.bank.client.send_charge(request)).unwrap()
     }
 
-    /// Somebody pays the merchant, has a part of it back, and tips him.
+    /// The customer pays a charge, gets a partial refund, and tips the merchant.
     fn sell(&self) {
         let charge = ChargeRequest::create(self.merchant, yuan(500), false);
         let charge = self.send(&charge).charge.unwrap();
@@ -93,7 +93,7 @@ impl Shop {
 }
 
 #[test]
-fn each_event_arrives_and_is_told_once() {
+fn each_event_is_delivered_and_streamed_once() {
     let mut cluster = cluster();
     cluster.introduced();
     let shop = Shop::open(&cluster);
@@ -113,12 +113,12 @@ fn each_event_arrives_and_is_told_once() {
     }
     let events = shop.events();
     assert_eq!(events.len() as u64, EVENTS);
-    let arrived = until("every event is taken", || {
+    let arrived = until("every event is accepted", || {
         let messages = receiver.messages();
         let taken: BTreeSet<&str> =
             messages.iter().filter(|one| one.status == 200).map(Message::id).collect();
         let is_taken = |event: &Event| taken.contains(event.id.to_string().as_str());
-        // He was opened before he had an endpoint.
+        // The first event, the opening, predates the endpoint.
         events[1..].iter().all(is_taken).then(|| messages.clone())
     });
     let told: Vec<EventId> = watching.join().unwrap();
@@ -137,9 +137,9 @@ fn each_event_arrives_and_is_told_once() {
             (name, http::HeaderValue::from_str(value).unwrap())
         });
         webhook.verify(body.as_bytes(), &signed.collect()).unwrap();
-        assert!(!body.contains("payer_account"), "what it says is sealed: {body}");
+        assert!(!body.contains("payer_account"), "the payload is encrypted: {body}");
     }
-    // The receiver knows of its last answer before the log does.
+    // The receiver's last response reaches the log a moment later.
     until("nothing waits to be sent again", || {
         let endpoint = shop.bank.client.endpoint(shop.merchant, Freshness::Linearizable);
         let endpoint = shop.bank.runtime.block_on(endpoint).unwrap();
@@ -162,13 +162,13 @@ fn a_posting_alone_is_sent_unless_they_are_left_out(shop: &Shop) {
     };
     shop.change(&EndpointRequest::set(shop.merchant, &receiver.url));
     shop.tip();
-    until("the tip is told", || (arrived("account.credited") == 1).then_some(()));
+    until("the tip's event arrives", || (arrived("account.credited") == 1).then_some(()));
     let filter = EventFilter::WithoutPostings;
     shop.change(&EndpointRequest::set_for(shop.merchant, &receiver.url, filter));
     let before = arrived("account.credited");
     shop.tip();
     shop.sell();
-    until("the refund is told", || (arrived("charge.refunded") > 0).then_some(()));
+    until("the refund's event arrives", || (arrived("charge.refunded") > 0).then_some(()));
     assert_eq!(arrived("account.credited"), before);
 }
 
@@ -180,9 +180,9 @@ fn kill_leaders(cluster: &mut Cluster) {
     }
 }
 
-/// Envelopes live on every shard, and their sender on one.
+/// The envelopes are on both shards, and their sender on one.
 #[test]
-fn a_sender_hears_of_each_envelope_once_wherever_it_lives() {
+fn a_sender_gets_one_event_for_each_envelope_on_any_shard() {
     let mut cluster = cluster();
     cluster.introduced();
     let Shop { bank, merchant, customer } = Shop::open(&cluster);
@@ -199,9 +199,9 @@ fn a_sender_hears_of_each_envelope_once_wherever_it_lives() {
     }
     let shards = ledger::Shards::new(2).unwrap();
     let homes = sent.iter().map(|envelope| shards.shard(envelope.order().slot()));
-    assert_eq!(homes.collect::<BTreeSet<_>>().len(), 2, "they live on both shards");
+    assert_eq!(homes.collect::<BTreeSet<_>>().len(), 2, "the envelopes are on both shards");
     let reports = (EventFilter::WithoutPostings, 1_000);
-    let told = until("he has heard of all", || {
+    let told = until("the sender has every event", || {
         let events = bank.client.events_of(customer, None, reports);
         bank.runtime.block_on(events).ok().filter(|events| events.len() >= 3 * ENVELOPES)
     });
@@ -232,7 +232,7 @@ fn a_sender_hears_of_each_envelope_once_wherever_it_lives() {
     assert!(said.contains("pay out the balance"), "{said}");
 }
 
-/// Watches an account's events, and begins anew where the stream broke.
+/// Streams an account's events, and resumes whenever the stream breaks.
 fn watch(cluster: &Cluster, account: AccountId) -> std::thread::JoinHandle<Vec<EventId>> {
     let endpoint = cluster.endpoint.clone();
     std::thread::spawn(move || {
@@ -248,7 +248,7 @@ fn watch(cluster: &Cluster, account: AccountId) -> std::thread::JoinHandle<Vec<E
                     if told.len() as u64 == EVENTS {
                         return;
                     }
-                    // Now and then the watcher goes, and comes back.
+                    // Reconnect now and then.
                     if told.len().is_multiple_of(25) {
                         break;
                     }
@@ -259,7 +259,8 @@ fn watch(cluster: &Cluster, account: AccountId) -> std::thread::JoinHandle<Vec<E
     })
 }
 
-/// Somebody who has never seen our code reads a message with other libraries, and finds what HTTP's door says.
+/// Verifies and decrypts a webhook with independent libraries, and compares it with the HTTP API's
+/// event.
 fn opened_by_others(
     cluster: &Cluster,
     account: AccountId,

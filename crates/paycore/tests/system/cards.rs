@@ -1,5 +1,5 @@
-//! Cards bound by their numbers, and a payment password, at every door and with every log as talkative as it gets: money comes from the cards and
-//! goes to them, some are repaid by themselves, and afterwards no file and no trace has any of the numbers, nor the password.
+//! Binds and uses cards and a payment password through every API, with trace logging on. Afterwards
+//! no file or trace may contain a card number or the password.
 
 #![allow(
     clippy::unwrap_used,
@@ -31,10 +31,10 @@ use crate::support::{Cluster, free, get, post, until};
 
 const OPENING: u64 = 1_000_000;
 
-/// As long as a card's number, so that no file has it by chance.
+/// As long as a card number, so that no file contains it by chance.
 const PASSWORD: &str = "834159265358979323";
 
-/// Numbers that look like a bank's, each of which has its check digit.
+/// Realistic card numbers with valid check digits.
 fn numbers() -> Vec<String> {
     let number = |n: u64| {
         let digits = format!("622202{:09}", 100_000_000 + n * 7_919);
@@ -56,10 +56,10 @@ fn yuan(fen: u64) -> Money {
     Money { amount: Amount::from_minor(fen).unwrap(), currency: Currency::CNY }
 }
 
-/// Waits until a bank has said what became of a payment.
+/// Waits for a bank's final result.
 fn end(bank: &Bank, posted: &Posted) -> Repayment {
     let id = posted.repayment.unwrap();
-    until("a bank says what it did", || {
+    until("the bank gives a final result", || {
         let read =
             bank.runtime.block_on(bank.client.repayment(id, Freshness::Linearizable)).ok()?;
         (read.state != RepaymentState::UnderWay).then_some(read)
@@ -71,7 +71,7 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
     let address = free();
     let (collector, collecting) = (Collector::default(), tokio::runtime::Runtime::new().unwrap());
     let otlp = collector.serve(&collecting);
-    // openraft alone would write down its whole state at each step, and has never seen a card.
+    // openraft would log its whole state at each step, and never sees a card number.
     let talkative = [
         ("PAYCORE__LOG__LEVEL", "trace,openraft=info"),
         ("PAYCORE__TRACE__OTLP", otlp.as_str()),
@@ -92,7 +92,7 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
     let account = run.block_on(client.send(&open)).unwrap().account.unwrap();
     let numbers = numbers();
 
-    // Over gRPC, over HTTP, and by the command line; and what is wrong is refused without a word of it.
+    // Bind over gRPC, HTTP and the CLI. An error must not repeat an invalid number.
     let bind = |number: &String| {
         let new = NewCard::new(account, "sim", number).with_label("salary");
         run.block_on(client.bind_card(&new)).unwrap().card.unwrap().1
@@ -125,7 +125,7 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
     let by_card = NewRepayment::new(account, salary.to_string(), yuan(20_000)).from_card(other);
     let repaid = end(&bank, &run.block_on(client.send_repayment(&by_card)).unwrap());
     assert_eq!((repaid.state, repaid.fee, has()), (RepaymentState::Done, 20, 949_900));
-    // It went to no card, and this one did.
+    // Only a payment to a card has a value date.
     assert!(top_up.value_date.is_empty() && !repaid.value_date.is_empty(), "{repaid:?}");
 
     told_apart(&cluster, account);
@@ -148,10 +148,10 @@ fn cards_are_used_and_their_numbers_are_nowhere() {
     search_everything(&mut cluster, &collector, &numbers);
 }
 
-/// Ends the cluster, writes its spans beside its files as they travelled, and searches all of it.
+/// Stops the cluster, writes its spans beside its files, and searches all of them.
 fn search_everything(cluster: &mut Cluster, collector: &Collector, numbers: &[String]) {
     let secrets = [numbers, &[PASSWORD.to_owned()]].concat();
-    // It sends its last spans when it stops.
+    // The gateway flushes its last spans when it stops.
     assert!(cluster.stop_gateway().success());
     for id in cluster.ids() {
         cluster.kill_node(id);
@@ -168,7 +168,7 @@ fn search_everything(cluster: &mut Cluster, collector: &Collector, numbers: &[St
     let mut traces = format!("{spans:?}").into_bytes();
     traces.extend(spans.iter().flat_map(|(_, span)| span.encode_to_vec()));
     std::fs::write(cluster.home.path().join("traces"), traces).unwrap();
-    // Proven before it is trusted.
+    // First check that the search finds a planted secret.
     let secret = cluster.home.path().join("kept");
     for kept in [&numbers[7], PASSWORD] {
         std::fs::write(&secret, format!("kept {kept}")).unwrap();
@@ -178,7 +178,7 @@ fn search_everything(cluster: &mut Cluster, collector: &Collector, numbers: &[St
     look(cluster.home.path(), &secrets);
 }
 
-/// A customer confirms by his payment password: over gRPC, over HTTP, and by the command line.
+/// Confirms payments with the payment password over gRPC, HTTP and the CLI.
 fn confirm(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
     let (account, _) = card;
     let top_up = || {
@@ -199,7 +199,7 @@ fn confirm(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
         assert_eq!(ask_bank(&PasswordRequest::check(account, PASSWORD).with_key("known")), None);
     }
     let guess = PasswordRequest::check(account, "a guess").with_key("known");
-    assert_eq!(ask_bank(&guess).as_deref(), Some("PASSWORD_WRONG"), "a known key helps nobody");
+    assert_eq!(ask_bank(&guess).as_deref(), Some("PASSWORD_WRONG"), "a reused key does not bypass the check");
     let path = format!("/v1/accounts/{account}/password:check");
     let (status, said) = ask(cluster, &path, &json!({ "password": "834159" }));
     assert_eq!((status, &said["code"]), (422, &json!("PASSWORD_WRONG")), "{said}");
@@ -209,7 +209,7 @@ fn confirm(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
     assert_eq!([top_up(), top_up()], [None, Some("PASSWORD_NEEDED".to_owned())]);
 }
 
-/// Gives a command, and types a line.
+/// Runs a command with a line on its standard input.
 fn typed(cluster: &Cluster, words: &str, line: &str) {
     let mut command = cluster.process();
     command.args(words.split_whitespace()).stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -219,9 +219,9 @@ fn typed(cluster: &Cluster, words: &str, line: &str) {
     assert!(typed.status.success(), "{typed:?}");
 }
 
-/// Asks over HTTP, under a key that follows from the question.
+/// Posts over HTTP, with the path as the idempotency key.
 fn ask(cluster: &Cluster, path: &str, body: &Value) -> (u16, Value) {
-    let (status, said) = until("somebody answers", || {
+    let (status, said) = until("the gateway answers", || {
         let answer = post(&cluster.http, path, path, &body.to_string());
         answer.filter(|(status, _)| *status != 503)
     });
@@ -262,7 +262,7 @@ fn bind_otherwise(cluster: &Cluster, account: AccountId, numbers: &[String]) {
     assert!(status == 200 && one.contains("holidays"), "{one}");
     let (status, bill) = get(&cluster.http, &format!("/v1/{card}/bill")).unwrap();
     assert!(status == 200 && bill.contains("due_date") && bill.contains("value_date"), "{bill}");
-    // A number that is no text, and one that is another field's.
+    // The number as a JSON number, in the wrong field, and in an array.
     let number: u64 = numbers[2].parse().unwrap();
     for body in [
         json!({ "bank": "sim", "number": number }),
@@ -280,7 +280,7 @@ fn bind_otherwise(cluster: &Cluster, account: AccountId, numbers: &[String]) {
     typed(cluster, &words, &numbers[4]);
 }
 
-/// The top-up and the withdrawal are told apart in the statement, and in its sums.
+/// The statement and its summary distinguish the top-up from the withdrawal.
 fn told_apart(cluster: &Cluster, account: AccountId) {
     let read = |path: &str| -> Value {
         let (status, said) = get(&cluster.http, &format!("/v1/accounts/{account}/{path}")).unwrap();
@@ -302,7 +302,7 @@ fn told_apart(cluster: &Cluster, account: AccountId) {
     }
 }
 
-/// In one of the next minutes the bank is asked for the bill, and all of it is repaid.
+/// Schedules autopay for the next minute, and waits until it has repaid the full bill.
 fn repaid_by_itself(bank: &Bank, card: (AccountId, client::CardId)) {
     let send = |request: CustomerRequest| {
         bank.runtime.block_on(bank.client.change_customer(&request)).unwrap();
@@ -330,8 +330,8 @@ fn repaid_by_itself(bank: &Bank, card: (AccountId, client::CardId)) {
     };
     set();
     let mut set_at = Instant::now();
-    until("the card is repaid by itself", || {
-        // An answer of the bank's that was lost is waited for a quarter of an hour.
+    until("autopay repays the card", || {
+        // Reschedule, because a lost bank response is only retried after 15 minutes.
         if set_at.elapsed() > Duration::from_secs(30) {
             set();
             set_at = Instant::now();
@@ -340,7 +340,8 @@ fn repaid_by_itself(bank: &Bank, card: (AccountId, client::CardId)) {
     });
 }
 
-/// The least, and then all the rest. Each changes the bill, and is the same repayment under its key all the same.
+/// Repays the minimum, and then the rest. Each changes the bill, but a retry with the same key must
+/// still replay it.
 fn repaid_by_its_bill(cluster: &Cluster, bank: &Bank, card: (AccountId, client::CardId)) {
     let send = |flags: &str| {
         cluster.json(&format!("repayment send {} {} --timeout 60s {flags}", card.0, card.1))
@@ -376,7 +377,7 @@ fn repaid_by_its_bill(cluster: &Cluster, bank: &Bank, card: (AccountId, client::
     );
 }
 
-/// Looks for the numbers in every file below a directory: in digits, and as a program might store a number.
+/// Searches every file under a directory for the numbers, as text and as 64-bit integers.
 fn look(directory: &Path, numbers: &[String]) {
     let bytes = |bytes: [u8; 8]| bytes.map(|byte| format!("\\x{byte:02x}")).concat();
     let stored = numbers.iter().flat_map(|number| {
@@ -408,12 +409,12 @@ fn the_accounts_of_one_owner_have_one_limit() {
     assert!(code == 3 && said.contains("LIMIT_EXCEEDED"), "{said}");
     cluster.json(&format!("pay {second} {shop} 400.00 --currency CNY"));
 
-    // An account that is opened with its class is one of its owner's at once.
+    // An account opened with a class shares its owner's limit at once.
     let open = "account open --currency CNY --opening 1.00 --owner lin --class";
     let third = cluster.json(&format!("{open} 1"))["account"].as_str().unwrap().to_owned();
     let (_, _, said) = cluster.run(&format!("pay {third} {shop} 0.01 --currency CNY"));
     assert!(said.contains("LIMIT_EXCEEDED"), "{said}");
-    assert_eq!(cluster.run(&format!("{open} 2")).0, 64, "nobody has checked his name");
+    assert_eq!(cluster.run(&format!("{open} 2")).0, 64, "class 2 needs --name-checked");
     for replayed in [false, true] {
         let opened = cluster.json(&format!("{open} 2 --name-checked --idempotency-key fourth"));
         assert_eq!(opened["replayed"], replayed);

@@ -1,5 +1,5 @@
-//! Many tries to refund and to share the same payments, and as many to capture parts of the same holds, all at once and over a
-//! leader's death: of no payment more goes out than came in.
+//! Races refunds and shares of the same charges, and captures of the same holds, across a leader
+//! failure. No more may be paid out than was paid in or held.
 
 #![allow(
     clippy::unwrap_used,
@@ -26,10 +26,10 @@ const SHARDS: u16 = 3;
 const CHARGES: u64 = 20;
 const PAID: u64 = 10_000;
 
-/// Tries that race for one payment: together they ask for more than twice of it.
+/// Attempts that race for one payment. Together they ask for more than twice its amount.
 const RACERS: u64 = 50;
 
-/// How many wait for their answers at a time.
+/// Requests in flight.
 const AT_ONCE: usize = 128;
 
 fn tries() -> u64 {
@@ -48,12 +48,13 @@ fn money(minor: u64) -> Money {
     Money::minor(minor, Currency::CNY).unwrap()
 }
 
-/// Of which payment a try asks for how much. Those of one follow each other, and so are under way together.
+/// An attempt's payment and amount. One payment's attempts are consecutive, so they are in flight
+/// together.
 fn racer(number: u64) -> (usize, Amount) {
     (usize::try_from(number / RACERS).unwrap(), money(50 + number * 389 % 977).amount)
 }
 
-/// Makes all tries, and kills a leader in the middle of them.
+/// Makes all attempts, and kills a leader a third of the way through.
 fn race<T>(cluster: &mut Cluster, bank: &Bank, ask: impl AsyncFn(u64) -> T) -> Vec<T> {
     let (leader, mut told) = (cluster.leader_of(0), Vec::new());
     let mut asking =
@@ -91,7 +92,7 @@ fn racing_refunds_and_shares_take_no_more_than_was_paid() {
     });
     judge(&bank, &charges, &told);
 
-    // To a merchant on each shard a share goes back as a share, and not as a payment.
+    // On every shard, a returned share is treated as a share and not as a payment.
     let send = |request| bank.runtime.block_on(bank.client.send_charge(&request));
     for charge in charges.into_iter().take(SHARDS.into()) {
         let paid = send(ChargeRequest::pay(charge, account(PARTNER), money(1)));
@@ -105,7 +106,7 @@ fn racing_partial_captures_take_no_more_than_was_held() {
     let mut cluster = Cluster::builder().nodes(3).shards(SHARDS).start();
     cluster.introduced();
     let bank = Bank::open(&cluster.endpoint);
-    // The customer lives with the leader that dies, and the shop on another shard.
+    // The customer is on the shard whose leader dies, and the shop on another.
     let (customer, shop, all) = (account(0), account(1), tries() / RACERS * PAID);
     let open = |who| Request::open_account(Currency::CNY).with_account(who);
     for opened in bank.answers(&[&open(customer).with_opening(money(all).amount), &open(shop)]) {
@@ -117,7 +118,7 @@ fn racing_partial_captures_take_no_more_than_was_held() {
     let holds: Vec<_> = placed.map(|placed| placed.unwrap().hold.unwrap()).collect();
 
     let told = race(&mut cluster, &bank, async |number| {
-        // Somebody wants every fourth hold released while it is captured.
+        // Every fourth hold is voided while it is being captured.
         let ((place, amount), is_void) = (racer(number), number % (4 * RACERS) == 9);
         let capture = Request::post_hold(holds[place], Some(amount), false);
         let (request, minor) =
@@ -150,7 +151,7 @@ fn refunds_that_a_large_merchant_funds_take_no_more_either() {
     let shop = account(0).with_buckets(Buckets::new(6).unwrap());
     let charges = settled_in_buckets(&cluster, &bank, shop);
 
-    // Each of them twice, under one key.
+    // Each refund is sent twice under one key.
     let ask = async |number: u64| {
         let (place, minor) =
             (usize::try_from(number / 2 % CHARGES).unwrap(), 50 + number / 2 % 977);
@@ -186,7 +187,7 @@ fn refunds_that_a_large_merchant_funds_take_no_more_either() {
     arrives(&bank, [(account(CUSTOMER), refunded), (shop, shops)]);
 }
 
-/// Opens a customer and a merchant, who is paid on every shard and settled with.
+/// Opens a customer and a merchant, and pays and settles charges on every shard.
 fn settled_in_buckets(cluster: &Cluster, bank: &Bank, shop: AccountId) -> Vec<ChargeId> {
     for who in [shop, account(CUSTOMER)] {
         cluster.json(&format!("account open --currency CNY --opening 2000.00 --id {who}"));
@@ -210,7 +211,7 @@ fn settled_in_buckets(cluster: &Cluster, bank: &Bank, shop: AccountId) -> Vec<Ch
     charges
 }
 
-/// Opens a customer, a partner and merchants, each of whom is paid once.
+/// Opens a customer, a partner and the merchants, and pays each merchant once.
 fn prepare(bank: &Bank) -> Vec<ChargeId> {
     let open = |number| {
         let open = Request::open_account(Currency::CNY).with_account(account(number));
@@ -257,7 +258,7 @@ fn judge(bank: &Bank, charges: &[ChargeId], told: &[(usize, bool, u64)]) {
     eprintln!("{refunded} refunded and {shared} shared of {}", tries() / RACERS * PAID);
 }
 
-/// Accounts come to have so much and no more, and the books stand.
+/// Waits until the accounts reach these balances without exceeding them, and audits the books.
 fn arrives(bank: &Bank, balances: [(AccountId, i64); 2]) {
     for (who, expected) in balances {
         until("the money arrives", || {

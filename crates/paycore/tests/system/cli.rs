@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 use assert_cmd::Command;
 
-/// The binary, with nothing of this machine's settings around it.
+/// Runs the binary in an empty home directory and environment.
 pub(crate) struct Shell {
     home: tempfile::TempDir,
 }
@@ -133,7 +133,7 @@ fn settings_come_in_layers_and_say_from_which() {
 }
 
 #[test]
-fn a_key_that_nobody_knows_is_an_error_that_says_which_was_meant() {
+fn an_unknown_key_is_an_error_with_a_suggestion() {
     let shell = Shell::new();
     let file = shell.file("s.toml", "[client]\nendpiont = \"http://a:1\"\n");
     let (code, out, err) = ran(shell.paycore("config show --config").arg(&file));
@@ -153,12 +153,12 @@ fn a_key_that_nobody_knows_is_an_error_that_says_which_was_meant() {
     assert_eq!(code, 78);
     assert!(err.contains("environment PAYCORE__CLIENT__TIMEOUT_MS"), "{err}");
 
-    // Not ours, so not our affair.
+    // A variable that is not a setting is ignored.
     assert_eq!(ran(shell.paycore("config show").env("PAYCORE_TEST_DATA", "x")).0, 0);
 }
 
 #[test]
-fn what_is_no_toml_is_refused_with_its_line() {
+fn invalid_toml_is_refused_with_its_line() {
     let shell = Shell::new();
     shell.file(".config/paycore/config.toml", "[client]\n\nendpoint = \n");
     let (code, _, err) = shell.run("config show");
@@ -198,7 +198,7 @@ fn configuration_files_are_checked_all_of_them() {
     }
     let (code, out, _) = ran(&mut validate);
     assert_eq!(code, 0, "{out}");
-    assert!(out.contains("topology prod-5 of 5 nodes (2 may die), 3 gateways, 16 shards"), "{out}");
+    assert!(out.contains("topology prod-5 of 5 nodes (2 may fail), 3 gateways, 16 shards"), "{out}");
 
     let settings = shell.file("settings.toml", "[client]\ntimeout_ms = 5\n");
     let spoilt = shell.file("cluster.toml", "name = \"x\"\nshard = 1\nnodes = []\n");
@@ -234,7 +234,7 @@ fn colour_goes_where_it_is_wanted_and_errors_are_json_where_output_is() {
     assert!(!error("never", "").contains('\u{1b}'));
     let mut command = shell.paycore("config validate nowhere.toml --no-color");
     let (_, _, err) = ran(command.env("PAYCORE__OUTPUT__COLOR", "always"));
-    assert!(!err.contains('\u{1b}'), "the flag is above the environment");
+    assert!(!err.contains('\u{1b}'), "the flag overrides the environment");
 
     let (code, _, err) = shell.run("config validate nowhere.toml -o json");
     let told: serde_json::Value = serde_json::from_str(&err).unwrap();
@@ -278,7 +278,7 @@ fn an_import_is_rehearsed_without_a_cluster() {
 #[test]
 fn a_cluster_that_is_not_there_is_75() {
     let shell = Shell::new();
-    // A port that was free a moment ago, and that nobody listens on now.
+    // A port that was just free, so nothing listens on it.
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let account = "acc_019200000000700080000000deadb123";
     let other = "acc_019200000000700080000000deadb124";
@@ -295,7 +295,7 @@ fn a_cluster_that_is_not_there_is_75() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_before_anything_is_sent() {
+fn invalid_input_is_refused_before_anything_is_sent() {
     let shell = Shell::new();
     let account = "acc_019200000000700080000000deadb123";
     for (words, exit) in [
@@ -310,7 +310,7 @@ fn what_makes_no_sense_is_refused_before_anything_is_sent() {
         (format!("statement {account} --limit 0"), 64),
         (format!("lookup {account} transfr k"), 64),
     ] {
-        // Port 1 answers nobody: whoever gets so far ends with 75.
+        // Nothing listens on port 1, so a command that tried to connect would exit with 75.
         let (code, _, err) = shell.run(&format!("{words} -e 127.0.0.1:1"));
         assert_eq!(code, exit, "{words}: {err}");
     }

@@ -91,7 +91,7 @@ fn moving_money(demo: &Cluster) {
     assert_eq!(code, 0, "{err}");
     assert!(out.starts_with("OK tr_") && out.contains(" · ¥8.88 · committed at "), "{out}");
     let key = out.split("--idempotency-key ").nth(1).unwrap().trim();
-    assert!(err.contains(key), "the key is told before anything is sent: {err}");
+    assert!(err.contains(key), "the key is printed before anything is sent: {err}");
     assert_eq!((balance(demo, "acc_lin"), balance(demo, "acc_wang")), (lin - 888, wang + 888));
 
     let again = format!("transfer acc_lin acc_wang 8.88 --currency CNY --idempotency-key {key}");
@@ -197,7 +197,7 @@ fn accounts(demo: &Cluster) {
     assert_eq!(demo.json("account show acc_chen")["state"], "closed");
 }
 
-/// Killed in the middle and started again: every payment once, to the cent.
+/// An import that is killed and run again pays every row exactly once.
 fn an_import_that_is_killed(demo: &Cluster) {
     const ROWS: i64 = 1_000;
     const PERIODS: i64 = 12;

@@ -91,7 +91,7 @@ fn month_old_state_resumes_once_accepted_and_its_backup_starts_at_the_present() 
     let hold = send(&sdk, &hold);
     assert_near(hold.at, then);
 
-    // The command line and the gateway live on that day too.
+    // The CLI and the gateway use that date too.
     let transfer = format!("transfer {} {} 1.00 --currency CNY", accounts[0], accounts[1]);
     cluster.json(&transfer);
     assert_near(time_of(&cluster.json("clock show")["time"]), then);

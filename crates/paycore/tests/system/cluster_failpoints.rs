@@ -1,4 +1,4 @@
-//! Every operation of a cluster, with a process that dies at every step of it while money moves.
+//! Runs every cluster operation under load, and kills a process at each of its steps.
 //!
 //! `make ignored` runs a sample of the cases, and `make failpoints` all of them.
 
@@ -30,17 +30,16 @@ use bank::Bank;
 use cases::{Case, Operation, Victim};
 use load::Load;
 
-/// Two, so that money crosses from one to the other.
-/// The meta group's number comes after theirs.
+/// Two, so that payments cross shards. The meta group is numbered after them.
 const SHARDS: u16 = 2;
 
-/// Clusters at a time, each for a part of the cases: they mostly wait.
+/// Concurrent clusters, each with a share of the cases. They mostly wait.
 const SCENES: usize = 2;
 
-/// Replicas of each.
+/// Replicas per group.
 const REPLICAS: usize = 3;
 
-/// The nodes that stay: one more than a shard has replicas.
+/// The permanent nodes: one more than a group has replicas.
 const RESIDENTS: u64 = 4;
 
 /// Frequent checkpoints, so that a new replica gets a snapshot however slowly money moves.
@@ -48,7 +47,7 @@ const OFTEN: &str = "[store]\ncheckpoint_log_bytes = 32768\n";
 
 #[test]
 #[ignore = "slow; run by `make failpoints`"]
-fn whoever_dies_between_two_steps_of_an_operation_it_can_be_finished_and_nothing_is_lost() {
+fn a_crash_at_any_step_of_an_operation_loses_nothing_and_it_can_be_finished() {
     let only = std::env::var("PAYCORE_PLANTED_CASE").unwrap_or_default();
     let began = Instant::now();
     let all = cases::all().into_iter().enumerate();
@@ -76,17 +75,16 @@ fn no_step_is_left_out() {
     assert_eq!(played, Step::ALL.iter().copied().collect());
 }
 
-/// What a case is about.
 struct Plot {
-    /// What the operator says.
+    /// The operator's command.
     words: String,
-    /// The file that says who is to die.
+    /// The file that arms the failpoint.
     order: PathBuf,
-    /// The shard, where there is one.
+    /// The shard, if the operation has one.
     shard: u16,
-    /// Who is to have, or to lead, or to be drained.
+    /// The node that gets a replica or leadership, or is drained.
     node: u64,
-    /// Who is to have it no more.
+    /// The node that loses its replica.
     from: Option<u64>,
     /// How many shards the node has a replica of.
     kept: usize,
@@ -97,9 +95,9 @@ struct Scene {
     cluster: Cluster,
     bank: Bank,
     load: Load,
-    /// The node that was added last and not removed.
+    /// The temporary node that was added last, until it is removed.
     guest: Option<u64>,
-    /// How many were.
+    /// The number of temporary nodes so far.
     guests: u64,
 }
 
@@ -107,7 +105,7 @@ impl Scene {
     fn open() -> Self {
         let mut cluster =
             Cluster::builder().nodes(3).shards(SHARDS).fast_elections().config(OFTEN).start();
-        // Whoever makes a shard's group must have read its topology before that names one more.
+        // The first nodes must create their groups before the topology lists a fourth.
         for shard in 0..=SHARDS {
             cluster.leader_of(shard.into());
         }
@@ -135,7 +133,7 @@ impl Scene {
             if !case.is_commands() {
                 self.somebody_dies(number, &plot);
             }
-            // Whatever it says when a node has died under its hands, it is given again.
+            // The command may fail after a node has died. It is run again below.
             self.cluster.supervise(|| command.try_wait().unwrap().is_none());
             let status = command.wait_with_output().unwrap().status;
             if case.is_commands() {
@@ -152,12 +150,14 @@ impl Scene {
         self.check(case, &plot);
     }
 
-    /// Whether a node was added and nobody died: it got a replica of the meta group, whose log is still whole, and no
-    /// snapshot. So it is when whoever has most to give leads every shard, and gives rather what it does not lead.
+    /// Whether the node was added without reaching the failpoint. That happens if it only got a
+    /// replica of the meta group, whose unpurged log needs no snapshot. The planner picks that
+    /// group when the most loaded node leads every shard, because it prefers to move followers.
     fn is_passed_by(&self, plot: &Plot, command: &mut Child) -> bool {
-        until("somebody dies, or the node is added", || {
+        until("a node dies, or the node is added", || {
             let ended = command.try_wait().unwrap();
-            // Whoever dies takes the order with it; in this order, who has died before the command ended is seen now.
+            // A dying process deletes the file. Check it after polling the command, so that an
+            // earlier death is not missed.
             if !plot.order.exists() {
                 return Some(false);
             }
@@ -172,7 +172,7 @@ impl Scene {
         })
     }
 
-    /// Another node leads a shard than now.
+    /// Moves the leadership of shard 0 to another node.
     fn let_another_lead(&mut self) {
         let leader = self.cluster.leader_of(0);
         let placement = self.placement();
@@ -180,7 +180,8 @@ impl Scene {
         self.say(&format!("transfer-leader 0 {heir}"));
     }
 
-    /// Waits for a node's death at the step, and starts it again: in every other case, before anybody has taken over.
+    /// Waits for a node to die at the step, and restarts it. In odd cases, it does not wait for an
+    /// election first.
     fn somebody_dies(&mut self, number: usize, plot: &Plot) {
         let (dead, status) = until("the step is reached", || self.cluster.ended());
         assert_eq!(status.signal(), Some(Signal::KILL.as_raw()), "node {dead}: {status}");
@@ -204,7 +205,8 @@ impl Scene {
         let (words, node, from) = match case.operation {
             Operation::Move => {
                 let to = (1..=RESIDENTS).find(|node| !on.contains(node)).unwrap();
-                // In every fourth case the lead has to be handed over first; not where the leader itself is to die.
+                // Every fourth case moves the leader's replica, which needs a hand-over, unless the
+                // leader is the victim.
                 let is_leaders = number % 4 == 3 && case.victim == Victim::Anybody;
                 let from = if is_leaders { leader } else { follower };
                 (format!("move-replica {shard} {from} {to}"), to, Some(from))
@@ -260,7 +262,7 @@ impl Scene {
         Plot { words, order, shard, node, from, kept }
     }
 
-    /// Has as many guests, drained nodes and groups as a case begins with.
+    /// Sets up the temporary nodes, drains and groups that a case starts with.
     fn welcome(&mut self, operation: Operation) {
         // In a sample, the case that ends a drain may be missing.
         if operation != Operation::Undrain {
@@ -292,7 +294,7 @@ impl Scene {
         }
     }
 
-    /// Waits until the logs no longer begin at their first entries, so that whoever is new gets a snapshot.
+    /// Waits until the logs are purged, so that a new replica needs a snapshot.
     fn purged(&self) {
         until("the logs are purged", || {
             let is_purged = |shard: u16| {
@@ -304,7 +306,7 @@ impl Scene {
         });
     }
 
-    /// Waits until a node that is removed keeps nothing any more, and stops it for ever.
+    /// Waits until a removed node has no replicas, and stops it permanently.
     fn see_off(&mut self, guest: u64) {
         self.keeps(guest, &[]);
         let status = self.cluster.retire_node(guest);
@@ -312,7 +314,7 @@ impl Scene {
         self.guest = None;
     }
 
-    /// Starts a command of the operator's.
+    /// Starts a `paycore cluster` command.
     fn spawn(&self, words: &str) -> Child {
         let topology = self.cluster.topology().display();
         let words = format!("cluster {words} --topology {topology} --yes --timeout 40s -o json");
@@ -322,13 +324,13 @@ impl Scene {
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
     }
 
-    /// Says a command until it says that it is done; said once more, it finds nothing to do.
+    /// Runs a command until it succeeds, and checks that another run has nothing to do.
     fn finish(&mut self, words: &str) {
         self.say(words);
-        assert_eq!(self.say(words), 0, "{words}: it is so already");
+        assert_eq!(self.say(words), 0, "{words}: a second run has nothing to do");
     }
 
-    /// Says a command until it says that it is done. Gives how many steps the last one took.
+    /// Runs a command until it succeeds. Returns the number of steps in the last run.
     fn say(&mut self, words: &str) -> usize {
         let began = Instant::now();
         loop {
@@ -344,7 +346,8 @@ impl Scene {
         }
     }
 
-    /// Once its roster's file says that a node has left a shard, no restart has it run the shard again, and vote.
+    /// Once a node's roster file records that it has left a group, a restart must not run that
+    /// group again and vote.
     fn left_once(&self, case: Case, plot: &Plot) {
         let log = self.cluster.log_of(&format!("n{}", plot.node));
         let left = log.lines().filter(|line| line.contains("leaves a group")).count();
@@ -352,7 +355,7 @@ impl Scene {
         assert_eq!(left, plot.kept + usize::from(again), "{}", case.step);
     }
 
-    /// The cluster is as the operator wanted it, and everything adds up.
+    /// Checks that the operation took effect, and that the books balance.
     fn check(&mut self, case: Case, plot: &Plot) {
         self.load.goes_on();
         let placement = self.placement();
@@ -370,12 +373,13 @@ impl Scene {
                 self.left_once(case, plot);
                 self.see_off(plot.node);
             }
-            // On a busy machine somebody else may be elected at any moment: then it is asked for once more.
+            // A busy machine may cause another election at any time, so repeat the command if
+            // needed.
             Operation::Lead => until("the node leads, and there is nothing to do", || {
                 let is_so = self.say(&plot.words) == 0;
                 (is_so && self.cluster.leader_of(plot.shard.into()) == plot.node).then_some(())
             }),
-            Operation::Restart => assert_eq!(self.drained(), [0; 0], "whoever was drained for it"),
+            Operation::Restart => assert_eq!(self.drained(), [0; 0], "no node stays drained"),
             Operation::Replace => {
                 assert!(placement.values().any(|on| on.contains(&plot.node)), "{placement:?}");
                 assert!(!placement.values().any(|on| on.contains(&plot.from.unwrap())));
@@ -400,10 +404,11 @@ impl Scene {
         assert_eq!(audit.discrepancies, [""; 0]);
         assert_eq!(audit.sums.iter().map(|sum| sum.under_way).sum::<i64>(), 0, "{audit:?}");
         drop(quiet);
-        assert_eq!(self.cluster.ended(), None, "one file is one death");
+        assert_eq!(self.cluster.ended(), None, "a failpoint kills only one process");
     }
 
-    /// Replicas of each shard have the same entries and add up to the same, and nobody else keeps anything of it.
+    /// Checks that each shard's replicas have the same index and digest, and that no other node has
+    /// the shard.
     fn agree(&self, placement: &BTreeMap<u16, BTreeSet<u64>>) {
         for (shard, on) in placement {
             until("replicas at the same index have the same digest", || {
@@ -426,15 +431,16 @@ impl Scene {
         }
     }
 
-    /// Waits until a node has these shards' replicas and no others: of what it does not run, it gives no votes.
+    /// Waits until a node runs exactly these shards' replicas, and so votes in no other group.
     fn keeps(&self, node: u64, shards: &[u16]) {
-        until("a node ends what it has left", || {
+        until("a node stops the replicas that it has left", || {
             let has = |shard: &u16| self.cluster.status_of(node, (*shard).into()).is_some();
             (0..=SHARDS).filter(has).eq(shards.iter().copied()).then_some(())
         });
     }
 
-    /// The nodes that have a replica of each shard. Each has as many as it should, and no change is under way.
+    /// The nodes of each shard. Checks that each has the full number of voters and no change in
+    /// progress.
     fn placement(&self) -> BTreeMap<u16, BTreeSet<u64>> {
         let status = self.status();
         let shards = status["shards"].as_array().unwrap().iter().map(|shard| {

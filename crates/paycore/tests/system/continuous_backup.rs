@@ -24,7 +24,7 @@ use crate::support::{Builder, Cluster, until};
 
 const SHARDS: u16 = 4;
 
-/// What a restore may lack of what was acknowledged.
+/// The most acknowledged history that a restore may lose.
 const LOSS_MAX: SignedDuration = SignedDuration::from_secs(10);
 
 /// A process that is killed when this is dropped.

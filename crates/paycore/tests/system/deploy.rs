@@ -1,4 +1,5 @@
-//! `deploy/` against what the binary really offers: flags, settings, ports, paths and series that drift apart fail here.
+//! Checks `deploy/` against the binary, so that flags, settings, ports, paths and metric names
+//! cannot drift apart.
 
 #![allow(
     clippy::unwrap_used,
@@ -61,7 +62,7 @@ fn node_set(id: u64, option: &str) -> Value {
     serde_saphyr::from_str(&text).unwrap()
 }
 
-/// Runs the binary with nothing around it but these variables.
+/// Runs the binary with only these environment variables.
 fn paycore(args: &[&str], variables: &[(&str, &str)]) -> (bool, String) {
     let home = tempfile::tempdir().unwrap();
     let mut command = Command::new(BINARY);
@@ -71,7 +72,7 @@ fn paycore(args: &[&str], variables: &[(&str, &str)]) -> (bool, String) {
     (output.status.success(), String::from_utf8(said).unwrap())
 }
 
-/// Whether a command line is one that the binary takes: a subcommand, and only flags that it has.
+/// Checks that the binary has a command line's subcommand and flags.
 fn check_command_line(file: &str, words: &[String]) {
     let (knows, help) = paycore(&[&words[0], "--help"], &[]);
     assert!(knows, "{file}: {help}");
@@ -88,7 +89,7 @@ fn words(of: &Value) -> Vec<String> {
     of.as_array().unwrap().iter().map(|word| word.as_str().unwrap().to_owned()).collect()
 }
 
-/// Whether a variable names a setting that there is.
+/// Checks that a variable names an existing setting.
 fn check_variable(file: &str, name: &str, value: &str) {
     if name.starts_with("PAYCORE") {
         let (ok, said) = paycore(&["config", "show", "--origin"], &[(name, value)]);
@@ -105,8 +106,8 @@ fn check_topology(file: &str, text: &str) -> toml::Table {
     text.parse().unwrap()
 }
 
-/// Whether a process would start there: one that others reach wants certificates and keys, or to be told that it does
-/// without.
+/// Checks that a process could start off loopback: it needs TLS and API keys, or the flags that
+/// waive them.
 fn check_listeners(file: &str, words: &[String], topology: &toml::Table) {
     let says = |flag: &str| words.iter().any(|word| word == flag);
     let has_tls = ["ca", "cert", "key"].iter().all(|name| topology["tls"].get(*name).is_some());
@@ -124,7 +125,7 @@ fn ports(topology: &toml::Table) -> BTreeSet<String> {
     addresses.flatten().map(port).collect()
 }
 
-/// The series that a text names, with what Prometheus makes of a histogram undone.
+/// The metric names in a text, without the suffixes of histogram series.
 fn named(text: &str) -> BTreeSet<String> {
     let buckets = [consensus::meter::BUCKETS, shard::meter::BUCKETS, gateway::meter::BUCKETS];
     let histograms: BTreeSet<&str> = buckets.into_iter().flatten().map(|(name, _)| *name).collect();
@@ -186,7 +187,7 @@ fn the_image_holds_the_binary_and_is_not_root() {
     assert_eq!(lines.iter().filter(|line| line.starts_with("FROM ")).count(), 2, "two stages");
     let entry: Vec<String> = serde_json::from_str(after("ENTRYPOINT ")).unwrap();
     let copied = after("COPY --from=build ").split_whitespace().last().unwrap();
-    assert_eq!(entry, [copied], "what is started is what was built");
+    assert_eq!(entry, [copied], "the entry point is the built binary");
     assert!(after("USER ").split(':').all(|id| id.parse::<u32>().unwrap() > 0));
     assert_eq!(after("STOPSIGNAL "), "SIGTERM");
     for pair in after("ENV ").split_whitespace() {
@@ -256,7 +257,7 @@ fn an_idle_node_pod_has_the_volumes_but_runs_no_node() {
 const UNITS: [&str; 2] = ["paycore-node@.service", "paycore-gateway.service"];
 
 #[test]
-fn units_start_what_there_is() {
+fn units_use_existing_commands_and_flags() {
     for unit in UNITS {
         let file = text(&format!("systemd/{unit}"));
         let value = |key: &str| {
@@ -274,8 +275,8 @@ fn units_start_what_there_is() {
         assert!(value("LimitNOFILE").parse::<u64>().unwrap() >= 65_536, "{unit}");
         if unit.starts_with("paycore-node") {
             let state = format!("/var/lib/{}", value("StateDirectory").replace("%i", "1"));
-            assert!(start.contains(&state), "{unit}: it writes where it may: {state}");
-            // A node that an operator restarts ends with 75.
+            assert!(start.contains(&state), "{unit}: it writes to its state directory: {state}");
+            // A node exits with 75 when an operator restarts it.
             let never =
                 value("RestartPreventExitStatus").split_whitespace().any(|code| code == "75");
             assert_eq!((value("Restart"), never), ("on-failure", false), "{unit}");
@@ -292,14 +293,14 @@ fn systemd_accepts_the_units() {
         let file = text(&format!("systemd/{unit}"));
         std::fs::write(&here, file.replace("/usr/bin/paycore", BINARY)).unwrap();
         let (ok, said) = run("systemd-analyze", &["verify", here.to_str().unwrap()]);
-        // What it says about other units of this machine is not ours.
+        // Ignore messages about this machine's other units.
         let ours: Vec<&str> = said.lines().filter(|line| line.contains("paycore")).collect();
         assert!(ok && ours.is_empty(), "{unit}: {said}");
     }
 }
 
 #[test]
-fn kubernetes_runs_what_there_is() {
+fn kubernetes_uses_existing_commands_and_flags() {
     let config = object("ConfigMap", "paycore-cluster");
     let file = config["data"]["cluster.toml"].as_str().unwrap();
     let topology = check_topology("kubernetes/cluster-config.yaml", file);
@@ -332,7 +333,7 @@ fn kubernetes_runs_what_there_is() {
     }));
 }
 
-/// What is asked of everything that runs: flags, settings and ports that there are, probes, and as few rights as may be.
+/// Checks a workload's flags, settings, ports and probes, and that it has minimal privileges.
 fn check_workload(workload: &Value, (service, topology): (&Value, &toml::Table)) {
     let name = workload["metadata"]["name"].as_str().unwrap();
     let template = &workload["spec"]["template"];
@@ -410,7 +411,7 @@ fn what_is_probed_and_scraped_is_served() {
 }
 
 #[test]
-fn alerts_and_dashboards_name_series_that_there_are() {
+fn alerts_and_dashboards_name_existing_series() {
     let known = known();
     for file in [
         "prometheus/alerts.yaml",
@@ -423,13 +424,13 @@ fn alerts_and_dashboards_name_series_that_there_are() {
     }
     let rules = &yaml("prometheus/alerts.yaml")[0];
     let groups = rules["groups"].as_array().unwrap();
-    assert_eq!(groups[0]["rules"][0]["alert"], "PaycoreLedgerImbalance", "the gravest first");
+    assert_eq!(groups[0]["rules"][0]["alert"], "PaycoreLedgerImbalance", "the most severe comes first");
     let tests = text("prometheus/alerts_test.yaml");
     for rule in groups.iter().flat_map(|group| group["rules"].as_array().unwrap()) {
         let name = rule["alert"].as_str().unwrap();
         assert!(rule["labels"]["severity"].is_string(), "{name}");
         assert!(rule["annotations"]["summary"].is_string(), "{name}");
-        assert!(rule["annotations"]["action"].is_string(), "{name}: what is to be done?");
+        assert!(rule["annotations"]["action"].is_string(), "{name}: no action");
         assert!(
             tests.contains(&format!("\"{name}\"")) || tests.contains(&format!(" {name}\n")),
             "{name}: untested"
@@ -439,7 +440,7 @@ fn alerts_and_dashboards_name_series_that_there_are() {
 
 #[test]
 #[ignore = "needs promtool; run by `make ignored`"]
-fn prometheus_accepts_the_alerts_and_what_dashboards_ask() {
+fn prometheus_accepts_the_alerts_and_the_dashboard_queries() {
     let alerts = deploy("prometheus/alerts.yaml");
     let (ok, said) = run("promtool", &["check", "rules", alerts.to_str().unwrap()]);
     assert!(ok, "{said}");
@@ -447,7 +448,7 @@ fn prometheus_accepts_the_alerts_and_what_dashboards_ask() {
     let (ok, said) = run("promtool", &["test", "rules", tests.to_str().unwrap()]);
     assert!(ok, "{said}");
 
-    // promtool reads no dashboard, but a rule for each of its questions.
+    // promtool cannot read dashboards, so turn each query into a recording rule.
     let mut rules = Vec::new();
     for file in ["grafana/cluster.json", "grafana/ledger.json"] {
         let dashboard: Value = serde_json::from_str(&text(file)).unwrap();

@@ -1,4 +1,5 @@
-//! The cluster's directory over real processes: what it was told outlives all of them, and who asks finds what has moved.
+//! The directory on real processes: its contents survive a restart of all of them, and a gateway
+//! finds replicas that have moved.
 
 #![allow(
     clippy::unwrap_used,
@@ -15,7 +16,7 @@ use crate::support::{BINARY, Cluster, until};
 use jiff::{Timestamp, ToSpan};
 use serde_json::Value;
 
-/// A cluster whose gateway asks for keys, and the operator's first one.
+/// A cluster that requires API keys, and the operator's key.
 struct Guarded {
     cluster: Cluster,
     root: String,
@@ -34,7 +35,7 @@ impl Guarded {
         self.cluster.run(&format!("{words} --api-key {key}"))
     }
 
-    /// A command that succeeds: what it writes.
+    /// Runs a command that must succeed, and returns its output.
     fn done(&self, words: &str, key: &str) -> String {
         let (code, out, err) = self.run(words, key);
         assert_eq!(code, 0, "{words}: {err}");
@@ -45,9 +46,9 @@ impl Guarded {
         self.cluster.json(&format!("directory show --api-key {}", self.root))
     }
 
-    /// Until every shard has heard, and every node and shard is there.
+    /// Waits until the directory lists every node and shard, and every shard has had an update.
     fn settled(&self, nodes: usize, shards: usize) -> Value {
-        until("everybody has reported and heard", || {
+        until("every node has reported and every shard is updated", || {
             let known = self.show();
             let heard = known["shards"].as_array()?.iter().filter(|shard| shard["heard"] != "-");
             let all = known["nodes"].as_array()?.len() == nodes
@@ -68,7 +69,7 @@ fn first_key(home: &Path) -> String {
 }
 
 #[test]
-fn what_the_directory_was_told_outlives_every_process() {
+fn the_directory_survives_a_restart_of_every_process() {
     let mut guarded = Guarded::start(3);
     let root = guarded.root.clone();
     let shop = guarded.done("keys new --tenant 7 --scope tenant --name shop", &root);
@@ -104,7 +105,7 @@ fn what_the_directory_was_told_outlives_every_process() {
         assert_eq!(after[told], before[told], "{told}");
     }
     assert_eq!(guarded.done("alias show acc_till", &shop), till);
-    assert_eq!(guarded.run("balance acc_safe", &shop).0, 2, "a name that was taken away");
+    assert_eq!(guarded.run("balance acc_safe", &shop).0, 2, "the alias was dropped");
     let later = effective + 1.hour();
     let shown = guarded.done(&format!("tables show fees --at {later}"), &root);
     assert_eq!(shown, "{\"rate\": \"0.001\"}");
@@ -118,7 +119,7 @@ fn what_the_directory_was_told_outlives_every_process() {
     assert_eq!(guarded.run(&raise, &root).0, 3, "no release knows it yet");
 
     guarded.done("keys revoke shop", &root);
-    until("the key is void", || (guarded.run("balance acc_till", &shop).0 == 77).then_some(()));
+    until("the key is refused", || (guarded.run("balance acc_till", &shop).0 == 77).then_some(()));
 }
 
 /// `paycore cluster …` with the newest topology.
@@ -129,7 +130,7 @@ fn operate(cluster: &Cluster, words: &str) {
     assert_eq!(code, 0, "{words}: {err}");
 }
 
-/// The nodes that keep a shard.
+/// The nodes that have a replica of a shard.
 fn keepers(cluster: &Cluster, shard: usize) -> Vec<u64> {
     let status =
         cluster.json(&format!("cluster status --topology {}", cluster.topology().display()));
@@ -140,7 +141,7 @@ fn keepers(cluster: &Cluster, shard: usize) -> Vec<u64> {
 #[test]
 fn a_gateway_that_knows_one_node_finds_what_is_kept_elsewhere() {
     let mut cluster = Cluster::builder().shards(2).start();
-    // The cluster is made, of one node, before others join.
+    // Let the one-node cluster form before other nodes join.
     for group in 0..3 {
         cluster.leader_of(group);
     }
@@ -163,7 +164,7 @@ fn a_gateway_that_knows_one_node_finds_what_is_kept_elsewhere() {
         }
     }
     cluster.stop_gateway();
-    // A gateway that was never told of the others.
+    // Start a gateway whose topology lists only node 1.
     let newest = std::fs::read_to_string(cluster.topology()).unwrap();
     std::fs::write(cluster.topology(), first).unwrap();
     cluster.start_gateway();
@@ -178,7 +179,7 @@ fn a_gateway_that_knows_one_node_finds_what_is_kept_elsewhere() {
     let (code, out, err) = cluster.run("transfer acc_lin acc_wang 1.00 --currency CNY");
     assert_eq!(code, 0, "{out}{err}");
 
-    // Who has left for good is written down as such, and nobody asks for it any more.
+    // A removed node is recorded as retired, and is no longer contacted.
     std::fs::write(cluster.topology(), newest).unwrap();
     operate(&cluster, "remove-node 4");
     let known = cluster.json("directory show");

@@ -1,7 +1,9 @@
-//! Nodes on disks that lose their power, are full, or fail: small file systems of their own, which can be made to.
+//! Nodes on disks that lose power, fill up or fail. Each disk is a small ext4 file system on a loop
+//! device.
 //!
-//! A power cut is a real file system's: everything that was not synced is gone, at one instant for all nodes on it.
-//! `PAYCORE_POWER_CUTS=200` makes so many. All of it needs root, loop devices and Python 3, and says so where they are not.
+//! A power cut drops everything that was not synced, at one instant for all nodes on the disk.
+//! `PAYCORE_POWER_CUTS=200` sets the number of cuts. The tests with such disks need root, loop
+//! devices and Python 3.
 
 #![allow(
     clippy::unwrap_used,
@@ -19,12 +21,12 @@ use crate::support::payments::account_on_each;
 use crate::support::sample::Dice;
 use crate::support::{Cluster, sample, until};
 
-/// Checkpoints so close together that a power cut meets one.
+/// Checkpoints so frequent that a power cut interrupts one.
 const OFTEN: &str = "\n[store]\ncheckpoint_log_bytes = 65536\nlog_segment_bytes = 2097152\n\
                      free_bytes_min = 8388608\n";
 
-/// The store in which nodes that start from now on write their checkpoints: in odd rounds another than in even ones, so that
-/// each reads what the other has written.
+/// Alternates the checkpoint store between rounds, so that each kind reads what the other has
+/// written.
 fn change_store(cluster: &Cluster, round: u64) {
     let kind = if round % 2 == 1 { "redb" } else { "sled" };
     let topology = std::fs::read_to_string(cluster.topology()).unwrap();
@@ -34,7 +36,7 @@ fn change_store(cluster: &Cluster, round: u64) {
     std::fs::write(cluster.topology(), text).unwrap();
 }
 
-/// Has a file system forget what was not synced, and refuse everything from now on, as when its power is cut.
+/// Shuts a file system down without flushing, like a power cut.
 const CUT: &str = "import fcntl,os,struct,sys\n\
                    fd=os.open(sys.argv[1],os.O_RDONLY)\n\
                    fcntl.ioctl(fd,0x8004587d,struct.pack('I',2))\n";
@@ -43,12 +45,12 @@ const CUT: &str = "import fcntl,os,struct,sys\n\
 struct Disk {
     image: PathBuf,
     mounted: PathBuf,
-    /// How often its power has been cut.
+    /// The number of power cuts so far.
     cuts: std::cell::Cell<u32>,
 }
 
 impl Disk {
-    /// A file system of so many MiB, mounted; nothing, where that is not to be had.
+    /// Creates and mounts a file system of this size. `None` if this machine cannot.
     fn new(home: &Path, name: &str, mib: u64) -> Option<Self> {
         let (image, mounted) = (home.join(format!("{name}.img")), home.join(name));
         std::fs::File::create(&image).unwrap().set_len(mib << 20).unwrap();
@@ -63,16 +65,16 @@ impl Disk {
         quietly(Command::new("mount").args(["-o", "loop"]).arg(image).arg(&self.mounted))
     }
 
-    /// Everything that was not synced is gone, and nothing is taken any more.
+    /// Drops everything that was not synced, and fails all further IO.
     fn cut_power(&self) {
         let mut cut = Command::new("python3");
         assert!(quietly(cut.args(["-c", CUT]).arg(&self.mounted)), "the power cannot be cut");
     }
 
-    /// The power is there again. Nobody may use the disk meanwhile.
+    /// Restores power. The disk must not be in use.
     ///
-    /// What is mounted is a copy of what had reached the disk when its power was cut: the kernel may still know the file
-    /// system that it was, wherever else it was seen.
+    /// This mounts a copy of the image, because the kernel may still have the old file system
+    /// mounted elsewhere.
     fn come_back(&self) {
         let image = |cuts: u32| self.image.with_extension(format!("{cuts}.img"));
         let cuts = self.cuts.get();
@@ -85,12 +87,12 @@ impl Disk {
         assert!(self.mount(&after), "it cannot be mounted any more");
     }
 
-    /// Takes all but so many bytes of what is free.
+    /// Fills the disk until about `leave` bytes are free.
     fn fill(&self, leave: u64) {
         let stat = rustix::fs::statvfs(&self.mounted).unwrap();
         let free = stat.f_bavail * stat.f_frsize;
         let ballast = self.mounted.join("ballast");
-        // A part of what is free the file system needs itself.
+        // The file system needs some of the free space itself.
         let len = free.saturating_sub(leave.max(1 << 20));
         let mut fill = Command::new("fallocate");
         fill.args(["-l", &len.to_string()]).arg(&ballast);
@@ -108,7 +110,7 @@ impl Disk {
         }
     }
 
-    /// Has nodes keep what they know there.
+    /// Puts the nodes' data directories on this disk.
     fn give(&self, home: &Path, nodes: &[u64]) {
         for node in nodes {
             let dir = self.mounted.join(format!("n{node}"));
@@ -140,7 +142,7 @@ fn number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|text| text.parse().unwrap())
 }
 
-/// Begins a load of so many seconds, and waits until it has caused a checkpoint or has ended.
+/// Starts a load of this many seconds, and waits until it has caused a checkpoint or has ended.
 fn begin_checkpointing(cluster: &Cluster, seconds: u64, name: &str) -> Child {
     let before = checkpoints(cluster);
     let mut load = cluster.begin_load(&format!("--duration {seconds}s --rate 2000"), name);
@@ -150,7 +152,7 @@ fn begin_checkpointing(cluster: &Cluster, seconds: u64, name: &str) -> Child {
     load
 }
 
-/// Every checkpoint that nodes of the cluster have named so far.
+/// The sum of the nodes' checkpoint indexes, which grows with each checkpoint.
 fn checkpoints(cluster: &Cluster) -> u64 {
     let of = |id: u64| cluster.status(id).map_or(0, |at| at.checkpoint_index);
     cluster.ids().into_iter().map(of).sum()
@@ -158,9 +160,9 @@ fn checkpoints(cluster: &Cluster) -> u64 {
 
 #[test]
 #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
-fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting() {
+fn a_power_cut_loses_nothing_acknowledged_and_every_node_restarts() {
     let rounds = number("PAYCORE_POWER_CUTS").unwrap_or(sample::size(4, 10));
-    // What each round's load makes stays.
+    // Each round's load adds data.
     let (_dir, disk) = disk(700 + 10 * rounds);
     let mut dice = Dice::seeded();
     let mut cluster = Cluster::builder()
@@ -185,7 +187,7 @@ fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting(
         for id in cluster.ids() {
             cluster.start_node(id);
         }
-        // Every second time all of them die again while they start.
+        // In every second round, all nodes are killed again while they start.
         let killed_after = (round % 2 == 1).then(|| dice.below(600));
         if let Some(after) = killed_after {
             std::thread::sleep(Duration::from_millis(after));
@@ -211,7 +213,8 @@ fn no_power_cut_takes_what_was_acknowledged_and_none_keeps_a_node_from_starting(
     );
 }
 
-/// All nodes die under load, and again at any moment of their start. `PAYCORE_START_KILLS=200` has them do so as often.
+/// Kills all nodes under load, and again at a random moment of their start.
+/// `PAYCORE_START_KILLS=200` sets the number of rounds.
 #[test]
 fn a_kill_at_any_moment_of_a_start_does_no_harm() {
     let rounds = number("PAYCORE_START_KILLS").unwrap_or(sample::size(4, 10));
@@ -254,7 +257,7 @@ fn a_node_with_a_full_disk_refuses_reads_on_and_recovers() {
     cluster.json("account open --currency CNY --alias acc_b --idempotency-key 2");
     disk.fill(4 << 20);
     let room = |cluster: &Cluster, has: bool| {
-        until("the node knows its disk", || {
+        until("the node has measured its disk", || {
             let (_, page) = cluster.ask("n1", "/metrics")?;
             page.contains(&format!("\npaycore_disk_has_room {}\n", u8::from(has))).then_some(())
         });
@@ -290,7 +293,7 @@ fn leaders_leave_a_node_whose_disk_is_full() {
     cluster.settled();
 }
 
-/// No bound is kept: so a write fails in the end, and the node with it.
+/// Without a free-space limit, a write eventually fails and stops the node.
 #[test]
 #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
 fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
@@ -303,7 +306,7 @@ fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
     cluster.leader();
     cluster.load(1_000, "before");
     disk.fill(0);
-    // So many transfers, however long they take: the log must outgrow the room it has reserved.
+    // A fixed count and not a duration, because the log must outgrow its preallocated space.
     let load = cluster.begin_load("--count 60000 --rate 4000", "load");
     let code = cluster.end_of(1).code();
     let said = cluster.log_of("n1");
@@ -318,7 +321,7 @@ fn a_disk_that_has_no_byte_left_stops_its_node_until_there_is_room() {
 
 #[test]
 #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
-fn a_disk_that_fails_stops_its_node_and_nobody_else() {
+fn a_failing_disk_stops_only_its_node() {
     let (_dir, disk) = disk(300);
     let mut cluster = Cluster::builder()
         .nodes(3)
@@ -349,7 +352,7 @@ fn the_reserve_of_a_full_disk_is_for_backups_audits_and_freezes() {
     let accounts = account_on_each(&cluster, 2);
     let stat = rustix::fs::statvfs(cluster.home.path()).unwrap();
     cluster.stop_node(1);
-    // A limit that is a third more than what is free.
+    // A limit that exceeds the free space by a third.
     let limit = stat.f_bavail * stat.f_frsize / 3 * 4;
     cluster.append_config(&format!("[store]\nfree_bytes_min = {limit}\n"));
     cluster.start_node(1);

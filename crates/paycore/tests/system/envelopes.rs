@@ -1,5 +1,6 @@
-//! Two thousand people after a thousand shares, each asking twice, while the leader of a shard dies: nobody gets two,
-//! nobody gets another answer the second time, and what they got is what was in the envelopes.
+//! 2,000 receivers race for 1,000 shares, each claiming twice, while a leader dies. No receiver
+//! gets two shares, both claims get the same answer, and the shares add up to the envelopes'
+//! totals.
 
 #![allow(
     clippy::unwrap_used,
@@ -22,14 +23,14 @@ use crate::support::{Cluster, until};
 
 const SHARDS: u16 = 3;
 
-/// How many shares each envelope has: a thousand together.
+/// The share count of each envelope, 1,000 in total.
 const SHARES: [u32; 18] =
     [100, 1, 100, 2, 100, 3, 100, 5, 100, 8, 100, 13, 100, 21, 100, 34, 55, 58];
 
-/// Who wants one is twice as many as get one.
+/// Receivers per share.
 const RIVALS: u32 = 2;
 
-/// What is in an envelope for each share, in minor units, before chance divides it.
+/// The average share, in minor units.
 const EACH: u64 = 1_000;
 
 #[test]
@@ -40,7 +41,7 @@ fn two_thousand_people_share_a_thousand_shares() {
     let race = Race::prepare(&bank);
     assert_eq!(race.claims.len(), 2_000);
 
-    // Each claim once, and behind them all each once more, under a key of its own.
+    // Send every claim, and then every claim again under a new key.
     let requests: Vec<Request> = (race.claims.iter().chain(&race.claims))
         .map(|(envelope, receiver)| Request::claim_envelope(*envelope, *receiver))
         .collect();
@@ -53,14 +54,14 @@ fn two_thousand_people_share_a_thousand_shares() {
     race.judge(&bank, first, second);
 }
 
-/// Envelopes, and who is after which.
+/// The envelopes, and the receivers that claim each.
 struct Race {
     envelopes: Vec<(EnvelopeId, u32)>,
     claims: Vec<(EnvelopeId, AccountId)>,
 }
 
 impl Race {
-    /// Opens everybody's account and pays the envelopes, each from a sender of its own.
+    /// Opens all accounts, and pays each envelope from its own sender.
     fn prepare(bank: &Bank) -> Self {
         let shards = Shards::new(SHARDS).unwrap();
         let mut number = 0_u16;
@@ -91,7 +92,7 @@ impl Race {
             (sent.envelope.unwrap(), shares)
         };
         let envelopes: Vec<(EnvelopeId, u32)> = envelopes.into_iter().map(paid).collect();
-        // One of each envelope's in turn, so that all are raced for at the same time.
+        // Interleave the claims, so that all envelopes are contended at once.
         let most = rivals.iter().map(Vec::len).max().unwrap();
         let nth = |place| {
             let of = envelopes.iter().zip(&rivals);
@@ -101,14 +102,14 @@ impl Race {
         Self { envelopes, claims }
     }
 
-    /// What each was told, what the envelopes say, and what the accounts have is one and the same.
+    /// Checks that the replies, the envelopes and the balances all agree.
     fn judge(&self, bank: &Bank, first: &[Answer], second: &[Answer]) {
         let mut told: BTreeMap<EnvelopeId, BTreeMap<AccountId, i64>> = BTreeMap::new();
         let mut late = 0;
         for (((envelope, receiver), one), two) in self.claims.iter().zip(first).zip(second) {
             match (one, two) {
                 (Ok(one), Ok(two)) => {
-                    assert_eq!(one.share, two.share, "{receiver:?} was told two things");
+                    assert_eq!(one.share, two.share, "{receiver:?} got two different shares");
                     let share = i64::try_from(one.share.unwrap().minor()).unwrap();
                     told.entry(*envelope).or_default().insert(*receiver, share);
                 }
@@ -117,7 +118,7 @@ impl Race {
                     assert_eq!(codes, [Some("ENVELOPE_EMPTY"); 2], "{receiver:?}");
                     late += 1;
                 }
-                _ => panic!("{receiver:?} was told {one:?}, and {two:?}"),
+                _ => panic!("{receiver:?} got {one:?}, and {two:?}"),
             }
         }
         eprintln!("{late} came too late");
@@ -129,7 +130,7 @@ impl Race {
             assert_eq!((found.state, found.remaining), (EnvelopeState::Empty, 0));
             assert_eq!(found.shares.len(), usize::try_from(*shares).unwrap());
             let given = found.shares.iter().map(|share| (share.receiver, share.amount));
-            assert_eq!(&given.collect::<BTreeMap<_, _>>(), &told[id], "what was given was told");
+            assert_eq!(&given.collect::<BTreeMap<_, _>>(), &told[id], "the envelope's shares match the replies");
             assert!(told[id].values().all(|share| *share > 0), "{found:?}");
             assert_eq!(told[id].values().sum::<i64>(), found.amount);
         }
@@ -138,7 +139,7 @@ impl Race {
             until("the share arrives", || {
                 let read = bank.client.account(*receiver, Freshness::Linearizable);
                 let account = bank.runtime.block_on(read).ok()?;
-                assert!(account.posted <= *share, "{receiver:?} got more than his share");
+                assert!(account.posted <= *share, "{receiver:?} got more than one share");
                 (account.posted == *share).then_some(())
             });
         }

@@ -1,4 +1,4 @@
-//! Every way in which money crosses between two shards, with a node that dies at every step of its way.
+//! Runs every kind of cross-shard payment, and kills a node at each of its steps.
 //!
 //! `make ignored` runs a sample of the cases, and `make failpoints` all of them.
 
@@ -24,15 +24,15 @@ use crate::support::{Cluster, sample, until};
 use bank::Bank;
 use plan::{Book, Line, Operation, Plan, Stage};
 
-/// With some more shards than nodes, there are always two whose leaders are different nodes.
+/// With more shards than nodes, two of them nearly always have different leaders.
 const SHARDS: u16 = 6;
 
-/// What each shard's till begins with.
+/// The opening balance of each shard's till.
 const TILL: u64 = 1_000_000;
 
 #[test]
 #[ignore = "slow; run by `make failpoints`"]
-fn whoever_dies_between_two_steps_money_moves_once() {
+fn money_moves_once_despite_a_crash_at_any_step() {
     let only = std::env::var("PAYCORE_PLANTED_CASE").unwrap_or_default();
     let mut scene = Scene::open();
     let named = cases().enumerate().map(|(number, (step, operation))| {
@@ -61,7 +61,7 @@ fn a_payment_that_is_lost_on_its_way_is_found_by_the_audit() {
     assert!(found[0].contains("shard 0 owes shard 1 7 minor units of CNY more"), "{found:?}");
 }
 
-/// Every operation passes every step: none is left out.
+/// Every combination of a step and an operation.
 fn cases() -> impl Iterator<Item = (Step, Operation)> {
     let of = |(number, step)| Operation::all(number).map(|operation| (step, operation));
     Step::all().enumerate().flat_map(of)
@@ -71,7 +71,7 @@ fn cases() -> impl Iterator<Item = (Step, Operation)> {
 struct Scene {
     cluster: Cluster,
     bank: Bank,
-    /// An account on each shard, and what it has.
+    /// An account on each shard, and its expected balance.
     tills: Vec<(AccountId, u64)>,
 }
 
@@ -97,7 +97,7 @@ impl Scene {
             self.cluster.settled_of(shard.into());
         }
         self.check_dues(home, away);
-        assert_eq!(self.cluster.ended(), None, "one file is one death");
+        assert_eq!(self.cluster.ended(), None, "a failpoint kills only one process");
     }
 
     /// Two shards with different leaders; another pair in each case.
@@ -118,8 +118,8 @@ impl Scene {
         }
     }
 
-    /// Leaves nothing on its way between two shards. A transfer and its answer go last through both channels, behind
-    /// whatever the leaders wrote again when they began.
+    /// Flushes both channels between two shards. A transfer and its reply follow whatever the
+    /// leaders resent after their election.
     fn hush(&mut self, home: u16, away: u16) {
         let [payer, payee] = [home, away].map(usize::from);
         let money = Money::minor(1, Currency::CNY).unwrap();
@@ -131,7 +131,7 @@ impl Scene {
         }
     }
 
-    /// Sends a request on whose way somebody is to die, and sends it again until it has a final outcome.
+    /// Arms the failpoint, and retries the request until it has a final outcome.
     fn ask_while_one_dies(
         &mut self,
         number: usize,
@@ -143,7 +143,7 @@ impl Scene {
         let shard = u32::from(if is_at_home(step) { home } else { away });
         let leader = cluster.leader_of(shard);
         let order = match step.moment {
-            // Followers come there too.
+            // Followers reach these steps too, so name the leader.
             Moment::Logged | Moment::Committed => format!("{step}@n{leader}"),
             Moment::Written
             | Moment::Taken
@@ -159,7 +159,7 @@ impl Scene {
             let (dead, status) = until("the step is reached", || cluster.ended());
             assert_eq!(status.signal(), Some(Signal::KILL.as_raw()), "node {dead}: {status}");
             assert!(!order.exists(), "node {dead} died of something else");
-            // In every other case the dead node is started before anybody has taken over.
+            // In odd cases, the dead node is restarted without waiting for an election.
             if number.is_multiple_of(2) {
                 cluster.leader_of(shard);
             }
@@ -168,7 +168,7 @@ impl Scene {
         })
     }
 
-    /// Compares the outcome and everybody's books with the plan.
+    /// Compares the outcome and all statements with the plan.
     fn check(&self, home: u16, outcome: &Result<Posted, Error>, plan: &Plan) {
         let outcome = said(outcome);
         assert_eq!(outcome.map(|_| ()), plan.expected);
@@ -185,9 +185,9 @@ impl Scene {
             }
         });
         let statements: Vec<_> = statements.collect();
-        // Of one that came back no client hears the name: it is that of the payer's newest line.
+        // A returned transfer's rejection has no id, so take it from the payer's newest posting.
         let tried = outcome.map_or_else(|_| statements[0][0].transfer, |(transfer, _)| transfer);
-        assert_eq!(tried.shard, home, "it is called by its name at home");
+        assert_eq!(tried.shard, home, "the transfer id is from the payer's shard");
         for (book, statement) in plan.books.iter().zip(&statements) {
             let lines: Vec<_> = statement.iter().map(|posting| line(posting, tried)).collect();
             assert_eq!(lines, book.lines, "{}", book.account);
@@ -196,7 +196,8 @@ impl Scene {
         }
     }
 
-    /// What a shard owes a peer is what the peer says that it is owed: no money is left between them.
+    /// Checks that each shard's due-to balance equals its peer's due-from balance, so that nothing
+    /// is in transit.
     fn check_dues(&self, one: u16, other: u16) {
         for (payer, payee) in [(one, other), (other, one)] {
             let due_to = self.bank.own(AccountKind::DueTo(payee), payer);
@@ -205,7 +206,7 @@ impl Scene {
         }
     }
 
-    /// Looks at all that the cases have in common.
+    /// The final checks after all cases.
     fn close(&self) {
         for (till, has) in &self.tills {
             let account = self.bank.account(*till).unwrap();
@@ -222,7 +223,7 @@ impl Scene {
     }
 }
 
-/// Whether it is the leader at home that dies at a step, and not the one away.
+/// Whether a step runs on the payer's shard, and not on the payee's.
 const fn is_at_home(step: Step) -> bool {
     let writes = matches!(step.moment, Moment::Written | Moment::Heard);
     match step.part {
@@ -232,7 +233,7 @@ const fn is_at_home(step: Step) -> bool {
     }
 }
 
-/// A final outcome without whether it is a repetition.
+/// A final outcome without its replay flag.
 fn said(outcome: &Result<Posted, Error>) -> Result<(TransferId, Time), Rejection> {
     let posted = outcome.as_ref().map(|posted| (posted.transfer, posted.at));
     posted.map_err(|error| error.rejection().unwrap_or_else(|| panic!("{error:?}")))
@@ -265,7 +266,7 @@ fn line(posting: &Posting, tried: TransferId) -> Line {
     }
 }
 
-/// A reversal names what it undoes: the line before it.
+/// Checks that a reversal names the transfer of the posting before it.
 fn check_links(statement: &[Posting]) {
     for (at, posting) in statement.iter().enumerate() {
         let is_reversal = posting.kind == JournalKind::Reversal;

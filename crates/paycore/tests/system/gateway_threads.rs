@@ -13,7 +13,7 @@ use std::time::Instant;
 use crate::support::{self, Cluster, until};
 use crate::tenants::key;
 
-/// The statuses of so many reads. Each has its own connection, so they go to all workers.
+/// The statuses of `count` reads. Each has its own connection, so they reach all workers.
 fn read(cluster: &Cluster, key: &str, count: usize) -> Vec<u16> {
     let head = format!("GET /v1/accounts/acc_till HTTP/1.1\r\nAuthorization: Bearer {key}\r\n");
     (0..count).map(|_| support::ask(&cluster.http, &head, "").unwrap().0).collect()

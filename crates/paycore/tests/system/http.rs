@@ -1,4 +1,4 @@
-//! The HTTP door of a demo, as somebody meets it who knows nothing but what the demo prints.
+//! The demo's HTTP API, used with only what the demo prints.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,4 +1,5 @@
-//! Payments go on while a majority of nodes reach each other and a gateway. The simulator tries many more such faults.
+//! Payments continue while a majority of nodes can reach each other and a gateway. The simulator
+//! tries many more such faults.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,4 +1,4 @@
-//! The manual, read at run time: its examples run, its links lead somewhere, and its words are the field's.
+//! Tests of the manual: its examples run, its links resolve, and it uses standard terms.
 
 #![allow(
     clippy::unwrap_used,

@@ -25,10 +25,10 @@ use load::Load;
 
 const SHARDS: u16 = 4;
 
-/// How long the bench goes on in a full run: longer than all that is done meanwhile.
+/// The bench's duration in a full run: longer than all the operations together.
 const LOAD_SECONDS: u64 = 120;
 
-/// Clusters that are measured are measured one after the other.
+/// Serializes the tests that measure a cluster.
 fn alone() -> MutexGuard<'static, ()> {
     static TURN: Mutex<()> = Mutex::new(());
     TURN.lock().unwrap_or_else(PoisonError::into_inner)
@@ -46,7 +46,7 @@ fn status(cluster: &Cluster) -> Value {
     cluster.json(&format!("cluster status --topology {}", cluster.topology().display()))
 }
 
-/// The same while somebody watches over the nodes. Gives who was started again.
+/// Like [`operate`], while restarting the nodes that exit. Returns the restarted nodes.
 fn operate_supervised(cluster: &mut Cluster, words: &str) -> Vec<u64> {
     let topology = cluster.topology().display().to_string();
     let words = format!("cluster {words} --topology {topology} --yes");
@@ -56,7 +56,7 @@ fn operate_supervised(cluster: &mut Cluster, words: &str) -> Vec<u64> {
     restarted
 }
 
-/// The same with a hook.
+/// Like [`operate_supervised`], with `--hook`.
 fn with_hook(cluster: &mut Cluster, words: &str, hook: &str) -> Vec<u64> {
     let topology = cluster.topology().display().to_string();
     let mut command = cluster.command(&format!("cluster {words} --topology {topology} --yes"));
@@ -66,22 +66,22 @@ fn with_hook(cluster: &mut Cluster, words: &str, hook: &str) -> Vec<u64> {
     restarted
 }
 
-/// The same of a command that is refused, with this code.
+/// Runs a cluster command that must fail with `code`.
 fn refused(cluster: &Cluster, words: &str, code: &str) {
     let topology = cluster.topology().display();
     let (exit, _, err) = cluster.run(&format!("cluster {words} --topology {topology} --yes"));
     assert!(exit != 0 && err.contains(code), "{words}: {exit}: {err}");
 }
 
-/// Nothing was lost, and nobody waited for too long. Says how long that was.
+/// Checks that nothing was lost and that no pause was too long. Prints the longest pause.
 fn judge(load: Load, cluster: &Cluster) {
     let summary = load.end(cluster);
     let longest = summary["pause_max_us"].as_u64().unwrap() / 1_000;
     eprintln!("{} payments, the longest pause {longest} ms", summary["posted"]);
     let verdict = &summary["verdict"];
     assert_eq!(verdict["ok"], true, "{verdict}");
-    // Both trial balances were drawn up: the bench's own, and that of the live audit.
-    for claim in ["trial balance of every shard", "by the live audit, the books"] {
+    // Both trial balances must have been checked: the bench's own and the live audit's.
+    for claim in ["trial balance of every shard", "the live audit finds the books"] {
         let checks = verdict["checks"].as_array().unwrap();
         let check = checks.iter().find(|check| check["claim"].as_str().unwrap().contains(claim));
         assert_eq!(check.unwrap()["facts"], SHARDS, "{verdict}");
@@ -104,7 +104,7 @@ fn placement(cluster: &Cluster) -> BTreeMap<u64, Vec<u64>> {
     shards.collect()
 }
 
-/// Every shard has so many replicas, and no node has two more than another.
+/// Checks each shard's replica count, and that the nodes' loads differ by at most one.
 fn is_even(cluster: &Cluster, nodes: &[u64], replicas: usize) {
     let placement = placement(cluster);
     assert!(placement.values().all(|on| on.len() == replicas), "{placement:?}");
@@ -115,7 +115,7 @@ fn is_even(cluster: &Cluster, nodes: &[u64], replicas: usize) {
     assert!(loads.iter().max().unwrap() - loads.iter().min().unwrap() <= 1, "{placement:?}");
 }
 
-/// All replicas of each shard have the same entries, and add up to the same.
+/// Checks that each shard's replicas reach the same index and digest.
 fn agree(cluster: &Cluster) {
     for (shard, nodes) in placement(cluster) {
         until("replicas agree", || {
@@ -153,12 +153,12 @@ fn from_one_node_to_five_and_back_to_three_while_the_bench_runs_and_nothing_is_l
     assert!((0..3).all(|node| leads(node) >= 1), "{leaders}");
 
     load.goes_on();
-    // Whoever operates it dies in between, and is started again.
+    // Kill the command midway, and run it again.
     let address = cluster.join_node(4);
     let topology = cluster.topology().display().to_string();
     let words = format!("cluster add-node 4 {address} --topology {topology} --yes");
     let mut killed = cluster.command(&words).stderr(Stdio::null()).spawn().unwrap();
-    until("the first learner is there", || {
+    until("the first learner is added", || {
         let at = status(&cluster);
         let has_four = |shard: &Value| {
             shard["replicas"].as_array().unwrap().iter().any(|replica| replica["node"] == 4)
@@ -180,7 +180,7 @@ fn from_one_node_to_five_and_back_to_three_while_the_bench_runs_and_nothing_is_l
     assert_eq!(status(&cluster)["nodes"][1]["leads"], 0);
     operate(&cluster, "undrain 2");
 
-    // The newest goes, and then the very first, which is the only one that the gateway was told of.
+    // Remove the newest node, and then the first, which is the only one in the gateway's topology.
     for node in [5, 1] {
         operate(&cluster, &format!("remove-node {node}"));
         assert!(cluster.stop_node(node).success(), "{}", cluster.log_of(&format!("n{node}")));

@@ -1,5 +1,5 @@
-//! What customers pay over a real cluster: by codes that are printed, shown and read, and from their cards. Each code pays once, a payment that is
-//! refused leaves nothing behind, and limits are the customer's own.
+//! Customer payments on a real cluster, by static codes, dynamic codes, payment codes and cards.
+//! Each code pays once, a rejected payment leaves nothing behind, and limits apply per customer.
 
 #![allow(
     clippy::unwrap_used,
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::support::sim::BankSim;
 use crate::support::{Cluster, free, get, post, until};
 
-/// One that is given out for tests.
+/// A published test card number.
 const NUMBER: &str = "6200000000000005";
 
 struct Run {
@@ -29,7 +29,7 @@ impl Run {
         self.cluster.json(words)
     }
 
-    /// Something is refused with one of these codes.
+    /// Runs a command that must be rejected with one of these codes.
     fn refused(&self, words: &str, codes: &[&str]) {
         let (code, out, err) = self.cluster.run(words);
         assert_eq!(code, 3, "{words}: {out}{err}");
@@ -65,9 +65,9 @@ impl Run {
         assert!(typed.status.success(), "{typed:?}");
     }
 
-    /// Asks over HTTP.
+    /// Posts over HTTP, and retries on 503.
     fn ask(&self, key: &str, path: &str, body: &Value) -> (u16, Value) {
-        let (status, said) = until("somebody answers", || {
+        let (status, said) = until("the gateway answers", || {
             let answer = post(&self.cluster.http, path, key, &body.to_string());
             answer.filter(|(status, _)| *status != 503)
         });
@@ -127,7 +127,7 @@ fn by_shown_codes(run: &Run) {
     let code = code["code"].as_str().unwrap();
     run.done(&format!("pay {lin} {code} 30.00 --currency CNY"));
     assert_eq!(run.charge(&made)["state"], "paid");
-    // Of a merchant on another shard that is known when the money has come back.
+    // If the merchant is on another shard, the payment is returned instead.
     let again = format!("pay {lin} {code} 30.00 --currency CNY");
     run.refused(&again, &["ORDER_NOT_PAYABLE", "RETURNED"]);
 
@@ -140,7 +140,7 @@ fn by_shown_codes(run: &Run) {
     assert_eq!(run.done(&collect("till-1", "70.00"))["charge"], paid["charge"]);
     assert_eq!(run.charge(&paid)["payer_account"], lin.as_str());
     run.refused(&collect("till-2", "70.00"), &["CODE_EXPIRED"]);
-    // Who uses a key twice by mistake does not close the charge that it has made.
+    // Reusing a key by mistake does not close the charge that the key created.
     let other =
         run.done(&format!("charge create {shop} 5.00 --currency CNY --idempotency-key till-3"));
     let (_, _, said) = run.cluster.run(&collect("till-3", "70.00"));
@@ -152,7 +152,7 @@ fn by_shown_codes(run: &Run) {
     assert_eq!(run.balance(lin), 40_000);
     let code = run.done(&format!("code payer {lin}"));
     let code = code["code"].as_str().unwrap();
-    // Whoever has lost the answer and reads another code hears that the charge is paid, and is not paid twice.
+    // A retry with a newly scanned code gets `CHARGE_PAID`, and does not pay twice.
     let again =
         format!("charge collect {shop} {code} 70.00 --currency CNY --idempotency-key till-1");
     run.refused(&again, &["CHARGE_PAID"]);
@@ -168,7 +168,7 @@ fn by_cards(run: &Run) {
     run.bind();
     run.done(&format!("card remind {lin} salary --days 10"));
     assert_eq!(run.done(&format!("card list {lin}"))["cards"][0]["remind_days"], 10);
-    until("he is reminded", || {
+    until("the reminder arrives", || {
         run.cluster
             .run(&format!("event list {lin} --without-postings"))
             .1
@@ -183,7 +183,7 @@ fn by_cards(run: &Run) {
     let seen = (&payment["kind"], &payment["state"], &payment["payee"]);
     assert_eq!(seen, (&json!("payment"), &json!("done"), &json!(format!("charges/{charge}"))));
     assert_eq!((run.balance(lin), &run.charge(&made)["state"]), (40_000, &json!("paid")));
-    // The charge is paid: his bank's money stays with him.
+    // The charge is already paid, so the card's money goes to the payer's wallet.
     let asked = run.done(&format!("pay {lin} {charge} 250.00 --currency CNY --card salary"));
     let payment = asked["repayment"].as_str().unwrap();
     assert_eq!(run.done(&format!("repayment show {payment} --wait"))["state"], "refunded");
@@ -204,7 +204,7 @@ fn by_cards(run: &Run) {
     assert_eq!(run.balance(lin), 65_000);
 }
 
-/// Each is listed once, whether a card or the account has paid it, and on whichever page it goes on.
+/// Each repayment is listed once across pages, whether a card or the account paid it.
 fn a_cards_history(run: &Run) {
     let lin = &run.lin;
     run.done(&format!("transfer {} {lin} 0.01 --currency CNY", run.open("--opening 0.01")));
@@ -280,7 +280,7 @@ fn unclaimed_money(run: &Run) {
     }
     let list = || run.done("unclaimed list")["unclaimed"].as_array().cloned();
     let all = until("all of it is listed", || list().filter(|all| all.len() == 6));
-    // Over HTTP page by page, and the first of it is released there.
+    // List page by page over HTTP, and release the first one there.
     let (mut names, mut cursor) = (Vec::new(), Some(String::new()));
     while let Some(after) = cursor {
         let path = format!("/v1/unclaimed?limit=1&cursor={after}");
@@ -305,7 +305,7 @@ fn unclaimed_money(run: &Run) {
     assert_eq!(list(), Some(Vec::new()));
 }
 
-/// Somebody of whom nothing is known may pay 1,000.00 altogether.
+/// An unverified customer may pay 1,000.00 in total.
 fn gifts_within_limits(run: &Run) {
     let (sender, shop) = (run.open("--opening 2000.00"), &run.shop);
     let offer = format!("offer send {sender} {shop} 900.00 --currency CNY --within-limits");
@@ -347,7 +347,7 @@ fn payroll(run: &Run) {
     };
     assert_eq!(pay(format!("a,{one},6\nb,{two},3"), 10), "64: ", "a wrong total");
     assert_eq!(pay(format!("a,{one},6\na,{two},3"), 9), "64: ", "one id twice");
-    assert_eq!(pay(format!("a,{one},6\nb,{two},5"), 11), "3: ", "more than he has");
+    assert_eq!(pay(format!("a,{one},6\nb,{two},5"), 11), "3: ", "more than the balance");
     assert_eq!(run.balance(&firm), 1_000);
     assert_eq!(pay(format!("a,{one},6\nb,{gone},3"), 9), "3: paid, ACCOUNT_CLOSED");
     assert_eq!(pay(format!("c,{two},3\na,{one},6"), 9), "0: paid, paid before");

@@ -53,7 +53,7 @@ fn a_new_leader_that_came_by_snapshot_knows_what_was_answered_long_ago() {
     let refused = "transfer acc_b acc_a 999 --currency CNY --idempotency-key too-much";
     assert_eq!(cluster.run(refused).0, 3);
 
-    // All of it leaves memory: two checkpoints lie between it and the log's beginning.
+    // Move all of it out of memory, by two checkpoints and a log purge.
     let index = cluster.status(cluster.leader()).unwrap().applied_index;
     grow_until(&cluster, "sealed", |cluster| {
         cluster.ids().iter().all(|id| cluster.status(*id).is_some_and(|at| at.purged_index > index))
@@ -79,7 +79,7 @@ fn a_new_leader_that_came_by_snapshot_knows_what_was_answered_long_ago() {
         assert_eq!(cluster.run(&other).0, 5, "the key names another transfer");
     }
     let (code, _, err) = cluster.run(refused);
-    assert_eq!(code, 3, "a no is remembered like a yes");
+    assert_eq!(code, 3, "a rejection is replayed too");
     assert!(err.contains("INSUFFICIENT"), "{err}");
     assert_eq!((available(&cluster, "acc_a"), available(&cluster, "acc_b")), (99_000, 1_000));
 
@@ -94,7 +94,7 @@ fn a_new_leader_that_came_by_snapshot_knows_what_was_answered_long_ago() {
 }
 
 #[test]
-fn a_damaged_log_stops_its_node_and_nobody_else() {
+fn a_damaged_log_stops_only_its_node() {
     let mut cluster = Cluster::builder().nodes(3).start();
     open_two(&cluster);
     cluster.load(2_000, "load");
@@ -110,9 +110,9 @@ fn a_damaged_log_stops_its_node_and_nobody_else() {
     let said = cluster.log_of(&format!("n{victim}"));
     assert_eq!(code, Some(70), "{said}");
     assert!(said.contains("0000000001.log") && said.contains("offset"), "{said}");
-    assert_eq!(available(&cluster, "acc_a"), 100_000, "the others go on");
+    assert_eq!(available(&cluster, "acc_a"), 100_000, "the other nodes still serve");
 
-    // The disk is not to blame: what was there before is as good as ever.
+    // With the original file back, the node recovers.
     std::fs::write(&segment, whole).unwrap();
     cluster.start_node(victim);
     assert_eq!(cluster.settled(), digest);
@@ -159,7 +159,7 @@ fn noise_at_any_port_changes_nothing() {
         [&preface[..], &frame].concat(),
         vec![0; 70_000],
     ];
-    // From a fixed seed, so that a failure comes again.
+    // A fixed seed makes a failure reproducible.
     let mut seed = 0x9e37_79b9_7f4a_7c15_u64;
     for len in [1, 9, 24, 1_000, 40_000] {
         let mut noise = preface.to_vec();
@@ -172,7 +172,7 @@ fn noise_at_any_port_changes_nothing() {
     for address in cluster.listeners() {
         for noise in &noises {
             let mut stream = TcpStream::connect(&address).unwrap();
-            // Who hears nonsense may hang up before its end.
+            // The server may close the connection before all the noise is written.
             let _ = stream.write_all(noise);
             let _ = stream.shutdown(Shutdown::Write);
             stream.set_read_timeout(Some(PATIENCE)).unwrap();
@@ -186,7 +186,8 @@ fn noise_at_any_port_changes_nothing() {
     }
 }
 
-/// A real bank's standing orders for a year. The data are not ours to ship: the test runs where they are.
+/// A real bank's standing orders for a year. The data cannot be redistributed, so the test needs a
+/// local copy.
 #[test]
 #[ignore = "needs berka/fin_order.tsv in PAYCORE_TEST_DATA; run by `make ignored`"]
 fn a_year_of_real_data_outlives_its_importer_and_its_leader() {
@@ -263,7 +264,7 @@ fn available(cluster: &Cluster, account: &str) -> i64 {
     cluster.json(&format!("balance {account}"))["available"]["amount"].as_i64().unwrap()
 }
 
-/// Makes transfers until something holds.
+/// Makes transfers until a condition holds.
 fn grow_until(cluster: &Cluster, name: &str, holds: impl Fn(&Cluster) -> bool) {
     for round in 0..20 {
         cluster.load(5_000, &format!("{name}-{round}"));
@@ -274,7 +275,7 @@ fn grow_until(cluster: &Cluster, name: &str, holds: impl Fn(&Cluster) -> bool) {
     panic!("{name}: not after 100,000 transfers");
 }
 
-/// Makes a node the leader: whoever else leads is asked to stop, and hands over.
+/// Makes a node the leader by restarting every other leader, which hands over.
 fn lead(cluster: &mut Cluster, node: u64) {
     for _ in 0..10 {
         let leader = cluster.leader();

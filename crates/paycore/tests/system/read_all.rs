@@ -1,5 +1,5 @@
-//! Everything is read again and again over real processes, while money crosses between the shards: each reading has the
-//! money that there was from the beginning, whoever dies meanwhile.
+//! Repeats `read-all` on real processes while money crosses shards. Every export must add up to the
+//! opening total, even when leaders die.
 
 #![allow(
     clippy::unwrap_used,
@@ -24,7 +24,7 @@ use serde_json::Value;
 
 const SHARDS: u16 = 4;
 
-/// Accounts of each shard: more than a page has, so that a reading takes many questions.
+/// Accounts per shard: more than one page.
 const ACCOUNTS: u16 = 2_500;
 const OPENING: u64 = 1_000;
 const OPENED_IN_ALL: i64 = SHARDS as i64 * ACCOUNTS as i64 * OPENING as i64;
@@ -47,7 +47,7 @@ fn every_reading_has_all_the_money_while_it_crosses_between_shards() {
         }
         check_command_line(&cluster);
     });
-    assert!(caught_money_under_way, "money was on its way when a cut was made");
+    assert!(caught_money_under_way, "some cut had money in transit");
     assert!(caught_a_hold, "money was held when a cut was made");
     let all = bank.read_all().unwrap();
     let audit = bank.block_on(|client| async move { client.audit().await }).unwrap();
@@ -81,7 +81,7 @@ fn a_reading_whose_leader_dies_fails_or_has_all_the_money() {
             });
             let ends = Ends(&over);
             for shard in sample::choose(1, [3, 1, 2]) {
-                // The next one begins, and is somewhere on its way.
+                // Let the next export get partway.
                 bank.read_all_somehow().check();
                 let leader = cluster.leader_of(shard);
                 cluster.kill_node(leader);
@@ -105,7 +105,7 @@ fn a_reading_whose_leader_dies_fails_or_has_all_the_money() {
     }
 }
 
-/// Tells the reader to stop, also when the test cannot go on.
+/// Stops the reader on drop, even if the test panics.
 struct Ends<'a>(&'a AtomicBool);
 
 impl Drop for Ends<'_> {
@@ -114,9 +114,9 @@ impl Drop for Ends<'_> {
     }
 }
 
-/// What the command writes is whole, line by line and as one document.
+/// Checks that the command's output is complete, as JSON Lines and as one document.
 fn check_command_line(cluster: &Cluster) {
-    // A gateway that the load leaves no time to answer a ping loses its connection.
+    // Retry, because under load the gateway may miss a ping and lose its connection.
     let read = |flags: &str| {
         let words = format!("read-all --timeout 60s {flags}");
         let (code, out, err) = until(&words, || Some(cluster.run(&words)).filter(|it| it.0 != 76));
@@ -152,7 +152,7 @@ fn check_command_line(cluster: &Cluster) {
     assert_eq!(code, 0, "{err}");
     assert!(table.contains(" · balance ¥") && table.contains("\nBALANCED cut "), "{table}");
 
-    // Whoever stops reading ends the command, and nobody is the worse for it.
+    // Closing the pipe ends the command without an error.
     let mut command = cluster.command("read-all --timeout 60s -o jsonl");
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     let head = Command::new("head").arg("-c1").stdin(child.stdout.take().unwrap()).output();
@@ -160,7 +160,7 @@ fn check_command_line(cluster: &Cluster) {
     assert!(child.wait().unwrap().success());
 }
 
-/// The test's side of the counter.
+/// A blocking client.
 struct Bank {
     client: Client,
     runtime: tokio::runtime::Runtime,
@@ -192,7 +192,7 @@ impl Bank {
         }
     }
 
-    /// Has money cross between all shards, some of it held first and some of it for nobody, while something is done.
+    /// Runs `work` under a load of cross-shard transfers, holds, and transfers to missing accounts.
     fn under_load<T>(&self, work: impl FnOnce() -> T) -> T {
         let loads: Vec<_> = (0..4)
             .map(|_| {
@@ -200,7 +200,7 @@ impl Bank {
                 self.runtime.spawn(async move {
                     loop {
                         let batch: Vec<_> = (0..40).map(|_| random_request()).collect();
-                        // Whatever becomes of them: a leader may be dead.
+                        // Ignore the results, because a leader may be dead.
                         drop(client.send_batch(&batch).await);
                     }
                 })
@@ -208,8 +208,8 @@ impl Bank {
             .collect();
         let done = work();
         loads.iter().for_each(tokio::task::JoinHandle::abort);
-        // What is under way arrives.
-        until("nothing is under way", || {
+        // Wait for the money in transit to arrive.
+        until("nothing is in transit", || {
             let audit = self.block_on(|client| async move { client.audit().await }).ok()?;
             audit.sums.iter().all(|sum| sum.under_way == 0).then_some(())
         });
@@ -236,7 +236,7 @@ impl Bank {
         })
     }
 
-    /// Reads as often as it takes.
+    /// Retries an export until it succeeds.
     fn read_all_somehow(&self) -> All {
         until("everything is read", || match self.read_all() {
             Ok(all) => Some(all),
@@ -246,7 +246,8 @@ impl Bank {
     }
 }
 
-/// A transfer to another shard; or a hold for one; or a transfer to nobody there, which comes back.
+/// A random cross-shard request: a transfer, a hold, or a transfer to a missing account, which is
+/// returned.
 fn random_request() -> Request {
     let below = |bound: u16| rand::random_range(0..bound);
     let (from, away) = (below(SHARDS), 1 + below(SHARDS - 1));
@@ -269,7 +270,7 @@ fn yuan(minor: u64) -> Money {
     Money::minor(minor, Currency::CNY).unwrap()
 }
 
-/// One reading.
+/// One export.
 struct All {
     accounts: Vec<Account>,
     holds: Vec<Hold>,
@@ -282,7 +283,8 @@ impl All {
         self.channels.iter().map(|channel| channel.arriving + channel.returning).sum()
     }
 
-    /// Everything is there once, nothing is below zero, and all of it is what there was from the beginning.
+    /// Checks that every record appears once, that no balance is negative, and that the total
+    /// equals the opening total.
     fn check(&self) {
         let Self { accounts, holds, summary, .. } = self;
         assert_eq!(summary.audit.discrepancies, [""; 0]);

@@ -1,4 +1,4 @@
-//! What an HTTP client holds goes on working while groups split and merge.
+//! An HTTP client's ids and cursors keep working while groups split and merge.
 
 #![allow(
     clippy::unwrap_used,
@@ -82,7 +82,8 @@ fn text(value: &Value) -> String {
     value.as_str().unwrap().to_owned()
 }
 
-/// Between groups, the payer's log alone takes two. Timers log entries too, so one quiet payment is enough.
+/// A payment within a group takes one log entry. Between groups, the payer's log alone takes two.
+/// Timers log entries too, so one undisturbed payment is enough.
 fn assert_a_payment_takes_one_entry(cluster: &Cluster, payer: &mut Payer) {
     let last_entry = || cluster.status(cluster.leader()).unwrap().last_log_index;
     until("a payment between two shards takes one entry", || {

@@ -1,5 +1,6 @@
-//! Many cards repaid at a bank that forgets, dawdles, declines and is killed, while a leader dies: each repayment comes to one
-//! end, the payer's or the bank's, and both have written down the same.
+//! Repays many cards at a bank that drops, delays and declines requests and is killed, while a
+//! leader dies. Each repayment must end once, paid or refunded, and the ledger must agree with the
+//! bank.
 
 #![allow(
     clippy::unwrap_used,
@@ -34,10 +35,10 @@ const SHARDS: u16 = 3;
 const PAYERS: u64 = 50;
 const CARDS: u64 = 7;
 
-/// What each payer has: enough for all that he repays.
+/// Each payer's opening balance, enough for all its repayments.
 const OPENING: u64 = 1_000_000;
 
-/// How many wait for their answers at a time.
+/// Requests in flight.
 const AT_ONCE: usize = 64;
 
 fn total() -> u64 {
@@ -55,7 +56,7 @@ fn plan(number: u64) -> (AccountId, String, u64) {
 }
 
 #[test]
-fn each_repayment_comes_to_one_end() {
+fn each_repayment_ends_once() {
     let address = free();
     let mut cluster =
         Cluster::builder().nodes(3).shards(SHARDS).groups(2).start_with_bank(&address, 20);
@@ -89,7 +90,7 @@ fn each_repayment_comes_to_one_end() {
             (repaid.entry(card).or_default(), has.entry(payer).or_default());
         let read =
             || bank.runtime.block_on(bank.client.repayment(posted, Freshness::Linearizable)).ok();
-        let state = until("the bank has said what it did", || {
+        let state = until("the bank gives a final result", || {
             read().map(|found| found.state).filter(|state| *state != RepaymentState::UnderWay)
         });
         match state {
@@ -103,7 +104,7 @@ fn each_repayment_comes_to_one_end() {
     }
     judge(&bank, &sim, &repaid, &has);
 
-    // Where the bank has called before it answered, the answer was late.
+    // An answer counts as late if the bank's callback came first.
     let late = ["n1", "n2", "n3"].into_iter().filter_map(|node| {
         let (_, metrics) = cluster.ask(node, "/metrics")?;
         let count =
@@ -132,7 +133,7 @@ fn send_all(bank: &Bank) -> Vec<client::RepaymentId> {
     bank.runtime.block_on(sending.collect())
 }
 
-/// The bank, the payers and the books say the same.
+/// Checks that the bank, the payers' balances and the audit agree.
 fn judge(
     bank: &Bank,
     sim: &BankSim,
@@ -159,7 +160,8 @@ fn judge(
     assert!((total() / 2..total()).contains(&count), "some were declined, and most were not");
 }
 
-/// A bank that nobody can reach has told an operator what it did, and not all of it is true.
+/// The operator resolves repayments by hand while the bank is unreachable, and one verdict turns
+/// out to be wrong.
 #[test]
 fn an_operator_ends_what_a_silent_bank_does_not() {
     let address = free();
@@ -186,7 +188,7 @@ fn an_operator_ends_what_a_silent_bank_does_not() {
     }
     assert_eq!(cluster.json(&format!("balance {lin}"))["balance"]["amount"], 40_000);
 
-    // The bank is back, and has never heard of it. Somebody there has paid a card by hand.
+    // The bank is back without a record of that payment, but with a manual payment to another card.
     let now = u64::try_from(Timestamp::now().as_millisecond()).unwrap();
     let by_hand = serde_json::json!({ "reference": "by-hand-1", "card": "tok_x", "amount_minor": 700,
         "currency": "CNY", "is_declined": false, "pays_at_ms": now });
@@ -212,16 +214,17 @@ fn an_operator_ends_what_a_silent_bank_does_not() {
     let audit = cluster.json("audit");
     assert_eq!(audit["discrepancies"], serde_json::json!([]), "{audit}");
 
-    // Now the books have it, too.
+    // The manual payment is now booked too.
     let (code, found, err) = reconcile();
     assert_eq!((&found["listed"], &found["matched"]), (&2.into(), &2.into()), "{found}");
-    // What was booked just now may still be listed on the next day, if it is nearly there.
+    // Near midnight, a payment that was just booked may still appear in the next day's file.
     let differs = found["differences"].as_array().unwrap();
     let is_told = differs.iter().any(|differs| differs["reference"] == paid.as_str());
     assert_eq!((code, is_told), if differs.is_empty() { (0, false) } else { (1, true) }, "{err}");
 }
 
-/// A bank that answers nobody, and calls instead. Of a payment that it has not heard of it is asked again.
+/// The bank drops every response and sends callbacks instead. A payment that never reached it is
+/// retried.
 #[test]
 fn a_bank_calls_back() {
     let address = free();
@@ -241,8 +244,8 @@ fn a_bank_calls_back() {
         sent.iter().any(|id| state(id) == "done").then_some(())
     });
     let (repaid, payments) = sim.card("tok_lin");
-    assert_eq!(repaid, payments * 1_000, "it has told twice, and paid once");
-    until("what it has told twice is counted", || {
+    assert_eq!(repaid, payments * 1_000, "it called back twice, but paid once");
+    until("the duplicate callback is counted", || {
         let (_, metrics) = cluster.ask("gateway", "/metrics")?;
         let again = r#"paycore_gateway_bank_callbacks_total{heard="again"} "#;
         metrics
@@ -253,9 +256,9 @@ fn a_bank_calls_back() {
     });
 }
 
-/// What says that a card is repaid, and does not come from its bank, is refused and changes nothing.
+/// A forged bank callback is refused and changes nothing.
 #[test]
-fn nobody_else_calls_for_a_bank() {
+fn a_forged_bank_callback_is_refused() {
     let address = free();
     let cluster = Cluster::builder().shards(SHARDS).start_with_bank(&address, 3_600);
     let _silent = BankSim::start(&cluster, &address, "--drop 100");
@@ -284,7 +287,7 @@ fn nobody_else_calls_for_a_bank() {
     assert_ne!(cluster.json(&format!("repayment show {repayment}"))["state"], "done");
 }
 
-/// Who has no card's bank, or names a card by its number, is told so; and nothing moves.
+/// A repayment from the CLI. An unknown bank or a raw card number is refused, and moves nothing.
 #[test]
 fn a_repayment_by_hand() {
     let address = free();
@@ -317,7 +320,8 @@ fn a_repayment_by_hand() {
     }
 }
 
-/// A bank pays what it has declined, and moves money by hand. Those payments are booked on any shard, and their account lives on one.
+/// A bank pays what it has declined, and makes manual payments. These are booked on various shards,
+/// and cleared to one account.
 #[test]
 fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     let address = free();
@@ -371,7 +375,7 @@ fn what_reconciliation_puts_into_suspense_is_cleared_once() {
     a_side_that_is_dropped_is_flagged(&cluster, BusinessDate::at(Time(before)));
 }
 
-/// The bank has issued that day's file again, without what it had taken in.
+/// The bank has reissued that day's file without its collections.
 fn a_side_that_is_dropped_is_flagged(cluster: &Cluster, day: BusinessDate) {
     let topology = cluster.topology();
     let words = format!("repayment reconcile sim {day} --topology {} -o json", topology.display());
@@ -384,7 +388,7 @@ fn a_side_that_is_dropped_is_flagged(cluster: &Cluster, day: BusinessDate) {
     assert_eq!((code, &found["settled"]), (1, &settled), "{err}");
 }
 
-/// On that day the bank has taken in 3.00 and paid out 9.00, which nobody had asked it for.
+/// On that day, the bank collected 3.00 and paid out 9.00 without a request.
 fn a_day_is_settled_once(cluster: &Cluster, day: BusinessDate) {
     let words =
         format!("repayment reconcile sim {day} --topology {}", cluster.topology().display());
@@ -401,7 +405,7 @@ fn a_day_is_settled_once(cluster: &Cluster, day: BusinessDate) {
     }
 }
 
-/// A bank that gives this file, whatever it is asked for.
+/// A fake bank that answers every request with this file.
 fn serve_file(address: &str, file: Arc<Mutex<String>>) {
     let listener = TcpListener::bind(address).unwrap();
     std::thread::spawn(move || {
@@ -419,7 +423,7 @@ fn serve_file(address: &str, file: Arc<Mutex<String>>) {
     });
 }
 
-/// Of three payments a bank's file has one with less, one with more, and one not at all.
+/// Of three payments, the bank's file lists one with less, one with more, and omits one.
 #[test]
 fn what_a_file_lacks_or_alters_goes_to_suspense_once() {
     let address = free();
@@ -435,7 +439,7 @@ fn what_a_file_lacks_or_alters_goes_to_suspense_once() {
         name
     });
     drop(sim);
-    // What was booked in a day's last five minutes is looked for on the next.
+    // A payment from a day's last five minutes is expected in the next day's file.
     let now = Time(u64::try_from(Timestamp::now().as_millisecond()).unwrap());
     let day = BusinessDate::at(now.plus_ms(300_000));
     let (file, end) = (Arc::new(Mutex::new(String::new())), day.plus_days(1).start().0);
@@ -455,7 +459,7 @@ fn what_a_file_lacks_or_alters_goes_to_suspense_once() {
         assert_eq!(open, expected, "{runs:?}");
         runs.map(|(code, ..)| code)
     };
-    // Nothing is missing from a file that is not whole.
+    // An incomplete file does not prove that a payment is missing.
     reconcile(format!("end,{},2", end - 1), &[-20, 50]);
     assert_eq!(reconcile(format!("end,{end},2"), &[-20, 50, 700]), [1, 0]);
     assert_eq!(reconcile(format!("{missing},700,CNY\nend,{end},3"), &[-700, -20, 50, 700]), [1, 0]);

@@ -1,7 +1,8 @@
-//! Twenty thousand requests of every kind, all asked again after each thing that could make a cluster forget: its leader
-//! dies, a replica is born from a snapshot and leads, every process is restarted. One effect, one answer.
+//! Sends 20,000 requests of every kind, and sends them all again after each event that could lose
+//! outcomes: a leader dies, a replica built from a snapshot leads, and every node restarts. Each
+//! must have one effect and one answer.
 //!
-//! A planted bug makes the cluster forget on purpose, and that must be noticed.
+//! A planted bug loses outcomes on purpose, and must be detected.
 
 #![allow(
     clippy::unwrap_used,
@@ -26,16 +27,16 @@ use crate::support::{Cluster, until};
 
 const SHARDS: u16 = 3;
 
-/// How many requests are made, and asked again each time.
+/// The number of requests.
 const REQUESTS: usize = 20_000;
 
-/// How many are drawn from what is known, and sent, before the next are: later ones build on holds and transfers.
+/// Requests per round. Later rounds use the holds and transfers of earlier ones.
 const ROUND: usize = 2_000;
 
-/// Checkpoints so close together that all but the last answers leave memory, and the log's beginning is cut.
+/// Checkpoints so frequent that all but the latest outcomes leave memory, and the log is purged.
 const OFTEN: &str = "\n[store]\ncheckpoint_log_bytes = 131072\n";
 
-/// Accounts of each shard, and what each begins with: now and then less than is asked of it.
+/// Accounts per shard, and their opening balance, which some requests exceed.
 const ACCOUNTS: u16 = 16;
 const OPENING: u64 = 20_000;
 
@@ -79,7 +80,8 @@ fn twenty_thousand_requests_have_one_effect_and_one_answer_whatever_happens() {
     all.ask_again(&bank, "every node was restarted");
     assert_eq!(bank.books(), books, "after the restart");
 
-    // An empty envelope answers without the log; but not to a key whose first answer has long left memory.
+    // An empty envelope rejects claims without the log. It must still replay a key whose outcome
+    // has left memory.
     assert_eq!(code(&named), None);
     assert_eq!(code(&stranger).as_deref(), Some("ENVELOPE_FOR_OTHERS"));
     for shard in 0..SHARDS {
@@ -87,7 +89,7 @@ fn twenty_thousand_requests_have_one_effect_and_one_answer_whatever_happens() {
     }
 }
 
-/// Sends an envelope to one person: his claim, and somebody else's.
+/// Sends an envelope to one receiver. Returns that receiver's claim, and another account's.
 fn claims_of_a_directed_envelope(bank: &Bank) -> [Request; 2] {
     let (amount, currency) = (Amount::from_minor(5).unwrap(), Currency::CNY);
     let people = [(); 2].map(|()| {
@@ -101,28 +103,29 @@ fn claims_of_a_directed_envelope(bank: &Bank) -> [Request; 2] {
 }
 
 #[test]
-fn a_cluster_that_does_not_remember_a_no_is_found_out() {
+fn a_cluster_that_forgets_rejections_is_detected() {
     let cluster =
         Cluster::builder().shards(SHARDS).config(OFTEN).plant("forget-rejections").start();
     let bank = Bank::open(&cluster.endpoint);
     let all = Everything::ask(&bank, ROUND);
     let wrong = all.wrong(&bank);
     eprintln!("{} of {ROUND} answers are wrong; {:?}", wrong.len(), wrong.first());
-    assert!(!wrong.is_empty(), "nobody noticed");
+    assert!(!wrong.is_empty(), "the planted bug was not detected");
 }
 
-/// Has a new node take over what a dead one kept. Nobody has the log's beginning any more, so it comes by snapshots.
+/// Replaces a dead node. The logs are purged, so the new node gets snapshots.
 fn replace(cluster: &mut Cluster, dead: u64) -> u64 {
     let heir = cluster.ids().into_iter().max().unwrap() + 1;
     let alive: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != dead).collect();
     for shard in 0..SHARDS.into() {
         let is_cut = |id: &u64| cluster.status_of(*id, shard).is_some_and(|at| at.purged_index > 0);
-        until("the log's beginning is cut", || alive.iter().all(is_cut).then_some(()));
+        until("the log is purged", || alive.iter().all(is_cut).then_some(()));
     }
     let address = cluster.join_node(heir);
     operate(cluster, &format!("replace-node {dead} {heir} {address}"));
     cluster.forget_node(dead);
-    // Who takes a snapshot applies it, and cuts its own log a moment later: only a log that came in entries has no end cut off.
+    // A node purges its log shortly after installing a snapshot, so a purged log proves that it got
+    // one.
     for shard in 0..SHARDS.into() {
         let is_cut = || cluster.status_of(heir, shard).filter(|at| at.purged_index > 0);
         until("it keeps the shard, and has it from a snapshot", is_cut);
@@ -130,14 +133,14 @@ fn replace(cluster: &mut Cluster, dead: u64) -> u64 {
     heir
 }
 
-/// Hands every shard over to a node.
+/// Transfers the leadership of every shard to a node.
 fn lead_everywhere(cluster: &Cluster, node: u64) {
     for shard in 0..SHARDS.into() {
         until("it leads", || {
             if cluster.leader_of(shard) == node {
                 return Some(());
             }
-            // One that is still behind, or whose peers have not heard of it, may lead a little later.
+            // This can fail while the node is behind or unknown to its peers, so retry.
             try_to(cluster, &format!("transfer-leader {shard} {node}"));
             None
         });
@@ -148,7 +151,7 @@ fn operate(cluster: &Cluster, words: &str) {
     until(words, || try_to(cluster, words).then_some(()));
 }
 
-/// Gives an operator's command, and says whether it succeeded.
+/// Runs a cluster command. Returns whether it succeeded.
 fn try_to(cluster: &Cluster, words: &str) -> bool {
     let topology = cluster.topology().display();
     let (code, _, said) = cluster.run(&format!("cluster {words} --topology {topology} --yes"));
@@ -158,12 +161,12 @@ fn try_to(cluster: &Cluster, words: &str) -> bool {
     code == 0
 }
 
-/// Every request, with what was answered the first time.
+/// Every request, with its first answer.
 struct Everything {
     asked: Vec<(Kind, Request, Answer)>,
 }
 
-/// What a request is, for whoever counts them.
+/// The kind of a request, for counting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Within,
@@ -177,7 +180,7 @@ enum Kind {
 }
 
 impl Everything {
-    /// Makes so many requests, and remembers what becomes of each.
+    /// Sends `count` random requests, and records each outcome.
     fn ask(bank: &Bank, count: usize) -> Self {
         let began = Instant::now();
         let mut draw = Draw::new(bank);
@@ -195,7 +198,7 @@ impl Everything {
         Self { asked }
     }
 
-    /// There were enough of each kind, and of each kind of answer.
+    /// Checks that each kind of request and of outcome occurred often enough.
     fn count(&self) {
         let mut kinds: BTreeMap<Kind, usize> = BTreeMap::new();
         let mut ends: BTreeMap<String, usize> = BTreeMap::new();
@@ -213,7 +216,7 @@ impl Everything {
         }
     }
 
-    /// Asks everything again: each answer is the first one, and says that it is.
+    /// Resends every request, and checks that each replays its first answer.
     fn ask_again(&self, bank: &Bank, when: &str) {
         let began = Instant::now();
         let wrong = self.wrong(bank);
@@ -222,7 +225,7 @@ impl Everything {
         eprintln!("{when}: {count} replays in {:?}, each with its one answer", began.elapsed());
     }
 
-    /// Asks everything again. Gives what was answered otherwise than the first time.
+    /// Resends every request. Returns those whose answer has changed.
     fn wrong(&self, bank: &Bank) -> Vec<String> {
         let requests: Vec<&Request> = self.asked.iter().map(|(_, request, _)| request).collect();
         let answers = bank.answers(&requests);
@@ -238,27 +241,27 @@ impl Everything {
     }
 }
 
-/// An answer as it must be the second time.
+/// The expected replay of an answer.
 fn replayed(first: Answer) -> Answer {
     match first {
         Ok(posted) => Ok(Posted { replayed: true, ..posted }),
         Err(Error::Rejected { code, message, metadata, .. }) => {
             Err(Error::Rejected { code, message, metadata, replayed: true })
         }
-        Err(other) => panic!("this is no outcome: {other:?}"),
+        Err(other) => panic!("not an outcome: {other:?}"),
     }
 }
 
-/// Draws requests.
+/// Generates random requests.
 struct Draw {
     rng: u64,
     accounts: Vec<AccountId>,
-    /// Nobody has opened these.
+    /// Accounts that were never opened.
     nobodies: Vec<AccountId>,
     shards: Shards,
     holds: VecDeque<HoldId>,
     transfers: VecDeque<(TransferId, AccountId)>,
-    /// Whom the transfers that have no answer yet credit, in turn.
+    /// The payees of the unanswered transfers, in order.
     credits: VecDeque<AccountId>,
 }
 
@@ -301,7 +304,7 @@ impl Draw {
         self.accounts[place]
     }
 
-    /// Mostly what an account has, sometimes more.
+    /// An amount that is usually affordable.
     fn money(&mut self) -> Money {
         let most = if self.below(8) == 0 { 100_000 } else { 1_000 };
         Money::minor(1 + u64::try_from(self.below(most)).unwrap(), Currency::CNY).unwrap()
@@ -335,7 +338,7 @@ impl Draw {
         (kind, Request::transfer(from, to, self.money()))
     }
 
-    /// Two or three payees, one of whom nobody has opened now and then.
+    /// Two or three payees, sometimes including a missing account.
     fn legs(&mut self) -> (Kind, Request) {
         let debit = self.account();
         let mut legs = Vec::new();
@@ -357,7 +360,7 @@ impl Draw {
         (Kind::Hold, Request::place_hold(from, to, self.money(), HOLD_FOR))
     }
 
-    /// Some of a hold, or all of it; now and then more, or of one that has ended.
+    /// Posts part or all of a hold. Sometimes the amount is too large, or the hold has ended.
     fn post(&mut self) -> (Kind, Request) {
         let Some(hold) = self.some_hold() else { return self.hold() };
         let some = Amount::from_minor(1 + u64::try_from(self.below(1_200)).unwrap()).unwrap();
@@ -370,7 +373,7 @@ impl Draw {
         (Kind::Void, Request::void_hold(hold))
     }
 
-    /// One of the last ones, whatever has become of it.
+    /// A recent hold, in any state.
     fn some_hold(&mut self) -> Option<HoldId> {
         let place = self.below(self.holds.len().max(1));
         self.holds.get(place).copied()
@@ -384,7 +387,7 @@ impl Draw {
         (Kind::Reverse, Request::reverse_transfer(transfer, credit))
     }
 
-    /// One account is frozen, or not; those who ask it to pay are refused.
+    /// Freezes or unfreezes the first account, so that some of its payments are rejected.
     fn freeze(&mut self) -> (Kind, Request) {
         let account = self.accounts[0];
         let request = if self.below(2) == 0 {
@@ -395,7 +398,7 @@ impl Draw {
         (Kind::Freeze, request)
     }
 
-    /// Later requests build on what became of this one.
+    /// Records an outcome for later requests to use.
     fn learn(&mut self, kind: Kind, answer: &Answer) {
         match kind {
             Kind::Within | Kind::Across => {
@@ -416,14 +419,14 @@ impl Draw {
     }
 }
 
-/// Accounts, and active holds, without the place in the log up to which they are so.
+/// Accounts and active holds, without their log positions.
 type Books = (Vec<Account>, Vec<Hold>);
 
-/// No place.
+/// A placeholder position.
 const NOWHERE: Position = Position { index: 0, time: Time(0) };
 
 impl Bank {
-    /// Everything that the cluster keeps of accounts and holds, as of one instant.
+    /// A consistent snapshot of all accounts and holds.
     fn books(&self) -> Books {
         until("everything can be read", || {
             let pieces = self.runtime.block_on(async {
@@ -441,7 +444,7 @@ impl Bank {
                         holds.extend(found.into_iter().map(|found| still(found.record)));
                     }
                     Piece::Channels(channels) => {
-                        // Nothing is asked any more; what is still on its way arrives.
+                        // Retry until the money in transit has arrived.
                         if !channels.is_empty() {
                             return None;
                         }

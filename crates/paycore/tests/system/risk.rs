@@ -1,4 +1,5 @@
-//! A risk engine of its own process's making, asked over HTTP: what it says counts, and what the topology says when it says nothing.
+//! A mock risk engine over HTTP. Its verdicts apply, and the topology's default applies when it
+//! does not answer.
 
 #![allow(
     clippy::unwrap_used,
@@ -19,7 +20,7 @@ use crate::support::bank::Bank;
 
 static DENYING: support::Shared = support::Shared::new();
 
-/// What the engine says to an amount; to 5 it says nothing.
+/// The engine's verdict for an amount. It does not answer for 5.
 fn verdict(payment: &Value) -> Option<&'static str> {
     if payment["by"] == "service" {
         return Some(if payment["proof"] == "face" { "allow" } else { "deny" });
@@ -84,7 +85,7 @@ fn cluster(otherwise: &str) -> Cluster {
 }
 
 #[test]
-fn what_passed_in_silence_says_so_after_a_restart() {
+fn a_default_allow_is_still_recorded_after_a_restart() {
     let mut cluster = cluster("allow");
     let open = || cluster.json("account open --currency CNY --opening 1.00")["account"].take();
     let (lin, wang) = (open(), open());

@@ -16,7 +16,7 @@ use jiff::{SignedDuration, Timestamp};
 use crate::support::receiver::Receiver;
 use crate::support::{Cluster, free, until};
 
-/// What a section says at first, and after each step.
+/// A section's contents at first, and after each step.
 const STEPS: [&str; 4] = [
     "secret = 'old'\n",
     "secret = 'old'\nalso_accept = ['new']\n",
@@ -57,7 +57,7 @@ fn open(cluster: &Cluster) -> String {
     opened["account"].as_str().unwrap().to_owned()
 }
 
-/// Runs a command that reads standard input, and says whether it succeeds.
+/// Runs a command that reads standard input. Returns whether it succeeds.
 fn succeeds(cluster: &Cluster, words: &str, input: &str) -> bool {
     let mut command = cluster.command(words);
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();

@@ -1,7 +1,8 @@
-//! Nodes whose files have rotted, were cut, lost, or put back from an old copy: found, named, and made whole again.
+//! Nodes whose files are corrupted, truncated, deleted or replaced by an old copy. The damage must
+//! be detected, reported by file name, and repaired.
 //!
-//! `PAYCORE_FLIPS=200` damages so many files, chosen by `PAYCORE_TEST_SEED`. Without it, a sample of the kinds of
-//! damage runs, or each kind once with `PAYCORE_FULL=1`.
+//! `PAYCORE_FLIPS=200` damages that many files, chosen by `PAYCORE_TEST_SEED`. Without it, a sample
+//! of the kinds of damage runs, or each kind once with `PAYCORE_FULL=1`.
 
 #![allow(
     clippy::unwrap_used,
@@ -25,24 +26,24 @@ use crate::support::sample::Dice;
 /// Checkpoints and segments so small that a short load makes several of each.
 const SMALL: &str = "\n[store]\ncheckpoint_log_bytes = 65536\nlog_segment_bytes = 1048576\n";
 
-/// The same, and everything on the disk is read again all the time.
+/// [`SMALL`], with continuous scrubbing.
 const SCRUBBED: &str = "\n[store]\ncheckpoint_log_bytes = 65536\nlog_segment_bytes = 1048576\n\
                         scrub_every_s = 1\nscrub_bytes_per_second = 268435456\n";
 
-/// The same, and nothing is read again.
+/// [`SMALL`], without scrubbing.
 const NOT_SCRUBBED: &str = "\n[store]\ncheckpoint_log_bytes = 65536\nlog_segment_bytes = 1048576\n\
                             scrub_bytes_per_second = 0\n";
 
-/// What the node is to do.
+/// The node's expected reaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ends {
     /// It stops, names the file, and asks for an operator.
     Refused,
-    /// It stops, or the damage took nothing that was promised.
+    /// It stops, unless the damage hit only unacknowledged data.
     RefusedIfPromised,
-    /// It goes on from the checkpoint before.
+    /// It falls back to the previous checkpoint.
     FellBack,
-    /// It has its state from its log or a peer, at once or after it has stopped by itself and was started again.
+    /// It rebuilds its state from its log or a peer, at once or after stopping and being restarted.
     Rebuilt,
 }
 
@@ -67,11 +68,11 @@ const CASES: [Case; 16] = [
     (Which::Shard, Damage::Old, Ends::Rebuilt),
 ];
 
-/// How often a kind of damage is tried until there was something to damage that anybody needed.
+/// The most attempts to damage something that the node still needs.
 const TRIES_MAX: u32 = 10;
 
-/// How a node says that it has its state again: from a peer, or from the checkpoint before; or that it had nothing to have
-/// again, for only the older of two checkpoints was concerned.
+/// Log lines that show recovery: from a peer, from the previous checkpoint, or none needed because
+/// only the older checkpoint was hit.
 const WHOLE: [&str; 3] =
     ["the state is here again", "a bad checkpoint", "the checkpoint before the newest is gone"];
 
@@ -80,7 +81,7 @@ fn number(variable: &str) -> Option<u64> {
 }
 
 #[test]
-fn whatever_rots_is_found_named_and_made_whole() {
+fn any_corruption_is_found_reported_and_repaired() {
     let mut dice = Dice::seeded();
     let rounds: Vec<_> = match number("PAYCORE_FLIPS") {
         Some(count) => (0..count).map(|_| CASES[dice.below(CASES.len() as u64) as usize]).collect(),
@@ -89,7 +90,7 @@ fn whatever_rots_is_found_named_and_made_whole() {
     let mut cluster = Cluster::builder().nodes(3).config(SMALL).start();
     let old = cluster.home.path().join("old-copy");
     grow_until(&cluster, "first", |at| at.purged_index > 0);
-    // Nobody makes a checkpoint while it is copied.
+    // Stop the node, so that no checkpoint is written during the copy.
     assert!(cluster.stop_node(1).success());
     copy(&cluster.data(1).join("shard-00"), &old);
     cluster.start_node(1);
@@ -105,8 +106,8 @@ fn whatever_rots_is_found_named_and_made_whole() {
     eprintln!("{} damaged: {ends:?}; 0 lost, 0 differ", rounds.len());
 }
 
-/// Damages something of one node that is killed under load, and waits until all are well again. Says what became of the node;
-/// nothing, when nobody needed what was damaged.
+/// Kills a node under load, damages its files, and waits for recovery. Returns the node's reaction,
+/// or `None` if it did not need the damaged data.
 fn damage_one(
     cluster: &mut Cluster,
     (which, damage, expected): Case,
@@ -123,7 +124,7 @@ fn damage_one(
     let kept = cluster.home.path().join("kept");
     copy(&cluster.data(victim), &kept);
     let struck = strike(&cluster.data(victim), (which, damage), old, dice);
-    // What an earlier life has said says nothing of this one.
+    // Ignore the log of earlier runs.
     let from = cluster.log_of(&format!("n{victim}")).len();
     cluster.start_node(victim);
     let ended = struck.as_ref().and_then(|struck| {
@@ -138,17 +139,17 @@ fn damage_one(
     cluster.settled();
     std::fs::remove_dir_all(&kept).unwrap();
     let place = struck.map_or_else(|| "nothing".to_owned(), |struck| struck.to_string());
-    let said = ended.unwrap_or("nobody needed it, once more");
+    let said = ended.unwrap_or("not needed, trying again");
     eprintln!("{name}: {damage:?} of {which:?} at {place}, node {victim}: {said}");
     ended
 }
 
-/// A node's life after its disk was damaged.
+/// One run of a node after its disk was damaged.
 struct Life<'a> {
     node: u64,
-    /// Where its log begins to speak of it.
+    /// The offset at which this run's log output starts.
     from: usize,
-    /// The node's files as they were.
+    /// A copy of the node's undamaged files.
     kept: &'a Path,
 }
 
@@ -165,7 +166,7 @@ impl Life<'_> {
         "refused"
     }
 
-    /// Its peers know what it has promised.
+    /// The peers know what the node has acknowledged, and detect a loss.
     fn is_judged(&self, cluster: &mut Cluster) -> &'static str {
         let forgot = until("the node is judged", || {
             if cluster.status(self.node).is_some_and(|at| at.applied_index > 0) {
@@ -184,7 +185,8 @@ impl Life<'_> {
         "lost writes, found by its peers"
     }
 
-    /// Waits until it takes part again. Nothing, when what was damaged has gone before anybody read it.
+    /// Waits until the node has recovered. `None` if the damaged file was deleted before it was
+    /// read.
     fn becomes_whole(
         &self,
         cluster: &mut Cluster,
@@ -200,7 +202,8 @@ impl Life<'_> {
                 stopped = true;
                 cluster.start_node(self.node);
             }
-            // Looked at before its log is read: who has found something bad says so before he lets it go.
+            // Check this before reading the log, because a node reports a bad file before it
+            // deletes it.
             let is_needed = struck.is_needed(&shard);
             cluster.status(self.node).filter(|at| at.applied_index > 0)?;
             let said = self.said(cluster);
@@ -219,7 +222,7 @@ impl Life<'_> {
         })
     }
 
-    /// Puts the files back as they were: the disk is not to blame.
+    /// Restores the undamaged files, and starts the node.
     fn restore(&self, cluster: &mut Cluster) {
         let data = cluster.data(self.node);
         std::fs::remove_dir_all(&data).unwrap();
@@ -232,7 +235,7 @@ fn applied(cluster: &Cluster, node: u64) -> u64 {
     cluster.status(node).map_or(0, |at| at.applied_index)
 }
 
-/// Makes transfers until something holds on every node.
+/// Makes transfers until a condition holds on every node.
 fn grow_until(
     cluster: &Cluster,
     name: &str,
@@ -248,8 +251,8 @@ fn grow_until(
     panic!("{name}: not after 160,000 transfers");
 }
 
-/// Makes transfers until there is such a file on a node, and an old copy of its shard is too old. The loads get a name that no
-/// other has.
+/// Makes transfers until a node has this kind of file, and the old copy of its shard is behind the
+/// purged log. `name` must be unique.
 fn grow(cluster: &Cluster, (node, which): (u64, Which), old: &Path, name: &str) {
     let data = cluster.data(node);
     let shard = data.join("shard-00");
@@ -276,13 +279,13 @@ fn grow(cluster: &Cluster, (node, which): (u64, Which), old: &Path, name: &str) 
     panic!("{which:?}: not after 80,000 transfers");
 }
 
-/// What nobody reads is read by the scrubber: while the node runs, and within a pass.
+/// The scrubber finds damage in unread files while the node runs, within one pass.
 #[test]
-fn what_rots_while_a_node_runs_is_found_by_the_scrubber() {
+fn the_scrubber_finds_corruption_while_a_node_runs() {
     let mut cluster = Cluster::builder().nodes(3).config(SCRUBBED).start();
     grow_until(&cluster, "first", |at| at.purged_index > 0);
     let mut dice = Dice(11);
-    // Of checkpoints the older one: nothing but the scrubber would ever look at it.
+    // Damage the older checkpoint, which only the scrubber reads.
     let cases = [(1, Which::Volume), (2, Which::OldGeneration), (3, Which::OldSegment)];
     for (victim, which) in sample::choose(2, cases) {
         let old = cluster.data(victim).join("shard-00");
@@ -303,7 +306,8 @@ fn what_rots_while_a_node_runs_is_found_by_the_scrubber() {
         let said = cluster.log_of(&format!("n{victim}"));
         assert!(code == Some(70) && said.contains(&struck.name), "{struck}: {code:?}: {said}");
         if which == Which::OldSegment {
-            // Only what was damaged is put back: an older copy of the whole is found out as one.
+            // Undo only the flip, because an old copy of the whole directory would be detected as
+            // stale.
             flip(&struck.file, struck.at);
         } else {
             let bad = entries(&data.join("shard-00"), "bad");
@@ -321,7 +325,7 @@ fn what_rots_while_a_node_runs_is_found_by_the_scrubber() {
     assert!(read.unwrap().parse::<f64>().unwrap() > 0.0, "{page}");
 }
 
-/// Without a peer that keeps the shard there is nobody to ask: the node says so, and changes nothing.
+/// Without a peer to rebuild from, the node reports that it needs a backup, and changes nothing.
 #[test]
 fn a_lone_node_whose_state_is_lost_says_that_only_a_backup_helps() {
     let mut cluster = Cluster::builder().config(NOT_SCRUBBED).start();
@@ -336,15 +340,15 @@ fn a_lone_node_whose_state_is_lost_says_that_only_a_backup_helps() {
     let said = cluster.log_of("n1");
     assert_eq!(code, Some(70), "{said}");
     assert!(said.contains("CURRENT") && said.contains("backup"), "{said}");
-    // All that it had is still there.
+    // The node's other data is intact.
     std::fs::write(&current, whole).unwrap();
     cluster.start_node(1);
     cluster.load(500, "after");
     cluster.settled();
 }
 
-/// Whatever a node keeps is bounded, however long it runs and however often it dies in the middle of something.
-/// `PAYCORE_ENDLESS=100` goes on for so many rounds.
+/// A node's disk and memory use stay bounded, however long it runs and however often it is killed.
+/// `PAYCORE_ENDLESS=100` sets the number of rounds.
 #[test]
 fn nothing_grows_without_a_bound() {
     let rounds = number("PAYCORE_ENDLESS").unwrap_or(sample::size(3, 8));
@@ -366,7 +370,7 @@ fn nothing_grows_without_a_bound() {
         });
         cluster.kill_node(victim);
         if round % 3 == 2 {
-            // So that it needs a snapshot when it comes back, or has to have its state from a peer.
+            // Force the node to get its state from a peer.
             std::fs::remove_dir_all(cluster.data(victim).join("shard-00")).unwrap();
         }
         cluster.start_node(victim);
@@ -393,15 +397,16 @@ fn nothing_grows_without_a_bound() {
         }
     }
     eprintln!("{rounds} rounds of {count} transfers: {largest:?}, resident {resident:?}");
-    // Two generations, and one in the making; CURRENT, its successor, `incoming` and `bad`.
+    // Two generations plus one being written. The other files are CURRENT, its successor,
+    // `incoming` and `bad`.
     for (what, most) in
         [("generations", 3), ("other files", 4), ("segments", 16), ("log bytes", 16 << 20)]
     {
         assert!(largest[what] <= most, "{what}: {largest:?}");
     }
-    // From eight on they are made one, and such small ones in a few steps, however busy the machine is.
+    // Merging starts at eight volumes, and such small ones merge quickly even on a busy machine.
     assert!(largest["volumes"] <= 32, "{largest:?}");
-    // The log's cache, sled's, and what threads keep of what they freed.
+    // The bound covers the log cache, sled's cache, and the allocator's per-thread free lists.
     assert!(resident.iter().all(|bytes| *bytes < 640 << 20), "it grows: {resident:?}");
 }
 
@@ -409,12 +414,12 @@ fn bytes_under(path: &Path) -> u64 {
     if !path.is_dir() {
         return std::fs::metadata(path).map_or(0, |about| about.len());
     }
-    // What is listed may be gone before it is looked at.
+    // A listed file may be deleted before it is measured.
     let inside = std::fs::read_dir(path).into_iter().flatten().flatten();
     inside.map(|entry| bytes_under(&entry.path())).sum()
 }
 
-/// How much of a node lies in memory.
+/// A node's resident memory.
 fn resident_bytes(cluster: &Cluster, node: u64) -> u64 {
     let (_, page) = cluster.ask(&format!("n{node}"), "/metrics").unwrap();
     let line =

@@ -1,7 +1,8 @@
-//! Tenants: with its key a tenant reads and moves what is its own, and nothing else, at every door and by every request.
+//! Tenant isolation: a key reads and moves only its own tenant's data, in every API and request.
 //!
-//! The cluster is one real node behind a real gateway with a key file. Lin and Wang are tenants 1 and 2. Whatever Wang
-//! asks about what is Lin's is answered as if it were not there; and at the end Lin has what he had.
+//! The cluster is one real node behind a real gateway with a key file. Lin and Wang are tenants 1
+//! and 2. Wang's requests for Lin's objects are answered as if those did not exist, and Lin's state
+//! must not change.
 
 #![allow(
     clippy::unwrap_used,
@@ -27,7 +28,7 @@ use wire::proto::v1::payments_client::PaymentsClient;
 use wire::proto::v1::request::Command;
 use wire::status::Said;
 
-/// Makes a key and gives it.
+/// Creates an API key and returns it.
 pub(crate) fn key(home: &Path, words: &str) -> String {
     let mut made = Process::new(BINARY);
     made.env_clear().env("HOME", home).current_dir(home);
@@ -37,7 +38,7 @@ pub(crate) fn key(home: &Path, words: &str) -> String {
     String::from_utf8(made.stdout).unwrap().trim().to_owned()
 }
 
-/// What was said: `done`, or a code.
+/// A result as `done` or an error code.
 fn code<T>(said: Result<T, Status>) -> String {
     let Err(status) = said else { return "done".to_owned() };
     let Said::Coded { entry, .. } = Said::read(&status) else { panic!("{status:?}") };
@@ -83,7 +84,7 @@ impl Caller {
         request
     }
 
-    /// One request by its own door.
+    /// Sends one request by its unary method.
     async fn one(&self, command: Command) -> Result<v1::Posted, Status> {
         let mut client = self.client.clone();
         let answer = match command {
@@ -157,7 +158,7 @@ impl Caller {
         self.client.clone().list_postings(self.call(asked)).await.map(tonic::Response::into_inner)
     }
 
-    /// The newest page of each; without its position, which moves by itself.
+    /// Each account's newest page, without the log position, which keeps changing.
     async fn statements(
         &self,
         parents: &[String],
@@ -283,12 +284,12 @@ fn close(key: &str, account: &str) -> Command {
     })
 }
 
-/// The last twelve bits of an id are where it lives: all of these live together, as one owner's would.
+/// An id's last twelve bits are its slot, so all these accounts share one.
 fn id(number: u32) -> String {
     format!("accounts/acc_019200000000700080000000{number:05x}123")
 }
 
-/// What is Lin's, and what Wang has.
+/// The objects of Lin and of Wang.
 struct Scene {
     lin: String,
     lin_empty: String,
@@ -297,13 +298,14 @@ struct Scene {
     wang: String,
     /// From one account of Lin's to another.
     inner: String,
-    /// From Lin's account to another of his and one of Wang's.
+    /// From Lin's account to another of Lin's and one of Wang's.
     shared: String,
     /// From Wang to Lin.
     gift: String,
 }
 
-/// Every request that could move or change what is Lin's, under a key that begins with `door`, and what Wang hears.
+/// Every request that could change Lin's objects, with the error that Wang must get. Keys begin
+/// with `api`.
 fn trespasses(api: &str, scene: &Scene) -> Vec<(Command, &'static str)> {
     let Scene { lin, lin_empty, lin_frozen, hold, wang, inner, shared, gift } = scene;
     let key = |what: &str| format!("{api} {what}");
@@ -368,7 +370,7 @@ async fn set_the_scene(lin: &Caller, wang: &Caller, boss: &Caller) -> Scene {
     }
 }
 
-/// What Lin has: balances, holds, freezes and statements of all his accounts.
+/// The balances, holds, freezes and statements of all Lin's accounts.
 async fn estate(lin: &Caller, scene: &Scene) -> String {
     let mut seen = Vec::new();
     for account in [&scene.lin, &scene.lin_empty, &scene.lin_frozen] {
@@ -399,7 +401,7 @@ fn a_tenant_neither_reads_nor_moves_what_is_anothers() {
         let (boss, lin, wang, clerk) = (caller(0), caller(1), caller(2), caller(3));
         let scene = set_the_scene(&lin, &wang, &boss).await;
         let before = estate(&lin, &scene).await;
-        assert_eq!(estate(&clerk, &scene).await, before, "a reader reads what is its tenant's");
+        assert_eq!(estate(&clerk, &scene).await, before, "a read-only key sees its tenant's data");
 
         nobody_moves(&wang, &scene).await;
         nobody_reads(&wang, &lin, &scene).await;
@@ -410,7 +412,7 @@ fn a_tenant_neither_reads_nor_moves_what_is_anothers() {
     });
 }
 
-/// Every request, by every door.
+/// Tries every write as a unary call, in a batch and in a session.
 async fn nobody_moves(wang: &Caller, scene: &Scene) {
     for (command, said) in trespasses("one", scene) {
         assert_eq!(code(wang.one(command.clone()).await), said, "{command:?}");
@@ -419,7 +421,7 @@ async fn nobody_moves(wang: &Caller, scene: &Scene) {
     let commands = |api| trespasses(api, scene).into_iter().map(|(command, _)| command).collect();
     assert_eq!(codes(&wang.batch(commands("batch")).await.unwrap()), expected);
     assert_eq!(codes(&wang.frame(commands("frame")).await.unwrap()), expected);
-    // And the requests of Lin's, word for word under his keys.
+    // Lin's own request under Lin's key must not replay for Wang.
     let again = wang.one(transfer("inner", &scene.lin, &scene.lin_empty, 5)).await;
     assert_eq!(code(again), "ACCOUNT_NOT_FOUND");
     let other = Caller { tenant: Some(1), ..wang.clone() };
@@ -434,12 +436,12 @@ async fn nobody_moves(wang: &Caller, scene: &Scene) {
         code(other.frame(vec![transfer("f", &scene.lin, &scene.wang, 1)]).await),
         "PERMISSION_DENIED"
     );
-    // Paying in is what payments are for.
+    // Wang may name its own tenant.
     let paid = Caller { tenant: Some(2), ..wang.clone() };
     assert_eq!(code(paid.one(close("own", &scene.wang)).await), "ACCOUNT_IN_USE");
 }
 
-/// Every question, fresh and stale.
+/// Tries every read, linearizable and stale.
 async fn nobody_reads(wang: &Caller, lin: &Caller, scene: &Scene) {
     let page = lin.statement(&scene.lin, (1, ""), false).await.unwrap();
     assert!(!page.next_page_token.is_empty());
@@ -467,13 +469,13 @@ async fn nobody_reads(wang: &Caller, lin: &Caller, scene: &Scene) {
         assert_eq!(code(lin.outcome(subject, operation, key).await), "done");
         assert_eq!(code(wang.outcome(subject, operation, key).await), "OUTCOME_NOT_FOUND");
     }
-    // What a statement says about the other side is its name, and no more.
+    // A statement shows only the counterparty's name.
     let statement = wang.statement(&scene.wang, (0, ""), false).await.unwrap().postings;
     let sides: Vec<_> = statement.iter().map(|posting| posting.counter_account.as_str()).collect();
     assert_eq!(&sides[..2], [scene.lin.as_str(), scene.lin.as_str()]);
 }
 
-/// Who has no key, or one that only reads.
+/// Callers without a valid key, and with a read-only one.
 async fn strangers_and_readers(cluster: &Cluster, clerk: &Caller, scene: &Scene) {
     let stranger = Caller { key: None, ..clerk.clone() };
     let forger = Caller::new(cluster, &format!("pk_{}", "0".repeat(64)));
@@ -537,7 +539,7 @@ fn many_statements_at_once_are_those_read_alone_on_every_shard() {
 }
 
 #[test]
-fn the_command_line_shows_its_key_and_tells_nobody() {
+fn the_command_line_sends_its_key_and_never_prints_it() {
     let mut lin = String::new();
     let cluster = Cluster::builder().api_keys().start_after(|cluster| {
         lin = key(cluster.home.path(), "--tenant 1 --scope tenant --name lin");
@@ -563,10 +565,10 @@ fn the_command_line_shows_its_key_and_tells_nobody() {
     assert!(shown.contains("(hidden)") && shown.contains("PAYCORE_API_KEY"), "{shown}");
     assert!(!shown.contains(&lin) && !cluster.log_of("gateway").contains(&lin));
 
-    // A key that is taken out of the file is void soon.
+    // A key that is removed from the file soon stops working.
     std::fs::remove_file(cluster.home.path().join("keys.toml")).unwrap();
     key(cluster.home.path(), "--tenant 1 --scope tenant --name other");
-    support::until("the old key is void", || {
+    support::until("the old key is refused", || {
         (opened(cluster.command(words).env("PAYCORE_API_KEY", &lin)) == 77).then_some(())
     });
 }

@@ -1,4 +1,5 @@
-//! TLS between real processes: a cluster lives with it as it does without, and no door opens for the wrong certificate.
+//! TLS between real processes: a cluster works as it does without, and no listener accepts a wrong
+//! certificate.
 
 #![allow(
     clippy::unwrap_used,
@@ -29,11 +30,11 @@ use wire::proto::v1::GetAccountRequest;
 use wire::proto::v1::payments_client::PaymentsClient;
 use wire::status::Said;
 
-/// What the log says of everybody who is not let in.
+/// The log message for a refused connection.
 const TURNED_AWAY: &str = "turned a connection away";
 
 #[test]
-fn three_processes_live_with_tls_as_without() {
+fn three_nodes_work_with_tls() {
     let mut cluster = Cluster::builder().nodes(3).tls("optional").start();
     cluster.leader();
     let open = |owner: &str| {
@@ -50,12 +51,12 @@ fn three_processes_live_with_tls_as_without() {
     cluster.settled();
     let balance = cluster.json(&format!("balance {wang}"));
     assert_eq!(balance["available"]["amount"], serde_json::json!(10_200), "{balance}");
-    // The operators' doors are behind the same certificates.
+    // The admin service uses the same certificates.
     let status = ["cluster", "status", "--topology", "cluster.toml", "-o", "json"];
     let status = cluster.process().args(status).output().unwrap();
     assert!(status.status.success(), "{}", String::from_utf8_lossy(&status.stderr));
 
-    // A node that comes back with another authority's certificate stays alone, and both sides say why.
+    // A node that returns with another CA's certificate is isolated, and both sides log why.
     let id = cluster.ids().into_iter().find(|id| *id != cluster.leader()).unwrap();
     cluster.stop_node(id);
     let (certs, other) = (cluster.home.path().join("certs"), cluster.home.path().join("other"));
@@ -71,9 +72,9 @@ fn three_processes_live_with_tls_as_without() {
         log.lines().any(|line| parts.iter().all(|part| line.contains(part))).then_some(())
     };
     let (stranger, other) = (format!("n{id}"), format!("n{}", cluster.leader()));
-    until("the stranger hears that nobody trusts it", || says(&stranger, [TURNED_AWAY, "alert"]));
-    until("the others say whom they turned away", || says(&other, [TURNED_AWAY, "BadSignature"]));
-    until("and whom they do not dial", || {
+    until("the foreign node logs the TLS alert", || says(&stranger, [TURNED_AWAY, "alert"]));
+    until("the others log the refusal", || says(&other, [TURNED_AWAY, "BadSignature"]));
+    until("the others log the failed handshake", || {
         says(&other, ["TLS handshake with a peer", "BadSignature"])
     });
     cluster.json(&pay);
@@ -108,15 +109,15 @@ fn a_node_is_turned_away_with_another_nodes_certificate() {
     let greets = format!("node {thief} shows a certificate that names node {robbed}");
     let expected = format!("node-{thief}.dev-3.paycore");
     for id in [leader, robbed] {
-        until("who listens says whom he turned away", || {
+        until("the listener logs the refused node", || {
             says(id, &["turned a node away", &greets])
         });
-        until("who dials says whom he did not find", || {
+        until("the dialler logs the name mismatch", || {
             says(id, &["TLS handshake with a peer", &expected])
         });
     }
-    until("the node hears why", || says(thief, &["TLS handshake with a peer", &greets]));
-    // The others live without it.
+    until("the refused node logs the cause", || says(thief, &["TLS handshake with a peer", &greets]));
+    // The other nodes continue without it.
     let open = |owner: &str| {
         cluster.json(&format!("account open --currency CNY --opening 1.00 --owner {owner}"));
     };
@@ -131,7 +132,7 @@ fn a_node_is_turned_away_with_another_nodes_certificate() {
     cluster.settled();
 }
 
-/// A certificate of the cluster's authority, or of one that calls itself the same, with these names, until a year; and its key.
+/// A certificate and its key, signed by the cluster's CA or by another of the same name.
 fn forge(certs: &Path, authority: &KeyPair, names: &[&str], until_year: i32) -> (String, String) {
     let named = |common: &str, names: Vec<String>| {
         let mut params = CertificateParams::new(names).unwrap();
@@ -149,14 +150,14 @@ fn forge(certs: &Path, authority: &KeyPair, names: &[&str], until_year: i32) -> 
     (certificate.pem(), key.serialize_pem())
 }
 
-/// One connection, over which HTTP/1.1 is spoken, and the certificate that was shown when it was made.
+/// An HTTP/1.1 connection, and the certificate that the server presented.
 struct Wire {
     stream: StreamOwned<ClientConnection, TcpStream>,
     shown: Vec<u8>,
 }
 
 impl Wire {
-    /// Connects to whoever has this name and a certificate of this authority.
+    /// Connects to a server that must have this name and this CA.
     fn open(address: &str, name: &str, authority: &Path) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(authority).unwrap()).unwrap();
@@ -175,7 +176,7 @@ impl Wire {
         Self { stream: StreamOwned::new(session, socket), shown }
     }
 
-    /// The status of an answer, after reading all of it.
+    /// Sends a GET, reads the whole response, and returns its status.
     fn get(&mut self, path: &str) -> u16 {
         write!(self.stream, "GET {path} HTTP/1.1\r\nHost: paycore\r\n\r\n").unwrap();
         let mut answer = BufReader::new(&mut self.stream);
@@ -193,7 +194,7 @@ impl Wire {
     }
 }
 
-/// Puts a file into another's place, whole.
+/// Replaces a file atomically.
 fn replace(path: &Path, text: &str) {
     let new = path.with_extension("new");
     fs::write(&new, text).unwrap();
@@ -201,7 +202,7 @@ fn replace(path: &Path, text: &str) {
 }
 
 #[test]
-fn a_gateways_new_certificate_is_shown_to_who_comes_and_old_connections_go_on() {
+fn a_gateways_new_certificate_applies_to_new_connections_and_old_ones_continue() {
     let cluster = Cluster::builder().tls("optional").start();
     cluster.leader();
     let certs = cluster.home.path().join("certs");
@@ -215,7 +216,7 @@ fn a_gateways_new_certificate_is_shown_to_who_comes_and_old_connections_go_on() 
 
     let refused = || cluster.log_of("gateway").matches("the certificates cannot be used").count();
     replace(&pem, "-----BEGIN CERTIFICATE-----\nbroken\n-----END CERTIFICATE-----\n");
-    until("a broken file is said", || (refused() > 0).then_some(()));
+    until("a broken file is logged", || (refused() > 0).then_some(()));
     assert_eq!(wire().shown, der(&first), "a broken file changes nothing");
     let authority = KeyPair::from_pem(&fs::read_to_string(certs.join("ca.key")).unwrap()).unwrap();
     let (second, its_key) = forge(&certs, &authority, &[name, "127.0.0.1"], 2100);
@@ -226,11 +227,11 @@ fn a_gateways_new_certificate_is_shown_to_who_comes_and_old_connections_go_on() 
     });
     assert_eq!(wire().get("/docs/errors"), 200);
     assert_eq!((old.get("/docs/errors"), &old.shown), (200, &der(&first)));
-    // What it shows to nodes is new, too, and they take it.
+    // The gateway presents the new certificate to the nodes too, and they accept it.
     cluster.json("account open --currency CNY --opening 1.00 --owner lin");
     let before = refused();
     fs::remove_file(&key).unwrap();
-    until("a file that is gone is said", || (refused() > before).then_some(()));
+    until("a missing file is logged", || (refused() > before).then_some(()));
     assert_eq!(wire().shown, der(&second), "a file that is gone changes nothing");
 }
 
@@ -254,7 +255,7 @@ fn an_authority_is_replaced_while_money_moves() {
         .into_iter()
         .chain(cluster.ids().into_iter().map(|id| (format!("n{id}"), format!("node-{id}"))))
         .collect();
-    // How often everybody has read good certificates again: once for each of the steps, or more often.
+    // How often each process has reloaded its certificates: at least once per step.
     let heard = |cluster: &Cluster| -> Vec<usize> {
         let count = |(log, _): &(String, String)| {
             cluster.log_of(log).matches("certificates read again").count()
@@ -262,13 +263,14 @@ fn an_authority_is_replaced_while_money_moves() {
         processes.iter().map(count).collect()
     };
     let all_hear = |cluster: &Cluster, before: &[usize]| {
-        until("everybody reads the certificates again", || {
+        until("every process reloads its certificates", || {
             heard(cluster).iter().zip(before).all(|(now, before)| now > before).then_some(())
         });
         cluster.json(&pay);
     };
 
-    // Everybody trusts both, then shows the new one's certificate, then trusts the new one alone.
+    // Every process trusts both CAs, then presents a certificate of the new one, and then trusts
+    // only the new one.
     let before = heard(&cluster);
     let (old_ca, new_ca) = (text(&certs.join("ca.pem")), text(&other.join("ca.pem")));
     replace(&certs.join("ca.pem"), &format!("{old_ca}{new_ca}"));
@@ -286,7 +288,7 @@ fn an_authority_is_replaced_while_money_moves() {
     replace(&certs.join("ca.pem"), &new_ca);
     all_hear(&cluster, &before);
 
-    // Every lane is made anew, and every door dialled again, by who knows the new authority alone.
+    // Restart each node, so that every connection is made again with only the new CA.
     for id in cluster.ids() {
         cluster.kill_node(id);
         cluster.start_node(id);
@@ -320,7 +322,7 @@ fn no_listener_accepts_the_wrong_certificate() {
         let asked = ReadRequest { shard: 0, stale_ok: true, timeout_ms: 5_000, question };
         runtime.block_on(shard.read(asked)).is_ok()
     };
-    // An answer of the gateway's own, whatever it is, says that the door was passed.
+    // Any coded answer from the gateway shows that the handshake succeeded.
     let gateway = |identity| {
         let mut client = PaymentsClient::new(connect(cluster.endpoint.clone(), identity));
         let asked = GetAccountRequest { name: "none".into(), stale_ok: true };
@@ -340,7 +342,7 @@ fn no_listener_accepts_the_wrong_certificate() {
         Some(Identity::from_pem(pem, key))
     };
     let (own, foreign) = ("node.dev-1.paycore", "node.dev-2.paycore");
-    assert!(node(forged(&real, own, 2100)), "what is forged well is good");
+    assert!(node(forged(&real, own, 2100)), "a correctly issued certificate is accepted");
     for (what, identity, told) in [
         ("expired", forged(&real, own, 2021), "expired"),
         ("of another authority", forged(&other, own, 2100), "BadSignature"),
@@ -360,7 +362,7 @@ fn no_listener_accepts_the_wrong_certificate() {
             });
         }
     }
-    // Who dials is as strict: the certificate is for 127.0.0.1.
+    // Clients verify too: the certificate is for 127.0.0.1, not localhost.
     let elsewhere = cluster.address(1).replace("127.0.0.1", "localhost");
     let mut shard = ShardClient::new(connect(elsewhere, Some(good("gateway-1"))));
     let question = Some(Question::Status(StatusQuestion::default()));

@@ -1,4 +1,4 @@
-//! Calls from their doors to the ledger and back, as a collector of traces sees them.
+//! Traces of calls from the API to the ledger and back, as an OTLP collector receives them.
 
 #![allow(
     clippy::unwrap_used,
@@ -27,7 +27,7 @@ use crate::support::{Cluster, until};
 
 const CALLER: &str = "00f067aa0ba902b7";
 
-/// The caller's name for a trace of this number; whether it is to be traced is the last digit.
+/// A `traceparent` for the trace with this number. The last digit is the sampled flag.
 fn parent(trace: u8, sampled: u8) -> String {
     format!("00-{}-{CALLER}-0{sampled}", id(trace))
 }
@@ -41,7 +41,7 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 impl Collector {
-    /// The spans of a trace, by name. Each is there once.
+    /// A trace's spans by name. Each name must occur once.
     fn trace(&self, trace: u8) -> BTreeMap<String, (String, Span)> {
         let seen = self.0.lock().unwrap();
         let spans = seen.iter().filter(|(_, span)| hex(&span.trace_id) == id(trace));
@@ -53,7 +53,7 @@ impl Collector {
         by_name
     }
 
-    /// Checks that a trace is one call at a door, and everything beneath.
+    /// Checks that a trace has one API call and all its child spans.
     fn check_change(&self, trace: u8, call: &str) {
         let spans = self.trace(trace);
         let expected = [
@@ -86,7 +86,7 @@ impl Collector {
         }
     }
 
-    /// The one span of a trace that asks the ledger for nothing.
+    /// The only span of a trace that writes nothing.
     fn alone(&self, trace: u8, call: &str) -> Span {
         let spans = self.trace(trace);
         assert_eq!(spans.keys().collect::<Vec<_>>(), [call]);
@@ -95,7 +95,7 @@ impl Collector {
     }
 }
 
-/// What a span says about itself.
+/// A span's attributes.
 fn said(span: &Span) -> BTreeMap<&str, String> {
     let pairs = span.attributes.iter().map(|pair| {
         let value = pair.value.as_ref().and_then(|value| value.value.clone()).unwrap();
@@ -129,7 +129,7 @@ async fn open(
     client.open_account(request).await.unwrap().into_inner().resource
 }
 
-/// A call over HTTP: what the answer says about its trace, and its document.
+/// Makes an HTTP call. Returns the response's `traceparent` and body.
 fn call(address: &str, line: &str, key: &str, body: &Value, parent: &str) -> (String, Value) {
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let mut stream = TcpStream::connect(address).unwrap();
@@ -160,7 +160,7 @@ fn start(runtime: &Runtime, collector: &Collector) -> Cluster {
     cluster
 }
 
-/// Traces 1 and 2: a change, and a read.
+/// Traces 1 and 2: a write and a read.
 async fn by_grpc(url: String) {
     let channel = Endpoint::from_shared(url).unwrap().connect().await.unwrap();
     let mut client = PaymentsClient::new(channel);
@@ -173,7 +173,8 @@ async fn by_grpc(url: String) {
     client.get_account(asked).await.unwrap();
 }
 
-/// Trace 3. Frames of one session are traced each by itself. Nobody has the account, so the ledger says no.
+/// Trace 3. Each frame of a session is traced separately. The account does not exist, so the ledger
+/// rejects the requests.
 async fn by_session(url: String) {
     let session = Client::connect(url).await.unwrap().session();
     let request = |key: &str| [Wanted::close_account(AccountId::from_u128(17)).with_key(key)];
@@ -187,14 +188,14 @@ async fn by_session(url: String) {
     }
 }
 
-/// What the answers to calls over HTTP say about their traces.
+/// The trace headers of the HTTP responses.
 struct Told {
     change: String,
     read: (String, String),
     refused: (String, Value),
 }
 
-/// Traces 4, 5 and 6: a change, a read, and a call that goes no further than its door.
+/// Traces 4, 5 and 6: a write, a read, and a call that the gateway refuses.
 fn by_http(address: &str) -> Told {
     let http =
         |line: &str, key: &str, body: &Value, parent: &str| call(address, line, key, body, parent);
@@ -211,7 +212,7 @@ fn by_http(address: &str) -> Told {
     Told { change, read: (path, read), refused }
 }
 
-/// What the spans of those calls say, and whether the answers named them.
+/// Checks those calls' spans, and that the responses name them.
 fn check_http(collector: &Collector, told: &Told) {
     let name = |trace: u8, span: &Span| format!("00-{}-{}-01", id(trace), hex(&span.span_id));
     collector.check_change(4, "POST /v1/accounts");
@@ -250,7 +251,7 @@ fn a_call_is_one_trace_from_every_api_to_the_ledger() {
     runtime.block_on(by_grpc(url.clone()));
     runtime.block_on(by_session(url));
     let told = by_http(&cluster.http);
-    // What they have not sent yet is sent when they end.
+    // Processes flush their remaining spans when they stop.
     assert!(cluster.stop_gateway().success() && cluster.stop_node(1).success());
 
     collector.check_change(1, "paycore.v1.Payments/OpenAccount");
@@ -258,7 +259,7 @@ fn a_call_is_one_trace_from_every_api_to_the_ledger() {
     collector.check_change(3, "paycore.v1.Payments/Session frame");
     check_http(&collector, &told);
     let all = collector.0.lock().unwrap().len();
-    assert_eq!(all, 9 + 1 + 9 + 9 + 1 + 1, "nobody else is traced");
+    assert_eq!(all, 9 + 1 + 9 + 9 + 1 + 1, "no other call is traced");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! What real processes say about themselves: probes, metrics, signals, systemd, traces.
+//! Observability of real processes: probes, metrics, signals, systemd and traces.
 
 #![allow(
     clippy::unwrap_used,
@@ -21,7 +21,7 @@ use crate::support::{Cluster, PATIENCE, sample, until};
 /// Checkpoints so close together that a small test makes one.
 const OFTEN: &str = "\n[store]\ncheckpoint_log_bytes = 262144\n";
 
-/// What a supervisor grants, less the time that a busy machine takes to notice.
+/// The time that a supervisor allows for stopping.
 const STOP_MAX: Duration = Duration::from_secs(30);
 
 const PROCESSES: [&str; 4] = ["n1", "n2", "n3", "gateway"];
@@ -126,8 +126,8 @@ fn a_node_that_was_suspended_names_the_scheduler() {
     );
 }
 
-/// Every series is explained, has the type of its name, and stands in a table of the code; and every series of the
-/// tables is there. No label names an account.
+/// Checks that every series has help text, a type that fits its name, and an entry in a `SERIES`
+/// table, and that every entry is exported. No label may name an account.
 fn check_explanations(all: &str) {
     let shared = [consensus::meter::SERIES, shard::meter::SERIES, gateway::meter::SERIES];
     let mut known: BTreeMap<&str, &str> =
@@ -150,7 +150,7 @@ fn check_explanations(all: &str) {
     for (series, _) in samples(all) {
         assert!(!series.contains("acc_") && !series.contains("wallet-"), "{series}");
         let longest = series.split('"').skip(1).step_by(2).map(str::len).max().unwrap_or(0);
-        assert!(longest <= 20, "a label that long names something there may be many of: {series}");
+        assert!(longest <= 20, "a label this long suggests high cardinality: {series}");
     }
 }
 
@@ -158,7 +158,7 @@ fn check_explanations(all: &str) {
 fn a_cluster_without_a_majority_lives_and_is_not_ready() {
     let mut cluster = Cluster::builder().nodes(3).start();
     ready(&cluster);
-    // A follower is left: to Raft the leader that died is its leader until there is another.
+    // Keep a follower, which regards the dead leader as its leader until another is elected.
     let leader = cluster.leader();
     let left = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     for id in cluster.ids().into_iter().filter(|id| *id != left) {
@@ -173,10 +173,10 @@ fn a_cluster_without_a_majority_lives_and_is_not_ready() {
         assert_eq!(cluster.ask(name, "/livez"), Some((200, "alive\n".to_owned())));
         assert_eq!(sum(&page(&cluster, name), "paycore_ready", ""), 0.0, "{name}");
     }
-    // Alone, a node that starts again waits for a majority before it does anything.
+    // A node that restarts alone waits for a majority before it does anything.
     cluster.kill_node(left);
     cluster.start_node(left);
-    let (_, why) = until("it lives again", || {
+    let (_, why) = until("it has restarted", || {
         cluster.ask(&left_name, "/readyz").filter(|(_, why)| why.contains("majority"))
     });
     assert_eq!(why, "waiting for a majority of its peers\n");
@@ -187,7 +187,7 @@ fn a_cluster_without_a_majority_lives_and_is_not_ready() {
 }
 
 #[test]
-fn a_node_tells_of_the_shards_that_it_keeps_and_of_no_others() {
+fn a_node_reports_only_its_own_shards() {
     let mut cluster = Cluster::builder().start();
     let is_ready = |cluster: &Cluster, name: &str| {
         until(&format!("{name} is ready"), || {
@@ -205,7 +205,7 @@ fn a_node_tells_of_the_shards_that_it_keeps_and_of_no_others() {
     is_ready(&cluster, "n1");
     cluster.join_node(2);
     is_ready(&cluster, "n2");
-    assert!(keeps(&cluster, "n1") && !keeps(&cluster, "n2"), "who has just joined keeps nothing");
+    assert!(keeps(&cluster, "n1") && !keeps(&cluster, "n2"), "a node that has just joined has no replica");
 
     let topology = cluster.topology().display();
     // The shard, and the meta group.
@@ -214,9 +214,9 @@ fn a_node_tells_of_the_shards_that_it_keeps_and_of_no_others() {
         let (code, _, why) = cluster.run(&words);
         assert_eq!(code, 0, "{why}");
     }
-    until("n1 tells of it no more", || (!keeps(&cluster, "n1")).then_some(()));
-    assert!(keeps(&cluster, "n2"), "n2 tells of it");
-    // Its topology named n1 alone, which knows nothing of the shard any more.
+    until("n1 no longer reports the shard", || (!keeps(&cluster, "n1")).then_some(()));
+    assert!(keeps(&cluster, "n2"), "n2 reports the shard");
+    // The gateway's topology listed only n1, which no longer has the shard.
     assert!(cluster.stop_gateway().success());
     cluster.start_gateway();
     for name in ["n1", "n2", "gateway"] {
@@ -226,7 +226,7 @@ fn a_node_tells_of_the_shards_that_it_keeps_and_of_no_others() {
 }
 
 #[test]
-fn an_admin_port_is_not_held_up_and_says_what_there_is() {
+fn an_admin_port_cannot_be_blocked_and_lists_its_routes() {
     let cluster = Cluster::builder().start();
     until("n1 is ready", || cluster.ask("n1", "/readyz").filter(|(status, _)| *status == 200));
     let (status, body) = cluster.ask("n1", "/").unwrap();
@@ -235,7 +235,7 @@ fn an_admin_port_is_not_held_up_and_says_what_there_is() {
     let say = |words: &[u8]| {
         let mut stream = TcpStream::connect(address).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
-        // Who hears nonsense may hang up before its end.
+        // The server may close the connection before all of it is written.
         let _ = stream.write_all(words);
         let mut answer = Vec::new();
         let _ = stream.read_to_end(&mut answer);
@@ -247,7 +247,7 @@ fn an_admin_port_is_not_held_up_and_says_what_there_is() {
     let endless = [b"GET / HTTP/1.1\r\nX: ".as_slice(), &[b'a'; 100_000]].concat();
     assert!(!say(&endless).contains("200 OK"));
 
-    // More who say nothing than there are places: they are hung up on, and the next one is heard.
+    // More idle connections than the port allows. They are closed, and the next request is served.
     let silent: Vec<_> = (0..40).map(|_| TcpStream::connect(address).unwrap()).collect();
     let begun = Instant::now();
     assert_eq!(cluster.ask("n1", "/livez"), Some((200, "alive\n".to_owned())));
@@ -259,7 +259,7 @@ fn an_admin_port_is_not_held_up_and_says_what_there_is() {
 fn a_process_that_is_asked_to_stop_under_load_ends_well() {
     let mut cluster = Cluster::builder().nodes(3).start();
     ready(&cluster);
-    // How many entries a load takes is up to the group commit, and how long a count takes up to the machine.
+    // Use a duration, because a count would take a machine-dependent time and number of entries.
     let flags = format!("--duration {}s --rate 2000", sample::size(7, 15));
     let mut through = cluster.begin_load(&flags, "through");
     let moved = |cluster: &Cluster| {
@@ -268,7 +268,7 @@ fn a_process_that_is_asked_to_stop_under_load_ends_well() {
     until("money moves", || (moved(&cluster) > 2_000.0).then_some(()));
 
     let leader = cluster.leader();
-    assert!(through.try_wait().unwrap().is_none(), "the load goes on");
+    assert!(through.try_wait().unwrap().is_none(), "the load is still running");
     let begun = Instant::now();
     let ended = cluster.stop_node(leader);
     let took = begun.elapsed();
@@ -282,7 +282,7 @@ fn a_process_that_is_asked_to_stop_under_load_ends_well() {
     let mut cut_off = cluster.begin_load("--duration 120s", "cut-off");
     let before = moved(&cluster);
     until("money moves again", || (moved(&cluster) > before + 2_000.0).then_some(()));
-    assert!(cut_off.try_wait().unwrap().is_none(), "the load goes on");
+    assert!(cut_off.try_wait().unwrap().is_none(), "the load is still running");
     let begun = Instant::now();
     let ended = cluster.stop_gateway();
     let took = begun.elapsed();
@@ -297,12 +297,12 @@ fn a_process_that_is_asked_to_stop_under_load_ends_well() {
 }
 
 #[test]
-fn systemd_is_told() {
+fn systemd_is_notified() {
     let home = tempfile::tempdir().unwrap();
     let socket = home.path().join("notify");
     let heard = UnixDatagram::bind(&socket).unwrap();
     let variables = [("NOTIFY_SOCKET", socket.to_str().unwrap()), ("WATCHDOG_USEC", "300000")];
-    // As systemd does, somebody always reads: the socket keeps a few messages, and the next ones are lost.
+    // Read continuously, as systemd does, because the socket buffers only a few messages.
     let (to, said) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
         let mut bytes = [0; 200];

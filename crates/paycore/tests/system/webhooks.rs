@@ -54,7 +54,7 @@ impl<'a> Shop<'a> {
         Self { cluster, id }
     }
 
-    /// A new account whose one event is on its way to `url`.
+    /// A new account whose one event is being delivered to `url`.
     fn sending_to(cluster: &'a Cluster, url: &str) -> Self {
         let shop = Self::open(cluster);
         assert_eq!(shop.set("set", &json!({ "url": url })).0, 200);
@@ -72,7 +72,7 @@ impl<'a> Shop<'a> {
         self.cluster.json(&format!("transfer {payer} {} 0.01 --currency CNY", self.id));
     }
 
-    /// The endpoint as HTTP shows it, once it has so many deliveries.
+    /// The endpoint as HTTP shows it, once it has this many deliveries.
     fn after(&self, deliveries: usize) -> Value {
         until("the deliveries are recorded", || {
             let (_, body) = get(&self.cluster.http, &format!("/v1/accounts/{}/endpoint", self.id))?;

@@ -99,7 +99,7 @@ fn envelopes_and_offers(cli: &mut Recorder) {
     let offer = cli.get("offer", "offer send acc_lin acc_wang 2.00 --currency CNY");
     cli.run(&format!("offer show {offer}"));
     cli.run(&format!("offer return {offer}"));
-    // What is accepted for a closed account becomes unclaimed.
+    // An offer accepted for a closed account becomes unclaimed funds.
     let offer = cli.get("offer", "offer send acc_lin acc_gone 2.00 --currency CNY");
     cli.run(&format!("offer accept {offer} acc_gone"));
     let listed = cli.wait("unclaimed list", |list| any_has(&list["unclaimed"], "name"));
@@ -140,7 +140,7 @@ fn webhooks(cli: &mut Recorder) {
     cli.run("event watch acc_wang --count 4");
 }
 
-/// Two days ago the bank made a payment that nobody had asked for.
+/// Two days ago, the bank made a payment without a request.
 fn reconciliation(cli: &mut Recorder, address: &str) {
     let then = Timestamp::now() - SignedDuration::from_hours(48);
     let then = Time(then.as_millisecond().try_into().unwrap());

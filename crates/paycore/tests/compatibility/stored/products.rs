@@ -3,7 +3,7 @@
 //! - `fill` leaves open and ended orders. It runs against a released binary, so it may use only
 //!   that binary's API. The fixture holds its result: after a change, record the fixture again.
 //! - `finish` ends the open orders by requests, and checks where the money went.
-//! - `expire` checks what became of them when nobody came for more than a month.
+//! - `expire` checks their state after more than a month without requests.
 
 mod bookmarks;
 mod cards;
@@ -61,7 +61,7 @@ pub(super) fn fill_earlier(round: &mut RoundWriter<'_>) {
     credit::fill(round);
 }
 
-/// Ends the open bank orders by the operator's word that the offline bank has paid.
+/// Ends the open bank orders by resolving them as paid, as an operator would.
 pub(crate) fn resolve_bank_orders(deployment: &Deployment, recording: &Recording) {
     for round in rounds(deployment, recording) {
         cards::resolve(&round);

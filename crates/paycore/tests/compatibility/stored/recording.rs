@@ -1,4 +1,4 @@
-//! What a cluster was asked and what it answered, and the checks that it still answers the same.
+//! Records a cluster's requests and responses, and checks that it still gives the same responses.
 
 use std::collections::BTreeMap;
 
@@ -53,7 +53,7 @@ impl Recording {
                 .api
                 .send_all(self.earlier.iter().chain(&self.rounds).flat_map(|round| &round.reads))
         };
-        // Events for other shards may still be on their way.
+        // Events for other shards may still be in transit.
         self.reads = eventually("two passes read the same", || {
             let (first, second) = (read_all(), read_all());
             let changed: Vec<_> = first.iter().zip(&second).flat_map(differences).collect();

@@ -1,4 +1,4 @@
-//! What the products use to write a round, and to check later what became of it.
+//! Helpers with which each product writes a round, and later checks its state.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -133,7 +133,7 @@ impl<'a> RoundWriter<'a> {
         self.round.names[label].clone()
     }
 
-    /// Has a path read after the round.
+    /// Adds a path to the reads after the round.
     pub(crate) fn watch(&mut self, path: &str) {
         self.watch_request(Request::get(path));
     }

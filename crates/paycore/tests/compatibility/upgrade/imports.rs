@@ -1,4 +1,4 @@
-//! An import that the released binary began goes on with the same rows and accounts.
+//! An import that the released binary began continues with the same rows and accounts.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! Transfers that go on during an upgrade. Each is kept with its key and its answer.
+//! Transfers that continue during an upgrade. Each is kept with its key and its answer.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -4,26 +4,26 @@ use std::fmt;
 
 use consensus::failpoint::Operation as Step;
 
-/// What an operator does.
+/// A cluster operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
-    /// Moves a shard's replica to the one node that had it before, or never had it.
+    /// Moves a shard's replica to the one node that has none.
     Move,
-    /// Adds a node that is new.
+    /// Adds a new node.
     Add,
-    /// Starts a node that is new, and adds it when it has started.
+    /// Starts a new node, and then adds it.
     Start,
-    /// Removes it again.
+    /// Removes the added node.
     Remove,
-    /// Lets another node lead a shard.
+    /// Transfers a shard's leadership.
     Lead,
     /// Drains a node.
     Drain,
-    /// Ends that.
+    /// Undrains a node.
     Undrain,
     /// Restarts the node that leads a shard.
     Restart,
-    /// Replaces the newest node, which is dead, by one that is new.
+    /// Replaces the newest node, after it has died, with a new one.
     Replace,
     /// Merges the shards into one group.
     Merge,
@@ -31,20 +31,19 @@ pub(crate) enum Operation {
     Split,
 }
 
-/// Whom it strikes.
+/// Which process dies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Victim {
-    /// The shard's leader: others come to the same step.
+    /// The shard's leader, for a step that followers reach too.
     Leader,
-    /// A voter of the shard that does not lead it.
     Follower,
-    /// The node that is to lead.
+    /// The node that is to become the leader.
     Heir,
-    /// Whoever comes there; for most steps there is only one.
+    /// The first process to reach the step. For most steps there is only one.
     Anybody,
 }
 
-/// One death.
+/// One crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Case {
     pub(crate) operation: Operation,
@@ -53,12 +52,12 @@ pub(crate) struct Case {
 }
 
 impl Case {
-    /// Whether it is the operator's command that dies, and no node.
+    /// Whether the operator's command dies, and not a node.
     pub(crate) fn is_commands(self) -> bool {
         COMMAND.contains(&self.step)
     }
 
-    /// Whether it comes only where a log no longer begins at its first entry.
+    /// Whether the step is reached only if the log has been purged.
     pub(crate) fn needs_snapshot(self) -> bool {
         SNAPSHOT.contains(&self.step)
     }
@@ -70,7 +69,7 @@ impl fmt::Display for Case {
     }
 }
 
-/// What the leader of a change does; some of it its followers do too.
+/// The leader's steps in a membership change.
 const CHANGE: [Step; 13] = [
     Step::LearnerIntroduced,
     Step::LearnerReached,
@@ -87,10 +86,10 @@ const CHANGE: [Step; 13] = [
     Step::RemovalMade,
 ];
 
-/// What followers do of it.
+/// The steps of a membership change that followers reach too.
 const FOLLOWED: [Step; 3] = [Step::JointLogged, Step::JointCommitted, Step::UniformCommitted];
 
-/// What a node does that gets a replica.
+/// The steps of a node that gets a replica.
 const JOIN: [Step; 7] = [
     Step::JoinCalled,
     Step::JoinOpened,
@@ -101,7 +100,7 @@ const JOIN: [Step; 7] = [
     Step::JoinRunning,
 ];
 
-/// What it does when the leader's log no longer reaches back to where it is.
+/// The steps of installing a snapshot.
 const SNAPSHOT: [Step; 5] = [
     Step::SnapshotOffered,
     Step::SnapshotReceived,
@@ -110,20 +109,21 @@ const SNAPSHOT: [Step; 5] = [
     Step::SnapshotTaken,
 ];
 
-/// What a node does that loses a replica.
+/// The steps of a node that loses a replica.
 const LEAVE: [Step; 5] =
     [Step::LeaveTold, Step::LeaveCovered, Step::LeaveKept, Step::LeaveEnded, Step::LeavePurged];
 
-/// What a node does that is asked to end, to be started again; it has been drained for that.
+/// The steps of a node that is drained and restarted.
 const RESTART: [Step; 3] = [Step::DrainWritten, Step::RestartAsked, Step::RestartReady];
 
-/// What a node does that is to say that another one has left.
+/// The steps of a node that retires another.
 const RETIRE: [Step; 2] = [Step::RetireAsked, Step::RetireHeard];
 
-/// What only a merge passes: here a split gives groups of one shard, whose checkpoints have one part.
+/// The steps that only a merge reaches. Here a split gives single-shard groups, whose checkpoints
+/// have one part.
 const MERGE: [Step; 3] = [Step::RegroupYielded, Step::RegroupFollowing, Step::RegroupCheckpointing];
 
-/// What every replica does in a split or a merge.
+/// The steps of every replica in a split or a merge.
 const HAND_OVER: [Step; 5] = [
     Step::RegroupSealed,
     Step::RegroupBuilt,
@@ -141,7 +141,7 @@ pub(crate) fn all() -> Vec<Case> {
     let of = |operation, victim| move |step: &Step| Case { operation, step: *step, victim };
     let mut cases: Vec<Case> = CHANGE.iter().map(of(Operation::Move, Victim::Leader)).collect();
     cases.extend(FOLLOWED.iter().map(of(Operation::Move, Victim::Follower)));
-    // By now every node has left each shard once: these come back to what they left.
+    // By now every node has left each shard once, so these cases rejoin a group.
     cases.extend(JOIN.iter().map(of(Operation::Move, Victim::Anybody)));
     cases.extend([
         Case { operation: Operation::Lead, step: Step::LeadAsked, victim: Victim::Leader },
@@ -156,7 +156,7 @@ pub(crate) fn all() -> Vec<Case> {
         Case { operation: Operation::Undrain, step: Step::CommandPlanned, victim: Victim::Anybody },
     ]);
     cases.extend(RESTART.iter().chain(&COMMAND).map(of(Operation::Restart, Victim::Anybody)));
-    // Who is new comes and goes in turn.
+    // Adding and removing a node alternate.
     let added = JOIN.iter().chain(&SNAPSHOT).map(of(Operation::Add, Victim::Anybody));
     let added = added.chain(START.iter().map(of(Operation::Start, Victim::Anybody)));
     let removed = LEAVE.iter().chain(&COMMAND).chain(&RETIRE);

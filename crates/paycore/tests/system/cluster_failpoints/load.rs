@@ -1,4 +1,4 @@
-//! Small payments all the time, of which each is counted when it is acknowledged.
+//! A continuous load of small payments, each counted when it is acknowledged.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, RwLock, RwLockWriteGuard};
@@ -9,7 +9,7 @@ use client::{AccountId, Currency, Money, Request};
 use crate::failpoints::bank::Bank;
 use crate::support::until;
 
-/// What each payer begins with: more than the test can spend.
+/// Each payer's opening balance: more than the test can spend.
 const RICH: u64 = 1_000_000_000;
 
 /// Payments that show that the load is alive.
@@ -22,16 +22,16 @@ struct Payee {
     paid: AtomicU64,
 }
 
-/// A payer on each shard, who pays an account at home and one on the next shard in turn.
+/// One payer on each shard, alternating between a payee on its own shard and one on the next.
 pub(crate) struct Load {
     shared: Arc<Shared>,
     payers: Vec<JoinHandle<()>>,
 }
 
 struct Shared {
-    /// By the payer's shard: who is paid.
+    /// The payees, by the payer's shard.
     payees: Vec<[Payee; 2]>,
-    /// Held by whoever pays; whoever looks at the books waits until nobody does.
+    /// Payers hold the read lock during a payment, and a check takes the write lock.
     till: RwLock<()>,
     ends: AtomicBool,
 }
@@ -55,7 +55,7 @@ impl Load {
     /// Waits until every payee has been paid again.
     pub(crate) fn goes_on(&self) {
         let before = self.paid();
-        until("the load goes on", || {
+        until("the load makes progress", || {
             let now = self.paid();
             now.iter().zip(&before).all(|(now, before)| *now > before + ALIVE).then_some(())
         });
@@ -66,7 +66,7 @@ impl Load {
         self.shared.till.write().unwrap()
     }
 
-    /// Compares what was acknowledged with what everybody has. Nobody may be paying.
+    /// Compares the acknowledged payments with the balances. The load must be paused.
     pub(crate) fn check(&self, bank: &Bank) {
         for payee in self.shared.payees.iter().flatten() {
             let has = bank.account(payee.account).unwrap().posted;

@@ -1,4 +1,4 @@
-//! Draws and repayments at a bank that is away, or declines.
+//! Draws and repayments at a bank that is down, or declines.
 
 use super::scene::Scene;
 use crate::support::until;

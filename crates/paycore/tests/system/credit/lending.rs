@@ -148,7 +148,8 @@ async fn open_lines(client: &Client, count: usize) -> Vec<LineId> {
     lines
 }
 
-/// Compares the report of so many lines with the audit, and returns the time of the fastest of three.
+/// Compares the report of `count` lines with the audit, and returns the time of the fastest of
+/// three.
 fn report_of(count: usize) -> Duration {
     let scene = Scene::empty(1, "2027-01-15");
     let Bank { client, runtime, .. } = &Bank::open(&scene.cluster.endpoint);

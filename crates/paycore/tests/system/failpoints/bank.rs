@@ -1,4 +1,4 @@
-//! The test's side of the counter: it asks as long as there is no final outcome, and reads everything back.
+//! A blocking client that retries each call until it has a final outcome.
 
 use std::time::{Duration, Instant};
 
@@ -9,13 +9,13 @@ use ledger::Shards;
 
 use crate::support::PATIENCE;
 
-/// How long one call tries: some elections.
+/// The timeout of one call, which allows for a few elections.
 const CALL_MAX: Duration = Duration::from_secs(5);
 
-/// More than any account here has lines.
+/// More postings than any account here has.
 const PAGE: u32 = 100;
 
-/// A client, and the ids that it gives.
+/// A client, and a counter for new account ids.
 pub(crate) struct Bank {
     client: Client,
     runtime: tokio::runtime::Runtime,
@@ -33,7 +33,7 @@ impl Bank {
         Self { client, runtime, shards: Shards::new(shards).unwrap(), given: 0 }
     }
 
-    /// An id that nobody has, on a shard.
+    /// An unused account id on a shard.
     pub(crate) fn fresh(&mut self, shard: u16) -> AccountId {
         self.given += 1;
         AccountId::in_slot(self.given << 64, self.shards.first_slot(shard))
@@ -44,22 +44,21 @@ impl Bank {
         self.until_final(|client| async move { client.send(request).await })
     }
 
-    /// Sends a request for as long as one call may take.
+    /// Sends a request with a single timeout, without further retries.
     pub(crate) fn ask_once(&self, request: &Request) -> Result<Posted, Error> {
         self.runtime.block_on(self.client.send(request))
     }
 
-    /// Audits the cluster.
     pub(crate) fn audit(&self) -> Audit {
         self.until_final(|client| async move { client.audit().await }).unwrap()
     }
 
-    /// Has something done that nothing speaks against.
+    /// Sends a request that must succeed.
     pub(crate) fn done(&self, request: &Request) -> Posted {
         self.ask(request).unwrap()
     }
 
-    /// Opens an account with so much.
+    /// Opens an account with an opening balance.
     pub(crate) fn opened(&mut self, shard: u16, opening: u64) -> AccountId {
         let account = self.fresh(shard);
         let open = Request::open_account(Currency::CNY).with_account(account);
@@ -79,7 +78,7 @@ impl Bank {
         }
     }
 
-    /// An account's lines, the newest first.
+    /// An account's postings, newest first.
     pub(crate) fn statement(&self, id: AccountId) -> Vec<Posting> {
         let read = |client: Client| async move {
             client.postings(id, PAGE, Freshness::Linearizable).try_collect::<Vec<_>>().await
@@ -87,13 +86,13 @@ impl Bank {
         self.until_final(read).unwrap()
     }
 
-    /// What one of a shard's own accounts has.
+    /// The balance of one of a shard's system accounts.
     pub(crate) fn own(&self, kind: AccountKind, shard: u16) -> i64 {
         let id = kind.system_id(Currency::CNY, self.shards.first_slot(shard));
         self.account(id).map_or(0, |account| account.posted)
     }
 
-    /// Asks until there is an answer that more asking would not change.
+    /// Retries a call while its error is retryable.
     fn until_final<A, F>(&self, ask: impl Fn(Client) -> F) -> Result<A, Error>
     where
         F: Future<Output = Result<A, Error>>,

@@ -1,4 +1,4 @@
-//! What is asked in each case, and what everybody's books say afterwards.
+//! The request of each case, and the statements that it must produce.
 
 use std::time::Duration;
 
@@ -8,41 +8,41 @@ use ledger::Refusal;
 
 use crate::failpoints::bank::Bank;
 
-/// What a payer begins with.
+/// A payer's opening balance.
 const OPENING: u64 = 1_000;
 
 /// How long a hold lasts: longer than the test.
 const HOLD_FOR: Duration = Duration::from_secs(86_400);
 
-/// Money that crosses from one shard to another, in each of the ways in which it can.
+/// The kinds of cross-shard payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
     /// A transfer that is posted.
     Posted,
-    /// One whose payee cannot be paid.
+    /// A transfer whose payee cannot be credited.
     Refused(Refused),
-    /// Three legs: one here, two away, of which the second is refused.
+    /// Three legs: one local and two remote, of which the second is refused.
     Legs(Refused),
     /// A hold that is posted in part; the rest is released.
     Hold,
-    /// The undoing of a transfer that came from the other shard.
+    /// The reversal of a transfer from the other shard.
     Reversal,
 }
 
 /// Why a payee cannot be paid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Refused {
-    /// Somebody has frozen the account.
+    /// The account is frozen.
     Frozen,
-    /// It is closed.
+    /// The account is closed.
     Closed,
-    /// There is none.
+    /// The account does not exist.
     Unknown,
 }
 
 impl Operation {
-    /// All of them. Each passes every step; why a payee is refused changes nothing on the way, so that each step meets
-    /// one of the reasons, and each reason several steps.
+    /// The operations for one step. The reason for a refusal does not change the path, so the
+    /// reasons rotate across the steps.
     pub(crate) fn all(step: usize) -> [Self; 5] {
         let why = |number: usize| match number % 3 {
             0 => Refused::Frozen,
@@ -59,14 +59,14 @@ impl Operation {
     }
 }
 
-/// A request, and what becomes of it.
+/// A request, and its expected result.
 pub(crate) struct Plan {
     pub(crate) request: Request,
     pub(crate) expected: Result<(), Rejection>,
     pub(crate) books: Vec<Book>,
 }
 
-/// An account as it must be afterwards.
+/// An account's expected state.
 pub(crate) struct Book {
     pub(crate) account: AccountId,
     pub(crate) is_there: bool,
@@ -80,13 +80,13 @@ pub(crate) struct Line {
     pub(crate) kind: JournalKind,
     pub(crate) side: Side,
     pub(crate) amount: u64,
-    /// Who is on the other side; of an opening it is the shard.
+    /// The counterparty. `None` for an opening balance.
     pub(crate) counter: Option<AccountId>,
-    /// Whether it belongs to the request that is tried, and not to what was done before.
+    /// Whether it belongs to the request under test, and not to the setup.
     pub(crate) is_tried: bool,
 }
 
-/// The stage of a case: who pays is at home on one shard, who is paid on another.
+/// A case's setup: the payer is on shard `home`, and the payee on shard `away`.
 pub(crate) struct Stage<'a> {
     pub(crate) bank: &'a mut Bank,
     pub(crate) home: u16,
@@ -174,7 +174,7 @@ impl Stage<'_> {
         }
     }
 
-    /// Who was paid is at home here: it is he who pays back.
+    /// The original payee pays the reversal, so it is the one on `home`.
     fn reversal(&mut self) -> Plan {
         let payer = self.bank.opened(self.away, OPENING);
         let payee = self.bank.opened(self.home, 0);
@@ -190,7 +190,7 @@ impl Stage<'_> {
         }
     }
 
-    /// A payee away who cannot be paid.
+    /// A remote payee that cannot be credited.
     fn unpayable(&mut self, why: Refused) -> (AccountId, Refusal) {
         match why {
             Refused::Frozen => {

@@ -65,7 +65,7 @@ fn a_cursor_from_the_lost_time_is_refused_with_the_time_to_go_back_to() {
         assert!(head.contains(" 400 ") && head.contains("CURSOR_LOST"), "{head}");
     }
 
-    // A reader that does as it is told has exactly the ledger's events.
+    // A reader that follows the error's advice ends up with exactly the ledger's events.
     let since = text(&read(&new, &format!("/v1/feed?cursor={cursor}"))["metadata"]["since"]);
     let (code, _, err) = new.run(&format!("feed watch --cursor {cursor} --count 1"));
     assert!(code == 2 && err.contains(&since), "{err}");

@@ -1,4 +1,4 @@
-//! What a machine remembers never overrules the cluster, and a moved alias pays no row twice.
+//! A local alias never overrides the cluster's, and a moved alias pays no row twice.
 
 use client::Client;
 use wire::proto::v1;

@@ -1,4 +1,4 @@
-//! Pages through every list in both orders, while writes go on and a leader dies.
+//! Pages through every list in both orders, while writes continue and a leader dies.
 
 use std::collections::BTreeSet;
 use std::sync::mpsc;
@@ -61,7 +61,7 @@ fn every_row_comes_once_across_writes_and_a_leaders_death() {
     }
 }
 
-/// One reader's way through a list.
+/// One reader's progress through a list.
 struct Walk {
     list: &'static str,
     query: ListQuery,

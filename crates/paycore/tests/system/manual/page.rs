@@ -1,4 +1,4 @@
-//! Finds the texts of the manual, and tells a page's prose from its code.
+//! Finds the texts of the manual, and separates a page's prose from its code.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

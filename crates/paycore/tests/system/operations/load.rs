@@ -1,4 +1,4 @@
-//! The bench, which goes on while a cluster is operated.
+//! A bench that keeps running during cluster operations.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::SHARDS;
 use crate::support::{Cluster, sample, until};
 
-/// The longest time for which a shard may answer nobody: an election, and what the machine's other work adds.
+/// The longest pause that a shard may have: an election, plus a margin for a busy machine.
 const OBJECTIVE: &str = "pause_max<=5s";
 
 /// The length of a lap, and how much of it must be left for the next operation.
@@ -20,7 +20,7 @@ const LAP_RESERVE: Duration = Duration::from_secs(5);
 /// Requests a second in a lap: enough that every shard works all the time.
 const LAP_RATE: u64 = 300;
 
-/// The bench itself, which knows of the cluster one gateway's address.
+/// The bench process, which knows only the gateway's address.
 pub(crate) struct Load {
     command: Command,
     bench: Child,
@@ -30,7 +30,7 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    /// Begins a load of so many seconds; with a `rate` it leaves something of the machine to others.
+    /// Starts a load of this many seconds. A `rate` limits it, to leave CPU for the cluster.
     pub(crate) fn begin(cluster: &Cluster, seconds: u64, rate: Option<u64>) -> Self {
         let said = cluster.home.path().join("bench.log");
         let words = format!(
@@ -45,8 +45,8 @@ impl Load {
         Self { bench: command.spawn().unwrap(), command, has_laps: false, said, until }
     }
 
-    /// The same in a full run. Otherwise short runs of the bench follow each other for as long as the test takes,
-    /// each with its own verdict: a bench cannot be told to finish early.
+    /// In a full run, the same as [`Self::begin`]. Otherwise short benches (laps) run back to back
+    /// until the test ends, each with its own verdict, because a bench cannot be stopped early.
     pub(crate) fn in_laps(cluster: &Cluster, seconds: u64, rate: Option<u64>) -> Self {
         if sample::is_full() {
             return Self::begin(cluster, seconds, rate);
@@ -69,18 +69,18 @@ impl Load {
         assert!(status.success(), "{status}: {}", self.log());
     }
 
-    /// How long it will go on at the least.
+    /// The minimum time for which the load will continue.
     pub(crate) fn remains(&self) -> Duration {
         self.until.saturating_duration_since(Instant::now())
     }
 
-    /// Waits until a second has passed in which money was moved: the load is alive.
+    /// Waits for a second in which the load moved money.
     pub(crate) fn goes_on(&mut self) {
         if self.has_laps && self.remains() < LAP_RESERVE {
             self.next_lap();
         }
         let before = self.seconds().len();
-        until("the load goes on", || {
+        until("the load makes progress", || {
             let ended = self.bench.try_wait().unwrap();
             assert_eq!(ended, None, "the bench has ended: {}", self.log());
             self.seconds().iter().skip(before).any(|posted| *posted > 0).then_some(())
@@ -102,7 +102,7 @@ impl Load {
 
     /// Waits for the verdict.
     pub(crate) fn end(mut self, cluster: &Cluster) -> Value {
-        assert_eq!(self.bench.try_wait().unwrap(), None, "it is not long enough: {}", self.log());
+        assert_eq!(self.bench.try_wait().unwrap(), None, "the load ended too early: {}", self.log());
         self.await_verdict();
         let summary = cluster.home.path().join("run/summary.json");
         serde_json::from_slice(&std::fs::read(summary).unwrap()).unwrap()

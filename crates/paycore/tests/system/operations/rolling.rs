@@ -14,7 +14,7 @@ use crate::support::{Cluster, until};
 /// Requests a second: enough that every shard works all the time.
 const RATE: u64 = 500;
 
-/// A hook that ends a node as a supervisor does.
+/// A hook that stops a node with SIGTERM, as a supervisor does.
 pub(crate) const KILL: &str = "kill -TERM $(cat n{node}.pid)";
 
 #[test]
@@ -35,7 +35,7 @@ fn a_dead_node_is_replaced_and_all_are_restarted_while_the_bench_runs_and_nothin
     it_never_comes_back(&mut cluster, 2);
     load.goes_on();
 
-    // Whoever restarts them dies when the first is back, and goes on with the time that he began at.
+    // Kill the restart command after the first node, and resume it with the same `--since`.
     let restart = format!("restart --since {}", now());
     let first = interrupted(&mut cluster, &restart);
     assert_eq!(first.len(), 1, "one at a time: {first:?}");
@@ -44,7 +44,7 @@ fn a_dead_node_is_replaced_and_all_are_restarted_while_the_bench_runs_and_nothin
     restarted.extend(first);
     restarted.sort_unstable();
     assert_eq!(restarted, [1, 3, 4], "each of them once");
-    assert_eq!(operate_supervised(&mut cluster, &restart), [0; 0], "it is so already");
+    assert_eq!(operate_supervised(&mut cluster, &restart), [0; 0], "a second run has nothing to do");
     assert!(nodes(&cluster).iter().all(|node| node["up"] == false || node["drained"] == false));
     load.goes_on();
     judge(load, &cluster);
@@ -53,26 +53,26 @@ fn a_dead_node_is_replaced_and_all_are_restarted_while_the_bench_runs_and_nothin
     not_without_a_majority(&mut cluster);
 }
 
-/// A retired node that is started again has nothing to say, and cannot be added again.
+/// A retired node that is started again drops its replicas, and cannot be added again.
 fn it_never_comes_back(cluster: &mut Cluster, node: u64) {
     let retired = |cluster: &Cluster| {
         let known = cluster.json("directory show");
         let nodes = known["nodes"].as_array().unwrap().clone();
         nodes.into_iter().find(|known| known["node"] == node).unwrap()["retired"] == true
     };
-    until("the directory says that it has left", || retired(cluster).then_some(()));
+    until("the directory lists it as retired", || retired(cluster).then_some(()));
     cluster.start_node(node);
-    until("it ends what it kept", || {
+    until("it drops its replicas", || {
         let keeps = (0..=SHARDS).filter(|shard| cluster.status_of(node, (*shard).into()).is_some());
         let log = cluster.log_of(&format!("n{node}"));
         (keeps.count() == 0 && log.contains("leaves a group")).then_some(())
     });
-    assert!(retired(cluster), "whatever it said meanwhile");
+    assert!(retired(cluster), "it stays retired");
     refused(cluster, &format!("add-node {node} {}", cluster.address(node)), "NODE_RETIRED");
     assert!(cluster.stop_node(node).success());
 }
 
-/// Begins a command, and kills it when a node has come back. Gives who was restarted.
+/// Starts a command, and kills it after the first node's restart. Returns the restarted nodes.
 fn interrupted(cluster: &mut Cluster, words: &str) -> Vec<u64> {
     let topology = cluster.topology().display().to_string();
     let words = format!("cluster {words} --topology {topology} --yes");
@@ -88,7 +88,8 @@ fn interrupted(cluster: &mut Cluster, words: &str) -> Vec<u64> {
     restarted
 }
 
-/// Without a supervisor a node stays away, which is said; a restart that an operator's drain was there before leaves it.
+/// Without a supervisor, a node stays down and the command reports it. An operator's earlier drain
+/// survives the restart.
 fn not_without_somebody_to_start_it(cluster: &mut Cluster) {
     operate(cluster, "drain 3");
     refused(cluster, "restart 3 --wait 3s", "NODE_NOT_BACK");
@@ -101,13 +102,13 @@ fn not_without_somebody_to_start_it(cluster: &mut Cluster) {
     let third = nodes.iter().find(|node| node["node"] == 3).unwrap();
     assert_eq!((&third["drained"], &third["restarting"]), (&true.into(), &false.into()));
     operate(cluster, "undrain 3");
-    // A hook is another way, and who is not due is left alone.
+    // A hook works too, and a node that is not due is skipped.
     let restarted = with_hook(cluster, &format!("restart 3 4 --since {since}"), KILL);
     assert_eq!(restarted, [4]);
     agree(cluster);
 }
 
-/// With two of three dead nobody can say that the third may decide.
+/// With two of three nodes dead, there is no quorum for a replacement.
 fn not_without_a_majority(cluster: &mut Cluster) {
     let address = cluster.join_node(5);
     cluster.kill_node(3);

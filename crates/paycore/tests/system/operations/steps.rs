@@ -1,7 +1,7 @@
-//! As many random steps of operating a cluster as are asked for, while the bench runs; then a release is rolled out.
+//! Runs random cluster operations under load, and then a rolling upgrade.
 //!
-//! `PAYCORE_MEMBERSHIP_STEPS=24` asks for them, `PAYCORE_MEMBERSHIP_SEED` repeats a run, and `PAYCORE_NEXT_LEVEL` names the
-//! next release's binary.
+//! `PAYCORE_MEMBERSHIP_STEPS=24` sets the number of operations, `PAYCORE_MEMBERSHIP_SEED` repeats a
+//! run, and `PAYCORE_NEXT_LEVEL` names the next release's binary.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,14 +14,13 @@ use crate::support::Cluster;
 /// Requests a second: enough that every shard works all the time.
 const RATE: u64 = 500;
 
-/// What a step takes at the most on a machine that has other work, and what comes after the last.
+/// The time allowed for one step on a busy machine, and for the work after the last step.
 const STEP_SECONDS: u64 = 15;
 const REST: Duration = Duration::from_secs(90);
 
-/// As many nodes as there are at once at the most, and at the least.
+/// The range of cluster sizes.
 const NODES: std::ops::RangeInclusive<usize> = 3..=5;
 
-/// What can be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Operation {
     Add,
@@ -80,7 +79,7 @@ struct Walk {
     cluster: Cluster,
     rng: u64,
     nodes: BTreeSet<u64>,
-    /// The id of the node that came last.
+    /// The id of the newest node.
     last: u64,
     drained: Option<u64>,
     taken: BTreeMap<Operation, u64>,
@@ -92,7 +91,7 @@ impl Walk {
         Self { cluster, rng: seed, nodes, last: 3, drained: None, taken: BTreeMap::new() }
     }
 
-    /// One of so many, at random: splitmix64.
+    /// A random number below `count`, from splitmix64.
     fn below(&mut self, count: usize) -> usize {
         self.rng = self.rng.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.rng ^ (self.rng >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -104,11 +103,11 @@ impl Walk {
         nodes[self.below(nodes.len())]
     }
 
-    /// Does one of the things that can be done now.
+    /// Runs one of the operations that are possible now.
     fn step(&mut self) {
         let can: Vec<Operation> =
             OPERATIONS.into_iter().filter(|operation| self.can(*operation)).collect();
-        // Each is done once before any is done twice.
+        // Prefer the operations that have run least often.
         let least =
             can.iter().map(|operation| self.taken.get(operation).copied().unwrap_or(0)).min();
         let rare: Vec<Operation> = can

@@ -44,7 +44,8 @@ fn roll_out_and_back(cluster: &mut Cluster, mut load: Load, till: &Till, next: &
     assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT} --stay")), [1, 2, 3]);
     assert_eq!(levels(cluster), [(NEWEST, NEXT); 3]);
     load.goes_on();
-    // The new release does as the old one did, and says what it does not do yet.
+    // The new release behaves like the old one, and refuses the new feature until the level is
+    // raised.
     let hold = till.hold(cluster, "60d").unwrap();
     refused_without_asking(cluster, &format!("extend-hold {hold} 15d"), "LEVEL_TOO_LOW");
 
@@ -57,13 +58,13 @@ fn roll_out_and_back(cluster: &mut Cluster, mut load: Load, till: &Till, next: &
     cluster.set_program(next);
     assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [1, 2, 3]);
     assert_eq!(levels(cluster), [(NEXT, NEXT); 3]);
-    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [0; 0], "it is so already");
+    assert_eq!(operate_supervised(cluster, &format!("upgrade {NEXT}")), [0; 0], "a second run has nothing to do");
     load.goes_on();
     in_force(cluster, till, &hold);
     judge(load, cluster);
 }
 
-/// What the level brings is there on every replica, whoever leads.
+/// Checks that the new level's features work.
 fn in_force(cluster: &Cluster, till: &Till, hold: &str) {
     let before = till.deadline(cluster, hold);
     let (code, _, err) = extend(cluster, &format!("{hold} 15d"));
@@ -76,7 +77,8 @@ fn in_force(cluster: &Cluster, till: &Till, hold: &str) {
     till.hold(cluster, "30d").unwrap();
 }
 
-/// The old release meets the new level, and stops before it can part from the others; the new one goes on.
+/// The old release stops at the new level before it can diverge. The new release then runs on the
+/// same data.
 fn too_old_to_run(cluster: &mut Cluster, next: &Path) {
     assert!(cluster.stop_node(3).success());
     cluster.set_program(BINARY.as_ref());
@@ -84,7 +86,7 @@ fn too_old_to_run(cluster: &mut Cluster, next: &Path) {
     let status = cluster.end_of(3);
     assert_eq!(status.code(), Some(70), "{status}");
     let log = cluster.log_of("n3");
-    // The last line is what to do about it; what it is stands before.
+    // The last line is the advice, and the cause comes before it.
     let last: Vec<&str> = log.lines().rev().take(3).collect();
     eprintln!("the old release says: {last:?}");
     let what = &format!("feature level {NEXT} is not known to this release");
@@ -95,7 +97,7 @@ fn too_old_to_run(cluster: &mut Cluster, next: &Path) {
     agree(cluster);
 }
 
-/// The level in force on each node, and the greatest that it knows.
+/// Each node's current level, and the highest that it supports.
 fn levels(cluster: &Cluster) -> Vec<(u64, u64)> {
     let nodes = status(cluster)["nodes"].as_array().unwrap().clone();
     let number = |node: &Value, name: &str| node[name].as_u64().unwrap();
@@ -107,14 +109,14 @@ fn extend(cluster: &Cluster, words: &str) -> (i32, String, String) {
     cluster.run(&format!("cluster extend-hold {words} --topology {topology}"))
 }
 
-/// Something that is no change of the cluster is refused with this code.
+/// Checks that `extend-hold`, which takes no `--yes`, fails with `code`.
 fn refused_without_asking(cluster: &Cluster, words: &str, code: &str) {
     let words = words.strip_prefix("extend-hold ").unwrap();
     let (exit, _, err) = extend(cluster, words);
     assert!(exit == 3 && err.contains(code), "{words}: {exit}: {err}");
 }
 
-/// Two accounts, between which money is set aside.
+/// Two accounts for placing holds.
 struct Till {
     payer: String,
     payee: String,
@@ -129,7 +131,7 @@ impl Till {
         Self { payer: open(" --opening 1000.00"), payee: open("") }
     }
 
-    /// Places a hold for so long; or what was said against it.
+    /// Places a hold with this lifetime. Returns its id, or the error output.
     fn hold(&self, cluster: &Cluster, time: &str) -> Result<String, String> {
         let Self { payer, payee } = self;
         let words = format!("hold place {payer} {payee} 1.00 --currency CNY --for {time} -o json");

@@ -1,7 +1,8 @@
-//! Customers repay their own cards, within their limits, and a third of the time from another card and for a fee. The bank misbehaves in
-//! every way at once and is killed, and so are a leader and another node. What everybody has in the end follows from the bank's own book.
+//! Customers repay their own cards within their limits, a third of the time from another card for a
+//! fee. The bank has every fault at once and is killed, as are a leader and another node. The final
+//! balances must follow from the bank's own records.
 //!
-//! `PAYCORE_REPAYMENTS` says how many there are.
+//! `PAYCORE_REPAYMENTS` sets the number of repayments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -26,19 +27,19 @@ const FAULTS: &str = "--drop 5 --slow 5 --later 10 --decline 10 --contradict 5 -
 /// A bank that drops four inquiries in a row is asked for the fifth time after three minutes, and for the sixth after ten more.
 const BANK_TAKES: Duration = Duration::from_secs(1_200);
 
-/// Somebody, the card that he repays, and the one that pays for it.
+/// An account, the card that it repays, and the card that funds repayments.
 type Customer = (AccountId, CardId, CardId);
 
-/// A line of the bank's book.
+/// One of the bank's records.
 struct Booked {
     card: String,
-    /// Below zero where the card has paid.
+    /// Negative for a debit of the card.
     minor: i64,
     is_declined: bool,
 }
 
 #[test]
-fn what_customers_repay_comes_to_one_end_and_follows_from_the_banks_book() {
+fn customers_repayments_end_once_and_match_the_banks_records() {
     let count = std::env::var("PAYCORE_REPAYMENTS")
         .map_or(sample::size(300, 600), |count| count.parse().unwrap());
     let (address, began) = (free(), today());
@@ -123,7 +124,7 @@ async fn send(bank: &Bank, customers: &[Customer], number: u64) -> RepaymentId {
     }
 }
 
-/// Each of them, once it has ended.
+/// Waits until each repayment has ended.
 fn ends(bank: &Bank, ids: &[RepaymentId]) -> Vec<Repayment> {
     let began = Instant::now();
     let end = async |id: &RepaymentId| loop {
@@ -136,7 +137,7 @@ fn ends(bank: &Bank, ids: &[RepaymentId]) -> Vec<Repayment> {
     bank.runtime.block_on(futures::stream::iter(ids).map(end).buffer_unordered(AT_ONCE).collect())
 }
 
-/// The payments that the bank has made, by their names, once it has made all that it will.
+/// The bank's payments by reference, after waiting for the scheduled ones.
 fn book(cluster: &Cluster) -> BTreeMap<String, Booked> {
     let text = std::fs::read_to_string(cluster.home.path().join("bank.jsonl")).unwrap();
     let mut book = BTreeMap::new();
@@ -154,7 +155,7 @@ fn book(cluster: &Cluster) -> BTreeMap<String, Booked> {
     book
 }
 
-/// A card is repaid if its repayment is done; and otherwise only by a bank that had said no.
+/// A repayment that is done was paid. Any other was paid only if the bank had declined it first.
 fn judge_repayments(ended: &[Repayment], book: &BTreeMap<String, Booked>) {
     let mut counts: BTreeMap<String, u64> = BTreeMap::new();
     for repayment in ended {
@@ -175,7 +176,8 @@ fn judge_repayments(ended: &[Repayment], book: &BTreeMap<String, Booked>) {
     assert_eq!(counts.len(), 4, "every way of ending was tried: {counts:?}");
 }
 
-/// He has what he had and his card has paid, less what was repaid and its fees; and only that counts against his day.
+/// The balance must be the opening plus card debits, less repayments and fees. Only completed
+/// repayments count against the daily limit.
 fn judge_customer(
     bank: &Bank,
     account: AccountId,
@@ -188,7 +190,7 @@ fn judge_customer(
         book.values().filter(|one| cards.contains(one.card.as_str())).map(|one| -one.minor).sum();
     let (repaid, fees) =
         his().filter(is_done).fold((0, 0), |sum, one| (sum.0 + one.amount, sum.1 + one.fee));
-    let (has, known) = until("he can be read", || {
+    let (has, known) = until("the customer can be read", || {
         let has =
             bank.runtime.block_on(bank.client.account(account, Freshness::Linearizable)).ok()?;
         Some((

@@ -18,7 +18,7 @@ const CREDENTIALS: [&str; 3] = ["session", "merchant", "link"];
 /// Methods that are tried with one set of credentials. Over both transports they stay within a session's burst of 100.
 const METHODS_AT_ONCE: usize = 45;
 
-/// What tells a closed method from one that refuses only this request.
+/// The text that distinguishes a closed method from a refusal of this one request.
 const CLOSED: &str = "closed to the credential";
 
 #[test]

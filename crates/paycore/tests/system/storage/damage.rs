@@ -1,4 +1,5 @@
-//! What can happen to a node's files: only to bytes that the node still needs, or nobody could find it out.
+//! Damages a node's files. It hits only bytes that the node still needs, because other damage
+//! cannot be detected.
 
 use std::fmt;
 use std::os::unix::fs::FileExt as _;
@@ -14,9 +15,9 @@ use crate::support::sample::Dice;
 pub(crate) enum Which {
     Identity,
     Roster,
-    /// A segment of the log that another follows.
+    /// A log segment other than the newest.
     OldSegment,
-    /// A frame of the log's newest segment that another follows.
+    /// A frame of the newest segment, other than the last.
     EarlyFrame,
     /// The last frame of the log.
     LastFrame,
@@ -30,13 +31,13 @@ pub(crate) enum Which {
     Shard,
 }
 
-/// What becomes of it.
+/// The kind of damage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Damage {
     Flip,
     Cut,
     Gone,
-    /// An old copy is in its place.
+    /// It is replaced by an old copy.
     Old,
 }
 
@@ -44,7 +45,7 @@ pub(crate) enum Damage {
 pub(crate) struct Struck {
     pub(crate) file: PathBuf,
     pub(crate) at: u64,
-    /// As a node names it.
+    /// The file's name in the node's log output.
     pub(crate) name: String,
 }
 
@@ -55,7 +56,8 @@ impl fmt::Display for Struck {
 }
 
 impl Struck {
-    /// Whether the shard's checkpoints still need it. What is no volume they need for ever: it is read at every start.
+    /// Whether the shard's checkpoints still need the file. Any file but a volume is read at every
+    /// start.
     pub(crate) fn is_needed(&self, shard: &Path) -> bool {
         let name = self.file.file_name().unwrap().to_string_lossy();
         let mut volumes = named(shard).into_iter().flatten().flat_map(|at| at.volumes);
@@ -63,8 +65,8 @@ impl Struck {
     }
 }
 
-/// Damages a file of a node that does not run, and says which, and where. Nothing, when there is none such that the node
-/// needs: a kill may have left names that nothing refers to.
+/// Damages a file of a stopped node. `None` if the node needs no such file, since a kill may leave
+/// unreferenced ones.
 pub(crate) fn strike(
     data: &Path,
     (which, damage): (Which, Damage),
@@ -118,16 +120,16 @@ pub(crate) fn strike(
         let inside = file.strip_prefix(&shard).ok().or(file.file_name().map(Path::new)).unwrap();
         struck.push(Struck { at, name: inside.display().to_string(), file });
     }
-    // Of two generations it is enough that one is named: the older one ends it.
+    // If both generations are hit, it is enough that the node reports the older one.
     struck.into_iter().next()
 }
 
-/// What a shard's directory has as checkpoints, oldest first.
+/// A shard's checkpoints, oldest first.
 pub(crate) fn checkpoints(shard: &Path) -> Vec<Checkpoint> {
     named(shard).unwrap()
 }
 
-/// A frame of the log, in the bytes of which nothing is zero by chance alone.
+/// A log frame's file and byte range.
 fn frame(data: &Path, which: Which, dice: &mut Dice) -> Option<(PathBuf, std::ops::Range<u64>)> {
     let log = data.join("log");
     let mut frames = Vec::new();
@@ -143,7 +145,7 @@ fn frame(data: &Path, which: Which, dice: &mut Dice) -> Option<(PathBuf, std::op
     let chosen = if which == Which::LastFrame {
         vec![last]
     } else if which == Which::OldSegment {
-        // A missing segment in front of the rest is one that was let go: so it is one in the middle.
+        // Pick a middle segment, because a missing first one looks purged.
         frames.into_iter().filter(|frame| !of_newest(frame) && frame.0 != first).collect()
     } else {
         let early: Vec<_> = frames.iter().filter(|frame| of_newest(frame)).cloned().collect();
@@ -156,7 +158,7 @@ fn whole(file: &Path) -> (PathBuf, std::ops::Range<u64>) {
     (file.to_owned(), 0..std::fs::metadata(file).unwrap().len())
 }
 
-/// Some file of a generation that has anything in it.
+/// A random non-empty file of a generation.
 fn file_of(generation: &Path, dice: &mut Dice) -> (PathBuf, std::ops::Range<u64>) {
     let mut files = Vec::new();
     let mut waiting = vec![generation.to_owned()];
@@ -172,7 +174,7 @@ fn file_of(generation: &Path, dice: &mut Dice) -> (PathBuf, std::ops::Range<u64>
     whole(&dice.one_of(&files).unwrap())
 }
 
-/// What lies in a directory under such names, in order.
+/// A directory's entries with this prefix, sorted.
 pub(crate) fn entries(dir: &Path, prefix: &str) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> =
         std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();

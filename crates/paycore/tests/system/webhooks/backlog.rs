@@ -57,7 +57,7 @@ impl Receiver {
     }
 }
 
-/// A function that gives an account so many events.
+/// Returns a function that causes a given number of events on an account.
 fn payer(cluster: &Cluster, payee: &str) -> impl Fn(usize) + use<> {
     let (bank, payee) =
         (Bank::open(&cluster.endpoint), payee.parse::<client::AccountId>().unwrap());

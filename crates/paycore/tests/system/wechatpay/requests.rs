@@ -149,7 +149,7 @@ fn service_orders(site: &Site, notify_url: &str) {
     let (path, service) = (SERVICE_ORDERS, site.open_service());
     let order = service_order("S", &service, notify_url);
     assert_error(site.call(RIVAL, path, &order), 403, "NO_AUTH");
-    // A refusal for want of an authorization leaves the number free.
+    // A refusal for a missing authorization leaves the number free.
     assert_error(site.call(SHOP, path, &with(&order, "/need_user_confirm", false)), 403, "NO_AUTH");
     let created = site.ok(path, &order);
     assert_eq!(site.ok(path, &order), created);

@@ -47,7 +47,7 @@ pub(super) fn finish(round: &StoredRound<'_>) {
     claim(round);
 }
 
-/// An objection that nobody has reviewed is upheld.
+/// An objection that is never reviewed is upheld.
 pub(super) fn expire(round: &StoredRound<'_>) {
     round.await_state("idle closure", "notified");
     round.await_state("notified closure", "closed");

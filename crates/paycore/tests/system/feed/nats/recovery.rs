@@ -1,4 +1,4 @@
-//! Whatever happens to the server or the stream, the feed goes on or exits with the cause.
+//! Whatever happens to the server or the stream, the feed continues or exits with the cause.
 
 use serde_json::Value::Null;
 use serde_json::json;
