@@ -1,4 +1,4 @@
-# Everything of paycore's, under the strictest of the pod security standards.
+# The namespace of all paycore resources, with the strictest pod security standard.
 apiVersion: v1
 kind: Namespace
 metadata:

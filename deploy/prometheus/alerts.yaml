@@ -1,4 +1,4 @@
-# What wakes somebody, the gravest first. `job` is what the scraper calls paycore's processes.
+# Alerts, the most severe first. `job` is the scrape job of paycore's processes.
 groups:
   - name: paycore-money
     rules:
@@ -7,13 +7,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "shard {{ $labels.shard }}: debits and credits in {{ $labels.currency }} differ by {{ $value }} minor units"
-          action: "Money was made or lost: a bug or a corruption. Stop the gateways. Keep every node's data as it is. Compare the replicas' digests."
+          action: "A bug or data corruption has created or lost money. Stop the gateways, leave every node's data untouched, and compare the replicas' digests."
       - alert: PaycoreReplicasDiverged
         expr: paycore_replicas_diverged == 1
         labels: {severity: critical}
         annotations:
           summary: "shard {{ $labels.shard }}: no majority of replicas agrees on the ledger"
-          action: "The shard writes no more. Find out which replica is right by digests and checkpoints before anything is restarted."
+          action: "The shard has stopped accepting writes. Before any restart, compare digests and checkpoints to find the correct replica."
       - alert: PaycoreSealMismatch
         expr: paycore_seal_checks_total{result="mismatch"} > 0
         labels: {severity: critical}
@@ -24,8 +24,8 @@ groups:
         expr: paycore_scrub_findings_total > 0 or max_over_time(paycore_disk_damage_timestamp_seconds[1d]) > 0 > time() - 86400
         labels: {severity: critical}
         annotations:
-          summary: "node {{ $labels.instance }}: bytes on its disk are not those that were written"
-          action: "The node stops, and its log names file and offset. Started again, it has a shard's files from its log or its peers; when the log itself is bad, let an empty node join under a new id, and remove this one. Suspect the disk."
+          summary: "node {{ $labels.instance }}: data on disk is corrupt"
+          action: "The node stops, and logs the file and offset. After a restart, it rebuilds a shard's files from its Raft log or its peers. If the Raft log itself is corrupt, replace the node with an empty one under a new id. Check the disk."
 
   - name: paycore-writes
     rules:
@@ -35,40 +35,40 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "shard {{ $labels.shard }} has no leader"
-          action: "Writes are refused with NO_LEADER. Look whether a majority of nodes is up, reaches one another, and has its clocks right."
+          action: "Writes are refused with NO_LEADER. Check that a majority of the nodes is up, that they can reach each other, and that their clocks are correct."
       - alert: PaycoreGatewayWithoutLeader
         expr: paycore_gateway_leader_known == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "gateway {{ $labels.instance }} does not reach the leader of shard {{ $labels.shard }}"
-          action: "If PaycoreNoLeader is silent, the network between this gateway and the nodes is to blame."
+          summary: "gateway {{ $labels.instance }} cannot reach the leader of shard {{ $labels.shard }}"
+          action: "If PaycoreNoLeader is not firing, check the network between this gateway and the nodes."
       - alert: PaycoreMoneyInTransit
         expr: max by (job, shard) (paycore_in_transit_age_seconds) > 60
         labels: {severity: critical}
         annotations:
-          summary: "a payment from shard {{ $labels.shard }} has been on its way to another shard for {{ $value | humanizeDuration }}"
-          action: "Its payer is debited, and its payee may have nothing. Check that every group has a leader, and that the nodes reach one another."
+          summary: "a payment from shard {{ $labels.shard }} has been in transit to another shard for {{ $value | humanizeDuration }}"
+          action: "The payer is debited, but the payee may not be credited yet. Check that every group has a leader, and that the nodes can reach each other."
       - alert: PaycoreDiskFull
         expr: paycore_disk_has_room == 0
         labels: {severity: critical}
         annotations:
-          summary: "node {{ $labels.instance }} has no room for more"
-          action: "It refuses writes with DISK_FULL. Give it a larger disk, or let another node lead."
+          summary: "node {{ $labels.instance }} is below its free disk space limit"
+          action: "The node refuses writes with DISK_FULL. Add disk space, or move leadership to another node."
       - alert: PaycoreOutcomesUnknown
         expr: sum by (job) (rate(paycore_gateway_requests_total{outcome="unknown"}[5m])) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} requests a second end as OUTCOME_UNKNOWN"
-          action: "Callers must ask again with the same key. Look for slow disks, leader changes, and deadlines that are too short."
+          action: "Callers must retry with the same idempotency key. Look for slow disks, leader changes, and deadlines that are too short."
       - alert: PaycoreOverloaded
         expr: sum by (job) (rate(paycore_operations_total{outcome="OVERLOADED"}[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} requests a second are refused as OVERLOADED"
-          action: "See which stage takes the time (paycore_operation_duration_seconds), and whether one account takes most of it."
+          action: "Check which stage is slow (paycore_operation_duration_seconds), and whether one account gets most of the load."
 
   - name: paycore-processes
     rules:
@@ -77,22 +77,22 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          action: "One node may be gone and nothing is refused. Bring it back before the next one goes."
+          summary: "{{ $labels.instance }} is down"
+          action: "A cluster with three replicas tolerates one failed node. Restart the process before another one fails."
       - alert: PaycoreNotReady
         expr: paycore_ready == 0 and paycore_draining == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is up, but not ready"
-          action: "GET /readyz on its admin port says why."
+          action: "GET /readyz on its admin port gives the reason."
       - alert: PaycoreSlowTurns
         expr: paycore_pulse_seconds > 0.25
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: its serving thread takes {{ $value | humanizeDuration }} a turn"
-          action: "It lacks processor time, or does something that takes too long. Every request waits that long."
+          summary: "{{ $labels.instance }}: the serving thread takes {{ $value | humanizeDuration }} to respond"
+          action: "The thread is starved of CPU, or blocked by a long task. Every request is delayed by that much."
       - alert: PaycoreThreadSaturated
         expr: rate(paycore_thread_cpu_seconds_total{thread!="other"}[5m]) > 0.9
         for: 10m
@@ -105,14 +105,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times in half an hour"
-          action: "Its log says why it ended; exit code 70 is a disk, a corruption, or a bug."
+          action: "Check its log for the cause. Exit code 70 means a disk fault, corruption or a bug."
       - alert: PaycoreFilesNearLimit
         expr: paycore_process_open_fds / paycore_process_max_fds > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has four fifths of the files open that it may have"
-          action: "Raise LimitNOFILE, or find out who opens so many connections."
+          summary: "{{ $labels.instance }} uses over 80 % of its open file limit"
+          action: "Raise LimitNOFILE, or find the client that opens so many connections."
 
   - name: paycore-health
     rules:
@@ -121,17 +121,17 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.peer }} lacks {{ $value }} entries of shard {{ $labels.shard }}"
-          action: "While it lacks them, one node less may die. Look at its disk, its network, and its log."
+          summary: "node {{ $labels.peer }} is {{ $value }} entries behind on shard {{ $labels.shard }}"
+          action: "Until it catches up, the group tolerates one failure fewer. Check the node's disk, network and log."
       - alert: PaycoreOutboxLag
         expr: max by (job, shard) (paycore_outbox_lag_records) > 20000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "shard {{ $labels.shard }} has {{ $value }} messages that other shards have not applied"
-          action: "Payments between shards wait, and past a bound new ones are refused with PEER_BEHIND. Look whether the other shards have leaders, and whether nodes reach one another."
+          action: "Cross-shard payments are delayed, and are refused with PEER_BEHIND once the outbox is full. Check that the other shards have leaders, and that the nodes can reach each other."
       - alert: PaycoreBackupBehind
-        # A node forgets the lag when it restarts, so a backup that was there within a week is missed too.
+        # A node forgets the lag when it restarts, so this also fires if the metric existed in the last week and is now absent.
         expr: >-
           min by (job) (paycore_backup_lag_seconds) > 60
           or (min by (job) (last_over_time(paycore_backup_lag_seconds[7d])) unless min by (job) (paycore_backup_lag_seconds))
@@ -139,73 +139,73 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the continuous backup is more than a minute behind"
-          action: "A loss of the cluster's disks would lose these payments. Check that `paycore cluster backup --follow` runs, and read its output."
+          action: "Losing the cluster's disks would lose the payments that are not backed up. Check that `paycore cluster backup --follow` runs, and read its output."
       - alert: PaycoreCertificateExpires
         expr: paycore_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}
         annotations:
           summary: "the `{{ $labels.certificate }}` certificate of {{ $labels.instance }} expires within 30 days, or has expired"
-          action: "New connections fail from then on. Renew it, for example with `paycore config cert`."
+          action: "New connections fail once it has expired. Renew it, for example with `paycore config cert`."
       - alert: PaycoreDirectorySilent
         expr: time() - max by (job, shard) (paycore_directory_told_timestamp_seconds) > 1800
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "shard {{ $labels.shard }} has not heard from the meta group for {{ $value | humanizeDuration }}"
-          action: "After an hour it refuses what depends on tables (TABLES_STALE). Look whether the meta group has a leader, and whether its letters arrive: `paycore directory show` says what each shard has heard."
+          summary: "shard {{ $labels.shard }} has had no update from the meta group for {{ $value | humanizeDuration }}"
+          action: "After an hour, the shard refuses requests that need a table (TABLES_STALE). Check that the meta group has a leader. `paycore directory show` lists each shard's last update."
       - alert: PaycoreLeaderChanges
         expr: max by (job, shard) (changes(paycore_raft_term[15m])) > 4
         labels: {severity: warning}
         annotations:
-          summary: "shard {{ $labels.shard }} changes its leader again and again"
+          summary: "shard {{ $labels.shard }} changes its leader frequently"
           action: "Look for lost packets, slow syncs, and processes that are paused."
       - alert: PaycoreSlowSync
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(paycore_fsync_duration_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.instance }}: one sync in a hundred takes more than {{ $value | humanizeDuration }}"
-          action: "Nothing is acknowledged before it is synced. Find out who shares the disk."
+          summary: "node {{ $labels.instance }}: p99 fsync latency is {{ $value | humanizeDuration }}"
+          action: "Every write waits for a sync. Check what else uses the disk."
       - alert: PaycoreClocks
         expr: paycore_clock_alarm == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.instance }}: clock alarm `{{ $labels.alarm }}`"
-          action: "off: repair this machine's time service, it does not lead until then. disagree: one of the two machines left is wrong. jump: most clocks moved, or the cluster was down for over seven days; if the clocks are right, run `paycore cluster accept-clock`. log_ahead: a wrong time reached the log; nothing expires until the clocks catch up (docs/time.md)."
+          action: "off: fix this machine's time service; the node does not lead until then. disagree: one of the two remaining machines has the wrong time. jump: most clocks moved, or the cluster was down for over seven days; if the clocks are right, run `paycore cluster accept-clock`. log_ahead: a wrong time reached the log; nothing expires until the clocks catch up (docs/time.md)."
       - alert: PaycoreScrubLate
         expr: time() - paycore_scrub_pass_timestamp_seconds > 7 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.instance }}: its disk was last read in full {{ $value | humanizeDuration }} ago"
-          action: "What has rotted there stays unknown. Raise `store.scrub_bytes_per_second`, or see why a pass does not end."
+          summary: "node {{ $labels.instance }}: the last full disk scrub was {{ $value | humanizeDuration }} ago"
+          action: "Corruption may go undetected. Raise `store.scrub_bytes_per_second`, or find out why the scrub does not finish."
       - alert: PaycoreDiskFilling
         expr: predict_linear(paycore_disk_free_bytes[6h], 86400) < 0.05 * paycore_disk_size_bytes
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.instance }} will run out of disk within a day"
-          action: "Give it a larger disk before it refuses writes."
+          action: "Add disk space before the node starts to refuse writes."
       - alert: PaycoreCheckpointLate
         expr: paycore_raft_log_bytes > 8 * 1024 * 1024 * 1024
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.instance }} keeps {{ $value | humanize1024 }}B of log for shard {{ $labels.shard }}"
-          action: "No checkpoint is made, so that a restart takes long. Its log says why."
+          action: "No checkpoint is being written, so a restart would be slow. Check the node's log for the cause."
       - alert: PaycoreRepaymentManual
         expr: increase(paycore_manual_inquiries_total[2h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.instance }}: a bank has not said for three days what became of a repayment"
-          action: "The node's log names each one every hour (`has not said for days`). Ask the bank, and `paycore repayment resolve` it."
+          summary: "node {{ $labels.instance }}: a repayment has had no final result from its bank for three days"
+          action: "The node logs each such repayment every hour; search for `repayment resolve`. Ask the bank for the result, and record it with `paycore repayment resolve`."
       - alert: PaycoreBankPaidInError
         expr: max by (job, shard, currency) (paycore_ledger_total_minor{kind="late"}) > 0
         labels: {severity: warning}
         annotations:
-          summary: "shard {{ $labels.shard }}: banks have paid {{ $value }} minor units of {{ $labels.currency }} after a refund, or unasked"
-          action: "Nobody is debited for it by itself. `paycore repayment suspense` lists each payment; ask whoever has had it, and `paycore repayment clear --collect` it."
+          summary: "shard {{ $labels.shard }}: banks have paid {{ $value }} minor units of {{ $labels.currency }} after a refund, or without a request"
+          action: "No account is debited automatically. List the payments with `paycore repayment suspense`, contact each recipient, and collect the money with `paycore repayment clear --collect`."
       - alert: PaycoreWebhookBacklog
         expr: max by (job, shard) (max_over_time(paycore_webhook_backlogged_endpoints[2m])) > 0
         for: 15m
@@ -224,5 +224,5 @@ groups:
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: "{{ $value | humanize }} requests a second use a key that names another request"
-          action: "A client makes its keys wrongly. It is refused, and nothing is lost; tell whoever runs it."
+          summary: "{{ $value | humanize }} requests a second reuse the idempotency key of a different request"
+          action: "A client is reusing keys. These requests are rejected, and no money is affected. Notify the client's owner."

@@ -1,9 +1,9 @@
-# promtool test rules: each alert fires when it must, and the gravest do not when they must not.
+# promtool test rules: each alert fires on its condition, and the most severe ones stay silent otherwise.
 rule_files: [alerts.yaml]
 evaluation_interval: 15s
 
 tests:
-  - name: money that does not add up wakes somebody at once
+  - name: an imbalance or a divergence fires at once
     interval: 15s
     input_series:
       - {series: 'paycore_ledger_imbalance_minor{job="paycore",instance="n1",shard="0",currency="CNY"}', values: '0 0 0 0 -1 -1'}
@@ -17,14 +17,14 @@ tests:
           - exp_labels: {severity: critical, job: paycore, instance: n1, shard: "0", currency: CNY}
             exp_annotations:
               summary: "shard 0: debits and credits in CNY differ by -1 minor units"
-              action: "Money was made or lost: a bug or a corruption. Stop the gateways. Keep every node's data as it is. Compare the replicas' digests."
+              action: "A bug or data corruption has created or lost money. Stop the gateways, leave every node's data untouched, and compare the replicas' digests."
       - eval_time: 1m
         alertname: PaycoreReplicasDiverged
         exp_alerts:
           - exp_labels: {severity: critical, job: paycore, instance: n1, shard: "0"}
             exp_annotations:
               summary: "shard 0: no majority of replicas agrees on the ledger"
-              action: "The shard writes no more. Find out which replica is right by digests and checkpoints before anything is restarted."
+              action: "The shard has stopped accepting writes. Before any restart, compare digests and checkpoints to find the correct replica."
 
   - name: a replica disagrees with a seal
     interval: 15s
@@ -41,7 +41,7 @@ tests:
               summary: "n1: a replica's hash of a day differs from the seal"
               action: "Keep a copy of every node's data. Run `paycore cluster seals` to see which replicas differ."
 
-  - name: an election is no alarm, a shard without a leader is one
+  - name: an election does not fire, but a shard without a leader does
     interval: 15s
     input_series:
       - {series: 'paycore_raft_leader{job="paycore",instance="n1",shard="0"}', values: '1 0 0 0 0 0 0'}
@@ -57,7 +57,7 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreNoLeader",alertstate="firing",job="paycore",severity="critical",shard="0"}', value: 1}
 
-  - name: the rest fires for its reason
+  - name: each other alert fires on its condition
     interval: 1m
     input_series:
       - {series: 'up{job="paycore-node",instance="n1"}', values: '0x45'}
@@ -117,7 +117,7 @@ tests:
           - {labels: '{alertname="PaycoreSlowSync"}', value: 1}
           - {labels: '{alertname="PaycoreSlowTurns"}', value: 1}
 
-  - name: a disk that fills is seen a day before
+  - name: a filling disk is reported a day ahead
     interval: 4m
     input_series:
       - {series: 'paycore_disk_free_bytes{job="paycore",instance="n1"}', values: '800000-4000x35'}
@@ -130,7 +130,7 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreDiskFilling",alertstate="firing",instance="n1",job="paycore",severity="warning"}', value: 1}
 
-  - name: a repayment that needs a person is not forgotten between two inquiries
+  - name: a repayment that needs manual action keeps firing between inquiries
     interval: 4m
     input_series:
       - {series: 'paycore_manual_inquiries_total{job="paycore",instance="n1"}', values: '0x4 1x20'}
@@ -161,7 +161,7 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreWebhooksGivenUp",alertstate="firing",instance="n2",job="paycore",severity="warning"}', value: 1}
 
-  - name: what a bank has paid after a refund is one alert, until it is collected
+  - name: a bank's payment after a refund is one alert, until it is collected
     interval: 1m
     input_series:
       - {series: 'paycore_ledger_total_minor{job="paycore",instance="n1",shard="0",currency="CNY",kind="late"}', values: '0x4 600x5 0x5'}
@@ -199,7 +199,7 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="PaycoreThreadSaturated",alertstate="firing",instance="g1",job="paycore",severity="warning",thread="worker-0"}', value: 1}
 
-  - name: a backup is behind by its newest report, and is missed when no node has one
+  - name: backup lag uses the newest report, and fires when no node reports it
     interval: 1m
     input_series:
       - {series: 'paycore_backup_lag_seconds{job="paycore",instance="n1"}', values: '1+60x10'}
