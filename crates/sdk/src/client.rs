@@ -1,4 +1,4 @@
-//! The client: one connection, and what can be sent over it.
+//! The client: one connection to a gateway, and the calls that send requests over it.
 
 use std::time::Duration;
 
@@ -21,15 +21,15 @@ use crate::request::Request;
 use crate::session::Session;
 use crate::tls::Tls;
 
-/// How long making a connection may take.
+/// The connect timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 
-/// How often a silent server is asked for a sign of life, and how long it may take: a dead one is noticed within a
-/// call's usual deadline.
+/// The HTTP/2 keep-alive interval and timeout. Together they detect a dead server within a call's
+/// default timeout.
 const PING_EVERY: Duration = Duration::from_secs(3);
 const PING_MAX: Duration = Duration::from_secs(3);
 
-/// Bytes that may be on their way to us unread: a few full answers.
+/// The HTTP/2 receive window: room for a few responses of the maximum size.
 const WINDOW_BYTES: u32 = 8 << 20;
 
 /// A connection to a gateway. Clones share it; calls may overlap.
@@ -198,12 +198,12 @@ fn batch<'a>(requests: impl Iterator<Item = &'a Request>) -> v1::SubmitBatchRequ
     v1::SubmitBatchRequest { requests: requests.map(Request::message).collect() }
 }
 
-/// Whether a gateway takes so many requests of so many bytes in one message.
+/// Checks that a batch is within the gateway's limits on requests and bytes.
 ///
 /// # Errors
-/// [`Error::Refused`], as the gateway would say it.
+/// The same [`Error::Refused`] that the gateway would return.
 pub(crate) fn check_size(requests: usize, bytes: usize) -> Result<(), Error> {
-    // A frame's number and time-out come on top.
+    // Leave room for a frame's id and timeout.
     let fits = bytes.saturating_add(64) <= MESSAGE_BYTES_MAX;
     if fits && (1..=BATCH_REQUESTS_MAX).contains(&requests) {
         return Ok(());
@@ -223,7 +223,7 @@ fn to(endpoint: String) -> Result<Endpoint, Error> {
         .initial_connection_window_size(WINDOW_BYTES))
 }
 
-/// An endpoint that trusts the system's authorities if it is an `https` one.
+/// An endpoint that trusts the system's certificate authorities if its scheme is `https`.
 fn by_scheme(endpoint: String) -> Result<Endpoint, Error> {
     let endpoint = to(endpoint)?;
     if endpoint.uri().scheme_str() != Some("https") {

@@ -107,11 +107,11 @@ pub fn without_faults(secret: Secret) -> serve::Bank {
     serve::Bank::new(secret, Book::default(), FaultProfile::default(), true)
 }
 
-/// The same with the payments of a file.
+/// Like [`without_faults`], with the payments of a data file.
 #[cfg(test)]
 pub(super) fn without_faults_with(secret: Secret, data: &std::path::Path) -> serve::Bank {
     serve::Bank::new(secret, Book::open(Some(data)).unwrap(), FaultProfile::default(), true)
 }
 
-/// The longest time that an answer takes on purpose, unless it is said.
+/// Maximum injected delay of a response.
 const SLOW: Duration = Duration::from_secs(2);

@@ -303,7 +303,8 @@ fn set_limit(args: &Limit, context: &CliContext<'_>) -> Result<(), Failure> {
     })
 }
 
-/// Who the customer is known to be, if that is said. What the cluster would refuse is refused before an account is opened.
+/// The customer's identity, if `--class` was given. It is validated here, before the account is
+/// opened.
 fn identity(args: &Open) -> Result<Option<Identity>, Failure> {
     let Some(class) = args.class else { return Ok(None) };
     let (is_name_checked, is_face_checked) = (args.name_checked, args.face_checked);
@@ -318,7 +319,8 @@ fn identity(args: &Open) -> Result<Option<Identity>, Failure> {
     Ok(Some(Identity { class: class.into(), is_name_checked, is_face_checked }))
 }
 
-/// A second request, under the key of the first: whatever ends the command between the two, a repetition goes on where it ended.
+/// Sets the identity in a second request under the same key, so that rerunning an interrupted
+/// command resumes it.
 async fn identify(
     args: &Open,
     identity: Identity,
@@ -361,7 +363,7 @@ fn set_metadata(args: &SetMetadata, context: &CliContext<'_>) -> Result<(), Fail
     })
 }
 
-/// Sends a request that changes an account and makes nothing.
+/// Sends a request that changes an account and creates nothing.
 fn change(
     what: &'static str,
     request: Request,

@@ -144,7 +144,7 @@ pub(super) async fn give(
     Ok(Some(AliasScope::Local))
 }
 
-/// The user has said what the alias means, which replaces this tenant's local alias of that name.
+/// Removes this tenant's local alias of that name, which the user's explicit command replaces.
 fn remove_local(alias: &str, context: &CliContext<'_>) {
     let (alias, mut aliases) = (app::context::bare(alias), context.aliases().clone());
     let removed = app::block_on(async {

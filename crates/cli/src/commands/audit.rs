@@ -1,4 +1,4 @@
-//! `paycore audit`: whether the books of the whole cluster add up, now, while money moves.
+//! `paycore audit`: checks that the books of the whole cluster balance, while payments continue.
 
 mod credit;
 mod export;
@@ -182,7 +182,7 @@ impl Show for Found {
                 customers, under_way, suspense, orders, banks, fees, opening, reserve, ..
             } = sum;
             text.push_str(&format!(
-                "\n  customers {customers} · under way {under_way} · suspense {suspense} · in orders {orders} · at banks {banks} · fees {fees} · opening {opening} · settled into the reserve {reserve}"
+                "\n  customers {customers} · in transit {under_way} · suspense {suspense} · in orders {orders} · at banks {banks} · fees {fees} · opening {opening} · settled into the reserve {reserve}"
             ));
             text.extend(sum.credit.as_ref().map(CreditBooks::text));
             if let Some(Income { collected, paid_out, payable }) = &sum.income {

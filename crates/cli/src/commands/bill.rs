@@ -1,4 +1,4 @@
-//! `paycore bill`: what has become of an account in a month, and files of a day.
+//! `paycore bill`: an account's monthly totals and daily bills.
 
 use std::fs::File;
 use std::io::Write;
@@ -148,7 +148,6 @@ fn read_month(text: &str) -> Result<(Time, Time), String> {
     Ok((first.start(), first.month().next().day(1).start()))
 }
 
-/// A summary as it is shown.
 #[derive(Debug, Serialize)]
 struct SummaryView {
     opening: Amount,
@@ -167,7 +166,7 @@ struct CreditView {
     amount: Amount,
 }
 
-/// One kind on one side.
+/// The total of one journal kind on the debit or the credit side.
 #[derive(Debug, Serialize)]
 struct LineView {
     kind: &'static str,

@@ -410,10 +410,10 @@ pub(super) fn currency_of(
     })
 }
 
-/// The card that a person means: by its name, or by what he calls it.
+/// Finds a card by its id or its label.
 ///
 /// # Errors
-/// When he has none of this name, or several.
+/// `CARD_NOT_FOUND` if no card has the label, or several do.
 pub(super) async fn find(
     client: &Client,
     account: AccountId,
@@ -439,7 +439,6 @@ pub(super) async fn find(
     }
 }
 
-/// Changes something about a card.
 fn change(
     what: &'static str,
     (account, card): (&str, &str),
@@ -473,7 +472,7 @@ fn change_card(
     finish((what, None), key, context, send)
 }
 
-/// Sends a request, and says what was done. A refusal names amounts in the currency.
+/// Sends a request and prints the result. `currency` formats the amounts in a rejection.
 fn finish(
     (what, currency): (&'static str, Option<Currency>),
     key: &KeyArg,

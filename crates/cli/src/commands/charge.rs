@@ -385,7 +385,6 @@ pub(super) fn read_charge(text: &str) -> Result<ChargeId, String> {
     text.strip_prefix("charges/").unwrap_or(text).parse().map_err(|why: IdError| why.to_string())
 }
 
-/// A charge as it is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct ChargeView {
     charge: String,

@@ -1,4 +1,4 @@
-//! `paycore code`: the codes by which people pay each other face to face.
+//! `paycore code`: QR codes for payments in person.
 
 use clap::Subcommand;
 use client::ChargeId;
@@ -77,7 +77,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     context.screen().show(&CodeView { code, expire_time })
 }
 
-/// A code as it is shown.
 #[derive(Debug, Serialize)]
 struct CodeView {
     code: String,

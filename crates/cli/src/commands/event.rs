@@ -161,7 +161,6 @@ fn watch(args: &Watch, context: &CliContext<'_>) -> Result<(), Failure> {
     })
 }
 
-/// An event as it is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct EventView {
     id: String,
@@ -250,7 +249,7 @@ impl EventView {
 
 impl Show for EventView {
     fn text(&self, paint: Paint) -> String {
-        // `paycore.charge.paid.v1` is for programs.
+        // Shorten `paycore.charge.paid.v1` to `charge.paid`.
         let word = self.r#type.trim_start_matches("paycore.").trim_end_matches(".v1");
         let amount = self.amount.as_ref().map(|amount| format!(" · {amount}")).unwrap_or_default();
         let payer = self.payer.as_ref().map(|payer| format!(" by {payer}")).unwrap_or_default();
@@ -272,7 +271,6 @@ impl Show for EventView {
     }
 }
 
-/// Events as they are shown.
 #[derive(Debug, Serialize)]
 struct EventsView {
     data: Vec<EventView>,

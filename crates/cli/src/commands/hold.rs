@@ -1,4 +1,4 @@
-//! `paycore hold`: money set aside, then moved, released, or timed out.
+//! `paycore hold`: places, posts, voids and shows holds.
 
 use std::time::Duration;
 
@@ -139,7 +139,7 @@ fn post(args: &Post, context: &CliContext<'_>) -> Result<(), Failure> {
         let money = match &args.amount {
             None => None,
             Some(written) => {
-                // What a decimal means depends on the currency, and only the hold knows that.
+                // Parsing the amount needs the hold's currency.
                 let hold = context.connect().await?.hold(args.hold, freshness(false)).await?;
                 Some(read_money(written, hold.currency.code())?)
             }

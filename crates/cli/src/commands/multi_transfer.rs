@@ -49,7 +49,7 @@ pub struct Args {
     format: Options,
 }
 
-/// A leg as it is written.
+/// A leg as the user wrote it, before its names and amount are resolved.
 #[derive(Debug, PartialEq, Eq)]
 struct Written {
     debit: String,

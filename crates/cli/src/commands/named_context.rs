@@ -106,7 +106,8 @@ impl Add {
     }
 }
 
-/// The path of an existing file. Links stay, because a mounted secret is replaced behind one.
+/// The absolute path of an existing file. Symlinks are not resolved, because a mounted secret is
+/// rotated behind one.
 fn absolute(file: &Path) -> Result<PathBuf, Failure> {
     let path = file.metadata().and_then(|_| std::path::absolute(file));
     path.map_err(|why| Failure::io(file.display(), &why))

@@ -1,4 +1,4 @@
-//! `paycore offer`: transfers that their receiver confirms.
+//! `paycore offer`: transfers that the receiver must accept.
 
 use clap::Subcommand;
 use client::{Client, NewOffer, OfferId, OfferState, Request};
@@ -141,7 +141,6 @@ pub(super) fn read_offer(text: &str) -> Result<OfferId, String> {
     text.strip_prefix("offers/").unwrap_or(text).parse().map_err(|why: IdError| why.to_string())
 }
 
-/// An offer as it is shown.
 #[derive(Debug, Serialize)]
 struct OfferView {
     offer: String,

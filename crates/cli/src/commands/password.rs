@@ -1,4 +1,4 @@
-//! `paycore password`: the payment password of whoever owns an account.
+//! `paycore password`: sets and checks a customer's payment password.
 
 use clap::Subcommand;
 use client::{Client, PasswordRequest};

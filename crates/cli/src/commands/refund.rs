@@ -60,7 +60,6 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     }
 }
 
-/// A refund as it is shown.
 #[derive(Debug, Serialize)]
 pub(super) struct RefundView {
     refund: String,

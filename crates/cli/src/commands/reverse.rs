@@ -95,7 +95,7 @@ impl Part {
             .metadata(self.annotation.metadata()?);
         app::block_on(async {
             let mut what = self.date.value_date.into_iter().fold(what, NewReversal::value_date);
-            // The original says which currency an amount is in.
+            // Parsing an amount needs the original transaction's currency.
             if self.has_amounts() {
                 let client = context.connect().await?;
                 let original = match client.get_transfer(id).await {

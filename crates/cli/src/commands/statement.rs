@@ -100,7 +100,7 @@ enum ByCard {
 }
 
 impl Args {
-    /// The command that asks the same, but for where it begins.
+    /// This command line without `--cursor`, for the hint about the next page.
     fn again(&self) -> String {
         let mut words = format!("paycore statement {} --limit {}", self.account, self.limit);
         for (flag, time) in [("since", self.since), ("until", self.until)] {
@@ -127,7 +127,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     let statement = Statement::read(account, &page, &context)
         .ok_or_else(|| Failure::new(UNKNOWN, "the server's postings cannot be read"))?;
     screen.show(&statement)?;
-    // Where JSON has it as a field, nobody needs it as words.
+    // `-o json` has the cursor as a field, so it needs no hint.
     if let (Some(cursor), Format::Table | Format::Jsonl) = (&statement.next_cursor, screen.format())
     {
         screen.say(format_args!("more: {} --cursor {cursor}", args.again()));
@@ -135,8 +135,8 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     Ok(())
 }
 
-/// One page, as the wire has it: the SDK walks whole statements; a command line wants the cursor itself. Where only one kind is wanted, pages
-/// that have none of it are passed by.
+/// Fetches one raw page, because the SDK's statement stream hides the cursor. With a filter, pages
+/// without a match are skipped.
 async fn page(
     args: &Args,
     account: AccountId,
@@ -204,7 +204,6 @@ struct Statement {
     has_more: bool,
 }
 
-/// One line of it.
 #[derive(Debug, Serialize)]
 struct Line {
     post_time: String,
@@ -230,7 +229,7 @@ struct Line {
 }
 
 impl Statement {
-    /// Reads a page; `None` when it makes no sense.
+    /// Converts a page. `None` if it is malformed.
     fn read(
         account: AccountId,
         page: &v1::ListPostingsResponse,
@@ -354,7 +353,7 @@ impl Show for Statement {
     }
 }
 
-/// Why money moved, for a person: `top-up`, or `refund of withdrawal`.
+/// A posting's reason for display, such as `top-up` or `refund of withdrawal`.
 pub(super) fn reason(kind: &str, repayment_kind: Option<&str>) -> String {
     match repayment_kind {
         Some(what) if kind == "repayment" => what.to_owned(),
@@ -363,7 +362,7 @@ pub(super) fn reason(kind: &str, repayment_kind: Option<&str>) -> String {
     }
 }
 
-/// A time of the wire in milliseconds.
+/// Converts a protobuf timestamp to milliseconds.
 fn read_time(stamp: &prost_types::Timestamp) -> Option<Time> {
     let whole = u64::try_from(stamp.seconds).ok()?.checked_mul(1_000)?;
     let part = u64::try_from(stamp.nanos).ok()?.checked_div(1_000_000)?;

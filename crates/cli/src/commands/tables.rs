@@ -140,7 +140,7 @@ impl Show for Found {
     }
 }
 
-/// A time of the wire, for people; `-` for none.
+/// Formats a protobuf timestamp, or `-` if there is none.
 pub(super) fn when(at: Option<&prost_types::Timestamp>) -> String {
     let read = at.and_then(wire::convert::read_time);
     read.map_or_else(|| "-".to_owned(), app::output::time)

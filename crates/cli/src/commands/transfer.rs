@@ -1,4 +1,4 @@
-//! `paycore transfer`: money from one account to another.
+//! `paycore transfer`: moves money from one account to another.
 
 use client::{Leg, Money, Request};
 

@@ -1,4 +1,4 @@
-//! `paycore unclaimed`: money that its receivers could not take.
+//! `paycore unclaimed`: funds that could not be credited to their receivers.
 
 use clap::Subcommand;
 use client::{Client, Unclaimed, UnclaimedId};

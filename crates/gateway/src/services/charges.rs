@@ -11,7 +11,6 @@ use crate::call::Caller;
 use crate::reads::ReadOptions;
 
 impl Api {
-    /// Makes a charge.
     pub(crate) async fn create_charge(
         &self,
         grant: &Grant,

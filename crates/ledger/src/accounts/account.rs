@@ -1,10 +1,13 @@
-//! One account: what it has, what is spoken for, and how a debit or a credit changes it.
+//! An account's balance and holds, and how debits and credits change them.
 //!
-//! The functions here compute new values and write nothing: [`crate::history::journal`] alone writes accounts.
+//! The functions here return new values and write nothing. Only [`crate::history::journal`] writes
+//! accounts.
 //!
 //! Invariants:
-//! - `available = posted − held ≥ 0` for every wallet, at every log index (I4). [`crate::treasury`] has the accounts with a limit.
-//! - A closed account has neither balance nor holds, and never opens again (I12). Only its freezes change.
+//! - `available = posted − held ≥ 0` for every wallet, at every log index (I4). See
+//!   [`crate::treasury`] for accounts with an overdraft limit.
+//! - A closed account has neither balance nor holds, and never reopens (I12). Only its freezes
+//!   change.
 
 mod encoding;
 
@@ -19,10 +22,11 @@ use crate::model::id::{AccountId, TenantId, Time};
 use crate::plant::Plant;
 use crate::protocol::rejection::Rejection;
 
-/// The most a bounded account may hold, in minor units: it must fit the wire's `int64` with room to add one amount.
+/// The largest balance of a bounded account, in minor units. It fits the API's `int64` with room to
+/// add one amount.
 pub const BALANCE_MAX: i128 = 1_000_000_000_000_000_000;
 
-/// The freezes of an account, one place for each authority.
+/// An account's freezes, at most one per authority.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Freezes {
     user: Option<FreezeScope>,
@@ -43,7 +47,6 @@ struct Imposed {
 }
 
 impl Freezes {
-    /// The freeze of one authority.
     #[must_use]
     pub const fn of(&self, authority: Authority) -> Option<FreezeScope> {
         match authority {
@@ -56,7 +59,7 @@ impl Freezes {
         }
     }
 
-    /// These freezes with one authority's replaced.
+    /// Replaces one authority's freeze.
     #[must_use]
     pub const fn with(mut self, authority: Authority, scope: Option<FreezeScope>) -> Self {
         match authority {
@@ -67,13 +70,13 @@ impl Freezes {
         self
     }
 
-    /// These freezes after the operator has replaced or lifted the risk freeze, whoever placed it.
+    /// Sets or lifts the risk freeze as the operator, which also removes the tenant's risk freeze.
     pub(crate) fn with_operator_risk(self, operator: Option<FreezeScope>) -> Self {
         Self { risk: None, ..self }
             .with_imposed(Imposed { operator, ..self.imposed.unwrap_or_default() })
     }
 
-    /// These freezes with or without the [closing freeze](crate::Closing).
+    /// Sets or lifts the [closing freeze](crate::Closing).
     #[must_use]
     pub fn with_closing(self, is_closing: bool) -> Self {
         self.with_imposed(Imposed { is_closing, ..self.imposed.unwrap_or_default() })
@@ -101,7 +104,7 @@ impl Freezes {
         self.stops_debit().then_some(scope)
     }
 
-    /// Whether any freeze stops debits: every freeze does.
+    /// Every freeze blocks debits.
     #[must_use]
     pub const fn stops_debit(&self) -> bool {
         self.user.is_some()
@@ -110,7 +113,6 @@ impl Freezes {
             || self.imposed.is_some()
     }
 
-    /// Whether any freeze stops credits.
     #[must_use]
     pub fn stops_credit(&self) -> bool {
         [self.user, self.risk, self.judicial, self.imposed_scope()]
@@ -118,30 +120,24 @@ impl Freezes {
     }
 }
 
-/// An account as the ledger keeps it: 80 bytes.
+/// An account's stored state, in 80 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Account {
-    /// Its id.
     pub id: AccountId,
-    /// The sum of its journals on its normal side, in minor units. Only a wallet's is never below zero.
+    /// The balance on its normal side, in minor units. A wallet's is never negative.
     pub posted: i128,
     /// The sum of its active holds, in minor units.
     pub held: u64,
-    /// How often it has changed.
+    /// Incremented by each change.
     pub version: u64,
-    /// When it was opened.
     pub opened_at: Time,
-    /// Whose it is.
     pub tenant: TenantId,
-    /// How many active holds it has.
+    /// The number of active holds.
     pub holds: u32,
-    /// Its currency.
     pub currency: Currency,
-    /// Its kind.
     pub kind: AccountKind,
-    /// Who has frozen it.
     pub freezes: Freezes,
-    /// Whether it is closed, for ever.
+    /// Closing is permanent.
     pub closed: bool,
     /// Whether every debit needs the approval of the [`crate::Guard`].
     pub protected: bool,
@@ -150,7 +146,6 @@ pub struct Account {
 }
 
 impl Account {
-    /// A new account with nothing in it.
     #[must_use]
     pub const fn new(
         id: AccountId,
@@ -176,16 +171,13 @@ impl Account {
         }
     }
 
-    /// What it can pay without an overdraft: posted less held, at least 0.
+    /// The balance available without an overdraft: posted less held, and at least 0.
     #[must_use]
     pub fn available(&self) -> u64 {
         u64::try_from(self.posted.saturating_sub(i128::from(self.held))).unwrap_or(0)
     }
 
-    /// The account after paying from its own money.
-    ///
-    /// # Errors
-    /// Closed, frozen, or not enough available.
+    /// The account after a debit. Rejects a closed or frozen account, and insufficient funds.
     #[allow(
         clippy::inline_always,
         reason = "a call copies the account twice: 75 instructions of each transfer"
@@ -196,7 +188,8 @@ impl Account {
         self.moved(Side::Debit, amount)
     }
 
-    /// Rejects a debit or a hold of a closed or frozen account, and then one for more than is available.
+    /// Checks a debit or a hold: first that the account is open and not frozen, then that the funds
+    /// are available.
     #[allow(clippy::inline_always, reason = "as for `Self::after_debit`")]
     #[inline(always)]
     pub(crate) fn check_debit(&self, amount: Amount) -> Result<(), Rejection> {
@@ -207,10 +200,8 @@ impl Account {
         self.check_available(amount)
     }
 
-    /// The account after being paid.
-    ///
-    /// # Errors
-    /// Closed, frozen for credits, or too rich.
+    /// The account after a credit. Rejects an account that is closed, is frozen for credits, or
+    /// would exceed [`BALANCE_MAX`].
     #[inline]
     pub fn after_credit(&self, amount: Amount) -> Result<Self, Rejection> {
         self.check_open()?;
@@ -220,16 +211,14 @@ impl Account {
         self.moved(Side::Credit, amount)
     }
 
-    /// The account after money was set aside.
-    ///
-    /// # Errors
-    /// As [`Self::after_debit`], or too many holds.
+    /// The account after a hold is placed. Rejects as [`Self::after_debit`] does, and also if it
+    /// has too many holds.
     pub fn after_hold(&self, amount: Amount) -> Result<Self, Rejection> {
         self.check_debit(amount)?;
         self.with_hold(amount)
     }
 
-    /// The account with one more hold, whatever is available.
+    /// Adds a hold without checking the available balance.
     pub(crate) fn with_hold(&self, amount: Amount) -> Result<Self, Rejection> {
         if self.holds >= crate::accounts::hold::HOLDS_PER_ACCOUNT_MAX {
             return Err(Rejection::TooManyHolds);
@@ -240,11 +229,8 @@ impl Account {
         Ok(Self { held, holds: self.holds.saturating_add(1), ..self.changed() })
     }
 
-    /// The account after held money was moved. A freeze by user or risk does not stop it: the money was promised
-    /// before. A judicial freeze does.
-    ///
-    /// # Errors
-    /// Frozen by a court.
+    /// The account after held money is posted. Only a judicial freeze blocks this, because the
+    /// money was committed before the freeze.
     pub fn after_post(&self, amount: Amount) -> Result<Self, Rejection> {
         self.check_open()?;
         if self.freezes.of(Authority::Judicial).is_some() {
@@ -253,42 +239,38 @@ impl Account {
         self.after_release(amount.minor(), false).moved(Side::Debit, amount)
     }
 
-    /// The account after held money was released; `ended` when the hold is over.
+    /// The account after held money is released. `ended` is true if this ends the hold.
     ///
     /// # Panics
-    /// When more is released than is held: the holds and the account have parted (I4).
+    /// If more is released than is held (I4).
     #[must_use]
     pub fn after_release(&self, minor: u64, ended: bool) -> Self {
-        let held = self.held.checked_sub(minor).expect("I4: an account holds what its holds say");
+        let held = self.held.checked_sub(minor).expect("I4: the held amount covers every hold");
         let ended = u32::from(ended);
         let holds = self.holds.checked_sub(ended).expect("I4: an account counts its holds");
         Self { held, holds, ..self.changed() }
     }
 
-    /// The account with one authority's freeze set or lifted.
+    /// Sets or lifts one authority's freeze.
     #[must_use]
     pub fn after_freeze(&self, authority: Authority, scope: Option<FreezeScope>) -> Self {
         Self { freezes: self.freezes.with(authority, scope), ..self.changed() }
     }
 
-    /// The account after the operator has set or lifted its risk freeze.
     pub(crate) fn after_operator_freeze(&self, scope: Option<FreezeScope>) -> Self {
         Self { freezes: self.freezes.with_operator_risk(scope), ..self.changed() }
     }
 
-    /// The account with its protection switched on or off.
     pub(crate) fn after_protect(&self, protected: bool) -> Self {
         Self { protected, ..self.changed() }
     }
 
-    /// The account, closed: whoever does that has seen that nothing keeps it open.
+    /// Closes the account. The caller must have checked for blockers.
     #[must_use]
     pub fn after_close(&self) -> Self {
         Self { closed: true, ..self.changed() }
     }
 
-    /// # Errors
-    /// [`Rejection::AccountClosed`].
     pub const fn check_open(&self) -> Result<(), Rejection> {
         if self.closed {
             return Err(Rejection::AccountClosed);
@@ -296,7 +278,7 @@ impl Account {
         Ok(())
     }
 
-    /// The account after a leg on one side, whatever its freezes: [`crate::history::journal`] uses it for system accounts.
+    /// The account after a debit or credit that ignores freezes, as needed for system accounts.
     #[inline]
     pub(crate) fn moved(&self, side: Side, amount: Amount) -> Result<Self, Rejection> {
         let minor = i128::from(amount.minor());

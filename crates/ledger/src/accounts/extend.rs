@@ -11,7 +11,7 @@ use crate::protocol::rejection::Rejection;
 pub const HOLD_MS_AT_ONCE_MAX: u64 = 30 * 86_400_000;
 
 impl Ledger {
-    /// Gives an active hold another deadline, counted from now. What is held stays as it is.
+    /// Sets an active hold's deadline to `timeout_ms` from now. The held amount does not change.
     pub(crate) fn extend_hold(
         &mut self,
         tenant: TenantId,

@@ -19,7 +19,7 @@ use crate::protocol::directory::{Name, Record};
 use crate::protocol::message::payment::Origin;
 use crate::protocol::rejection::Rejection;
 
-/// The operator funds tenants' accounts and pays out unclaimed money, so it may pay anybody.
+/// The operator funds tenants' accounts and pays out unclaimed money, so it may pay any tenant.
 pub(crate) const OPERATOR: TenantId = TenantId(0);
 
 impl Directory {

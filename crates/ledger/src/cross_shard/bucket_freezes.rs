@@ -85,7 +85,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the shards that it was sent to, a bit for each.
+    /// Returns a bitmask of the shards that it was sent to.
     fn send_freeze(&mut self, account: &Account, request: Option<TransferId>) -> u64 {
         let (merchant, tenant, scope) = (account.id, account.tenant, account.freezes.widest());
         let away = merchant.all_buckets().filter(|bucket| !self.is_here(bucket));

@@ -25,7 +25,7 @@ const OF_PAYEE: Family = Family(32);
 const METADATA_INDEX: Family = Family(33);
 const SPANS: Family = Family(34);
 
-/// A span has 65,536 log entries, so that most pages of a statement lie in a few of them.
+/// A span has 65,536 log entries, so that most pages of a statement fall into a few spans.
 const SPAN_BITS: u32 = 16;
 
 impl Annotated {
@@ -112,7 +112,6 @@ pub fn metadata_index(tenant: TenantId, kind: ObjectType, key: &str, value: &str
 /// An object in the metadata index. Only the shard that ran its request has the entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct IndexEntry {
-    /// The object.
     pub object: Annotated,
     /// The subject of its request: the payer or the hold of a transfer, or the charge of a refund.
     pub subject: u128,

@@ -30,7 +30,7 @@ impl Ledger {
         }
         let attached = request.command.operator_write();
         if let Some((tenant, mut what)) = self.classify(request, by.is_some(), fetched) {
-            // Such a record is of a payment, whose amount and payee the gateway has described.
+            // This is a payment, whose amount and payee the gateway has described.
             if let Some(attached) = attached.filter(|_| what.action == AuditAction::Suspense) {
                 let id = self.transfer_at(position);
                 what.detail = format!("{}; {} ({id})", what.detail, attached.what.detail);
@@ -45,7 +45,8 @@ impl Ledger {
         }
     }
 
-    /// Records a wrong password from the operator. Unlike other rejections it changes something: five of them lock the wallet.
+    /// Records a wrong password from the operator. Unlike other rejections it changes state: five
+    /// of them lock the wallet.
     #[cold]
     pub(crate) fn audit_rejection(
         &mut self,

@@ -30,7 +30,6 @@ const CHILD_OVERHEAD_BYTES: usize = 128;
 /// A child record.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Child {
-    /// Its place.
     pub sequence: Sequence,
     /// Its content, in its family's encoding.
     pub value: Arc<[u8]>,
@@ -39,22 +38,20 @@ pub struct Child {
 /// The order of a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum Direction {
-    /// By rising sequence.
+    /// By ascending sequence.
     OldestFirst,
-    /// By falling sequence.
+    /// By descending sequence.
     NewestFirst,
 }
 
 /// A read of one parent's children.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct ChildScan {
-    /// The parent.
     pub parent: Parent,
     /// The lower bound, excluded.
     pub after: Sequence,
     /// The upper bound, excluded.
     pub before: Sequence,
-    /// Which end it starts at.
     pub direction: Direction,
     /// Maximum number of children. Fewer are returned only if there are no more.
     pub limit: u16,

@@ -29,11 +29,9 @@ const TOTALS_PER_CHILD: usize = 128;
 /// One line of a trial balance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Total {
-    /// The currency.
     pub currency: Currency,
-    /// The kind of account.
     pub kind: AccountKind,
-    /// The shard's own account of that kind; `None` for the sum of the customers' accounts.
+    /// The system account of that kind. `None` for the sum of the customers' accounts.
     pub account: Option<AccountId>,
     /// In minor units, on the kind's normal side.
     pub balance: i128,

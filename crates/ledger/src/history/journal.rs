@@ -1,8 +1,8 @@
 //! Journals: balanced sets of postings, and the only way to write accounts.
 //!
-//! A journal is a list of legs, each one debit and one credit of the same amount, so it cannot be unbalanced (I1). Its
-//! legs carry the accounts as they will be: whoever builds a journal has checked everything, and writing it cannot
-//! fail.
+//! A journal is a list of legs, each one debit and one credit of the same amount, so it cannot be
+//! unbalanced (I1). A leg carries both accounts in their new state. All checks happen while a
+//! journal is built, so writing it cannot fail.
 
 mod backfilled;
 mod blocks;
@@ -22,22 +22,21 @@ use crate::model::amount::Amount;
 use crate::model::id::{AccountId, Time, TransferId};
 use crate::model::posting::{JournalKind, PostingKey};
 
-/// One leg: both accounts as they are after it.
+/// One leg, with both accounts in their state after it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PostedLeg {
     pub(crate) debit: Account,
     pub(crate) credit: Account,
     pub(crate) amount: Amount,
-    /// What a due account stands for here.
+    /// The remote account, if one side is a due account.
     pub(crate) remote: Option<Remote>,
 }
 
-/// What stands on another shard: a due account is there for it.
+/// The account on another shard that a due account stands in for.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Remote {
-    /// The account.
     pub(crate) account: AccountId,
-    /// The transfer, where it does not have its name from this journal.
+    /// The transfer's id, if it differs from this journal's.
     pub(crate) transfer: Option<TransferId>,
 }
 
@@ -47,17 +46,16 @@ impl PostedLeg {
     }
 }
 
-/// What a row of history knows of elsewhere.
+/// A row's references to other transfers and shards.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Links {
-    /// The transfer that it undoes.
+    /// The transfer that it reverses.
     pub(crate) reverses: Option<TransferId>,
-    /// What a due account stands for.
     pub(crate) remote: Option<Remote>,
 }
 
 impl Links {
-    /// Who is on the other side of a line: not the due account, but whom it stands for.
+    /// The counterparty of a line. A due account is replaced by the remote account.
     fn counter(&self, side: AccountId) -> AccountId {
         let remote = self.remote.map(|remote| remote.account);
         remote.filter(|_| AccountKind::reserves(side)).unwrap_or(side)
@@ -82,10 +80,10 @@ impl<'a> Journal<'a> {
     }
 }
 
-/// A leg as history keeps it in memory: both its postings in one row.
+/// A leg in memory, with both of its postings in one row.
 ///
-/// `debit_before` and `credit_before` are the places of the same accounts' previous lines, so that a statement walks
-/// one account's lines without an index.
+/// `debit_before` and `credit_before` link to each account's previous line, so that a statement can
+/// walk one account's lines without an index.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Row {
     pub(crate) debit: AccountId,
@@ -97,7 +95,7 @@ pub(crate) struct Row {
     pub(crate) index: u64,
     pub(crate) debit_before: LinePlace,
     pub(crate) credit_before: LinePlace,
-    /// Which of its chunk's remotes a due account stands for here, from 1 on; the chunk says that when it takes the row.
+    /// A 1-based index into the chunk's `remotes`, set when the chunk stores the row.
     pub(crate) remote: Option<NonZeroU32>,
     pub(crate) position: u16,
     pub(crate) leg: u8,
@@ -105,7 +103,7 @@ pub(crate) struct Row {
 }
 
 impl Row {
-    /// Where the same account's line before this row's lies.
+    /// The same account's previous line.
     pub(crate) const fn line_before(&self, is_credit: bool) -> LinePlace {
         if is_credit { self.credit_before } else { self.debit_before }
     }
@@ -153,7 +151,7 @@ impl Row {
     }
 }
 
-/// Where a line lies in the rows in memory: the row's number and the side. Zero is nowhere.
+/// A line's location in memory: its row number and side. Zero means none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LinePlace(u64);
 
@@ -168,7 +166,7 @@ impl LinePlace {
         Self(row.wrapping_add(1).wrapping_mul(2).wrapping_add(1))
     }
 
-    /// How many lines lie between the start of a row and this one. `None` if it is before that row.
+    /// The number of lines from the start of `row` to this one. `None` if it is before that row.
     pub(crate) fn number_from(self, row: u64) -> Option<usize> {
         self.0.checked_sub(Self::debit(row).0)?.try_into().ok()
     }
@@ -185,27 +183,25 @@ impl LinePlace {
 /// One debit or credit line on one account, with the balance after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Posting {
-    /// Where it stands.
     pub key: PostingKey,
-    /// The account on the other side.
+    /// The counterparty.
     pub counter: AccountId,
-    /// How much, in minor units.
+    /// In minor units.
     pub amount: u64,
     /// The account's balance after it, in minor units on its normal side.
     pub balance: i128,
-    /// When, in log time.
+    /// The log time.
     pub at: Time,
-    /// Why.
     pub kind: JournalKind,
-    /// The transfer that it undoes, if it does.
+    /// The transfer that it reverses, if any.
     pub reverses: Option<TransferId>,
-    /// The transfer that it is part of, where that does not have its name from this journal: money from another shard,
-    /// or back from it.
+    /// The transfer's id, if it differs from this journal's: for money from another shard, or
+    /// returned by one.
     pub part_of: Option<TransferId>,
 }
 
 impl Hash for Posting {
-    /// A posting that is part of its own journal hashes as it did before there were others.
+    /// `part_of` is hashed only if present, which keeps stored digests valid.
     fn hash<H: Hasher>(&self, state: &mut H) {
         let Self { key, counter, amount, balance, at, kind, reverses, part_of } = self;
         (key, counter, amount, balance, at, kind, reverses).hash(state);
@@ -216,7 +212,8 @@ impl Hash for Posting {
 }
 
 impl Posting {
-    /// The transfer that it is part of, of a posting in this shard's books: both sides of a transfer call it the same.
+    /// The id of the posting's transfer, which is the same on both sides. `shard` is the shard that
+    /// holds the posting.
     #[must_use]
     pub fn transfer(&self, shard: u16) -> TransferId {
         let PostingKey { index, position, .. } = self.key;

@@ -7,64 +7,68 @@ use crate::model::id::{AccountId, TenantId};
 use crate::model::released::growing_enum;
 use crate::model::slots::{SLOT_BITS, Slot};
 
-/// Which side makes the account grow.
+/// An account's normal side: the side that increases its balance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
-    /// A debit makes it grow: money we are owed, or have.
+    /// Assets and receivables.
     Debit,
-    /// A credit makes it grow: money we owe.
+    /// Liabilities and income.
     Credit,
 }
 
-/// The first half of a system account's id: a UUIDv8 ("custom"), which no client's UUIDv7 can be.
+/// The high half of a system account's id. It marks a UUIDv8, so it cannot collide with a client's
+/// UUIDv7.
 const SYSTEM_MARK: u128 = 0x5359_5354_454d_8000;
 
 const SYSTEM_MARK_SHIFT: u32 = 64;
 
 growing_enum! {
-    /// What kind of account. Encoded: kinds are only ever added at the end (A10).
+    /// The kind of an account. The enum is encoded, so new variants go at the end (A10).
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
     pub enum AccountKind, released as ReleasedAccountKind {
-        /// A customer's money (WAL 零钱): grows by credits, never below zero.
+        /// A customer's money (WAL 零钱). Credit-normal, and never below zero.
         Wallet,
-        /// The other side of opening balances, once per shard and currency: grows by debits, without bound.
+        /// The counterpart of opening balances, one per shard and currency. Debit-normal and
+        /// unbounded.
         Opening,
-        /// What this shard owes a peer shard (XDT 应付他片): grows by credits, without bound.
+        /// What this shard owes a peer shard (XDT 应付他片). Credit-normal and unbounded.
         DueTo(u16),
-        /// What a peer shard owes this one (XDF 应收他片): grows by debits, without bound.
+        /// What a peer shard owes this one (XDF 应收他片). Debit-normal and unbounded.
         DueFrom(u16),
-        /// Money that came back to a payer who is gone (SUS 挂账): grows by credits, without bound.
+        /// Returned money whose payer can no longer be credited (SUS 挂账). Credit-normal and
+        /// unbounded.
         Suspense,
-        /// What is in envelopes (ENV 红包): the sum of their orders' balances.
+        /// The control account of red envelopes (ENV 红包).
         Envelope,
-        /// What its receivers could not take (UNC 待领): the sum of the orders that offer it to them again.
+        /// The control account of payouts that their receivers could not accept (UNC 待领).
         Unclaimed,
-        /// What waits for its receivers to accept it (TRH 待收款): the sum of their orders' balances.
+        /// The control account of offers that await acceptance (TRH 待收款).
         Offer,
-        /// What is on its way to the banks whose cards are repaid (RPT 还款在途): the sum of its orders' balances.
+        /// The control account of card repayments in transit to banks (RPT 还款在途).
         Repayment,
-        /// What this shard owes a bank for what it has paid out (BKO 银行应付): grows by credits, without bound.
+        /// What this shard owes a bank for its payouts (BKO 银行应付). Credit-normal and unbounded.
         BankOut(u16),
-        /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Grows by debits, without bound.
+        /// Receivables for bank payments made after the payer was refunded (SUS 挂账). Debit-normal
+        /// and unbounded.
         Late,
-        /// What merchants were paid and have not been settled with (MPN 未结算): the sum of their charges' balances.
+        /// The control account of charges that are paid but not settled (MPN 未结算).
         Charge,
-        /// What this shard has earned by fees (IFE 手续费收入): grows by credits, without bound.
+        /// This shard's fee income (IFE 手续费收入). Credit-normal and unbounded.
         Fees,
-        /// What is known of customers: records that never have money.
+        /// The control account of customer records, which never hold money.
         Customer,
-        /// What a bank owes this shard for what it has taken in (BKI 银行应收): grows by debits, without bound.
+        /// What a bank owes this shard for its collections (BKI 银行应收). Debit-normal and unbounded.
         BankIn(u16),
-        /// Where accounts' events are sent: records that never have money.
+        /// The control account of webhook endpoints, which never hold money.
         Endpoint,
-        /// What the banks have settled, inwards less outwards (NOS 备付金), by the bank: grows by debits. What accounts were opened with is not in
-        /// it, so it has no bound.
+        /// Settled funds at one bank, inflows less outflows (NOS 备付金). Debit-normal. It excludes
+        /// opening balances, so it is unbounded.
         Reserve(u16),
     }
     added {
-        /// Money that passes through credit lines: the sum of their orders' balances.
+        /// The control account of credit lines.
         CreditLine,
-        /// Deposits of service orders (押金): the sum of their orders' balances.
+        /// The control account of service orders' deposits (押金).
         ServiceOrder,
         /// Principal that borrowers owe (贷款本金). See [`crate::Receivables`].
         PrincipalReceivable,
@@ -78,23 +82,24 @@ growing_enum! {
         PenaltyIncome,
         /// Debt that was written off, less what was recovered (核销).
         Expense,
-        /// What the lender has put up for the principal (资金方).
+        /// The lender's funding of the principal (资金方).
         LenderFunding,
-        /// What the operator has put up for losses that income does not cover (自有资金).
+        /// The operator's funding of losses that income does not cover (自有资金).
         OwnFunds,
         /// The part of the reserve that comes from lender funding and own funds.
         FundingReserve,
         /// Refunds and repayments that no credit line has applied yet, less payouts that none has booked yet.
         CreditClearing,
-        /// A tenant's account that may go below zero, as far as its limit.
+        /// A tenant's account that may go below zero, down to its limit.
         Overdraft,
-        /// The same, for the mirror of money outside: a bank account, or the issuer of an asset.
+        /// Like `Overdraft`, but mirrors outside money: a bank account, or the issuer of an asset.
         External,
-        /// What those two kinds are below zero. Only a cut has this total, and no account is of this kind.
+        /// The sum of the negative balances of `Overdraft` and `External` accounts. It is a total
+        /// in a cut, and no account has this kind.
         Overdrawn,
         /// A shard's part of the income that was paid out.
         DistributedIncome,
-        /// The other side of that.
+        /// The counterpart of `DistributedIncome`.
         IncomePayable,
         /// All payouts of income. Only the first shard has it.
         IncomePaid,
@@ -144,7 +149,7 @@ impl AccountKind {
         }
     }
 
-    /// The side that makes such an account grow.
+    /// The account's normal side.
     #[must_use]
     pub const fn side(self) -> Side {
         match self {
@@ -186,7 +191,7 @@ impl AccountKind {
         }
     }
 
-    /// Whether its balance has bounds: zero or its limit below, and [`BALANCE_MAX`] above.
+    /// Whether its balance must stay between zero (or its overdraft limit) and [`BALANCE_MAX`].
     #[must_use]
     pub const fn is_bounded(self) -> bool {
         !self.is_system()
@@ -198,7 +203,8 @@ impl AccountKind {
         matches!(self, Self::Overdraft | Self::External)
     }
 
-    /// Whether the shard owns it: made by the ledger on first use, never opened, frozen or closed by a request.
+    /// Whether it is a system account. The ledger creates those on first use, and no request opens,
+    /// freezes or closes them.
     #[must_use]
     pub const fn is_system(self) -> bool {
         !matches!(self, Self::Wallet | Self::Overdraft | Self::External)
@@ -232,7 +238,8 @@ impl AccountKind {
         Self::CreditClearing,
     ];
 
-    /// Its number among the control accounts, if it is one. Written into orders' ids: numbers are only ever added, up to 12.
+    /// Its number among the control accounts, if it is one. Order ids contain it, so numbers never
+    /// change. At most 12 fit.
     #[must_use]
     pub const fn control(self) -> Option<u8> {
         match self {
@@ -274,8 +281,8 @@ impl AccountKind {
         }
     }
 
-    /// The id of the shard's own account of this kind. System accounts exist once per shard and currency, so that no
-    /// posting ever crosses a shard for their sake.
+    /// The id of the shard's system account of this kind. System accounts exist once per shard and
+    /// currency, so posting to one never crosses shards.
     #[must_use]
     pub fn system_id(self, currency: Currency, slot: Slot) -> AccountId {
         let (kind, peer) = match self {
@@ -332,8 +339,8 @@ impl AccountKind {
         u16::from_be_bytes([high, middle])
     }
 
-    /// Whether an id is of the shape that only the shard's own accounts have. Nobody may open such an account: it would
-    /// take the place of one that the ledger has not made yet.
+    /// Whether an id is in the range of system accounts. A request must not open such an account,
+    /// because the ledger may need the id later.
     #[must_use]
     pub const fn reserves(id: AccountId) -> bool {
         id.to_u128() >> SYSTEM_MARK_SHIFT == SYSTEM_MARK
@@ -341,7 +348,8 @@ impl AccountKind {
 }
 
 impl AccountId {
-    /// Stands for all accounts of a tenant in its webhook endpoint. It is reserved, and no system account has it.
+    /// A wildcard for all accounts of a tenant, used by webhook endpoints. The id is reserved, and
+    /// no system account has it.
     #[must_use]
     pub const fn all_of(tenant: TenantId) -> Self {
         Self::from_u128(SYSTEM_MARK << SYSTEM_MARK_SHIFT | tenant.0 as u128)

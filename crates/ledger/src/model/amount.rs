@@ -1,7 +1,8 @@
-//! Amounts and currencies. Decimals stop here.
+//! Amounts and currencies.
 //!
-//! Decimals have many spellings of one value (`1.0`, `1.00`), and replicas compare bytes. So decimals live at the
-//! edge, and everything behind it counts whole minor units: fen, cents, yen.
+//! A decimal has many spellings of one value (`1.0`, `1.00`), and replicas compare bytes. So
+//! decimals are converted at the API, and everything behind it counts whole minor units: fen,
+//! cents, yen.
 
 use std::fmt;
 use std::num::NonZeroU64;
@@ -12,8 +13,8 @@ use bincode::error::{DecodeError, EncodeError};
 
 use crate::model::{asset, currencies};
 
-/// The largest amount a request may name, in minor units: ten trillion yuan. It leaves room for nine thousand of them
-/// in an `i64`, so that no sum of one batch can overflow.
+/// The largest amount in a request, in minor units: ten trillion yuan. Nine thousand of them fit an
+/// `i64`, so no sum over one batch can overflow.
 pub const AMOUNT_MAX: u64 = 1_000_000_000_000_000;
 
 /// A positive amount of money in minor units, 1 … [`AMOUNT_MAX`].
@@ -53,10 +54,10 @@ bincode::impl_borrow_decode!(Amount);
 pub struct Currency(u16);
 
 impl Currency {
-    /// The renminbi yuan, the currency of the worked examples.
+    /// The Chinese yuan.
     pub const CNY: Self = Self(156);
 
-    /// Sorts before every currency, and is none.
+    /// Not a currency, but a lower bound for ranges.
     pub(crate) const MIN: Self = Self(0);
 
     pub(crate) fn by_code(code: &str) -> Option<Self> {
@@ -110,7 +111,7 @@ impl Currency {
         10_u64.pow(self.exponent())
     }
 
-    /// Writes minor units as a person reads them: `-12.05` for −1,205 fen.
+    /// Formats minor units as a decimal: `-12.05` for −1,205 fen.
     #[must_use]
     pub fn display(self, minor: i128) -> String {
         let units = u128::from(self.minor_units());

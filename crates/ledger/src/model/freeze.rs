@@ -2,22 +2,22 @@
 
 use bincode::{Decode, Encode};
 
-/// What a frozen account may no longer do.
+/// What a freeze blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub enum FreezeScope {
-    /// Pay.
+    /// Outgoing payments.
     Debit,
-    /// Pay and be paid.
+    /// Outgoing and incoming payments.
     All,
 }
 
-/// On whose authority an account is frozen. Each lifts only its own freeze.
+/// Who placed a freeze. Each authority lifts only its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Hash)]
 pub enum Authority {
     /// The owner.
     User,
-    /// The risk department. Like the owner's, it does not stop posting a hold that was placed before it.
+    /// The risk department. Like the owner's freeze, it allows earlier holds to be posted.
     Risk,
-    /// A court. It stops posting holds too.
+    /// A court. Its freeze also blocks the posting of holds.
     Judicial,
 }

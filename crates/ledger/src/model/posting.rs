@@ -6,22 +6,22 @@ use bincode::{Decode, Encode};
 
 use crate::model::id::AccountId;
 
-/// Why money moved. Encoded: kinds are only ever added at the end (A10).
+/// Why money moved. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum JournalKind {
     /// An opening balance.
     Opening,
-    /// A transfer, of one leg or many.
+    /// A transfer with one or more legs.
     Transfer,
     /// Held money that was posted.
     Post,
-    /// The undoing of a transfer.
+    /// The reversal of a transfer.
     Reversal,
-    /// Money that another shard refused, back from it.
+    /// The return of a payment that another shard refused.
     Return,
-    /// Money for an order, or from one.
+    /// A payment to or from an order.
     Order,
-    /// Money from an order, back with whoever had paid it. No freeze stops it.
+    /// A refund from an order to its payer. Freezes do not block it.
     Refund,
     /// One shard's part of a transaction. From feature level 3.
     Transaction,
@@ -43,21 +43,19 @@ impl JournalKind {
     }
 }
 
-/// Where a posting stands: its account, and its place in the log.
+/// Identifies a posting by its account and its position in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct PostingKey {
-    /// The account.
     pub account: AccountId,
     /// The log index of the batch.
     pub index: u64,
-    /// The request's place in the batch.
+    /// The request's position in the batch.
     pub position: u16,
     /// The line in the journal: twice the leg, plus one for a credit.
     pub line: u8,
 }
 
 impl PostingKey {
-    /// Whether it is a credit.
     #[must_use]
     pub const fn is_credit(&self) -> bool {
         self.line % 2 == 1

@@ -18,7 +18,6 @@ pub enum TransactionState {
 }
 
 impl TransactionState {
-    /// Every state.
     pub const ALL: [Self; 4] = [Self::Held, Self::Posted, Self::Voided, Self::Expired];
 
     /// Its public name.

@@ -46,7 +46,6 @@ pub enum AuditAction {
 }
 
 impl AuditAction {
-    /// Every action.
     pub const ALL: [Self; 15] = [
         Self::OpeningBalance,
         Self::Freeze,
@@ -65,7 +64,7 @@ impl AuditAction {
         Self::Treasury,
     ];
 
-    /// Its public name, which is sealed and so never changes.
+    /// Its public name. It is hashed into the books, and so never changes.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -103,7 +102,6 @@ impl AuditAction {
 /// A privileged action. Apply writes these texts, so changing one needs a new feature level.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Privileged {
-    /// Its kind.
     pub action: AuditAction,
     /// What it was done to: an id, or a name such as `keys/shop`.
     pub subject: String,
@@ -125,9 +123,7 @@ pub struct Attribution {
 pub struct AuditRecord {
     /// The tenant that it concerns; 0 for the cluster.
     pub tenant: TenantId,
-    /// The action.
     pub what: Privileged,
-    /// The actor and the reason.
     pub by: Attribution,
 }
 
@@ -138,9 +134,8 @@ pub enum AuditEntry {
     Action(Privileged, Attribution),
     /// The seal of the oldest unsealed day.
     Seal(Seal),
-    /// How far the hash of a day has come. See [`crate::history::days::Chain::progress`].
+    /// The progress of a day's hash. See [`crate::history::days::Chain::progress`].
     Progress {
-        /// The day's number.
         number: u64,
         /// The hasher's state, which the ledger does not read.
         state: Vec<u8>,
@@ -161,9 +156,7 @@ impl AuditEntry {
 /// A day's link in the hash chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Seal {
-    /// The day's number.
     pub number: u64,
-    /// Its date.
     pub date: Date,
     /// The SHA-256 hash, which covers the seal before it.
     pub hash: [u8; 32],

@@ -14,6 +14,5 @@ pub struct BackfillStep {
     pub from: Vec<u8>,
     /// The cursor after it.
     pub to: Option<Vec<u8>>,
-    /// The children to write.
     pub children: Vec<NewChild>,
 }

@@ -40,7 +40,7 @@ impl Parent {
     }
 }
 
-/// A child's place among its siblings.
+/// A child's position among its siblings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Sequence {
     /// The log time of the entry that wrote it, or an earlier time if it was backdated.

@@ -19,51 +19,49 @@ use crate::protocol::rejection::Rejection;
 use crate::protocol::rejection::cause::Refusal;
 use crate::protocol::treasury::TreasuryMessage;
 
-/// What one shard tells another. Encoded: variants are only ever added at the end (A10).
+/// A message from one shard to another. The enum is encoded, so new variants go at the end (A10).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum Message {
-    /// Here is money.
+    /// A payment to credit.
     Pay(Payment),
-    /// What became of the payments among the messages from one number to another: those listed were refused, the rest
-    /// were credited. Every payment is settled once, in order.
+    /// The result of the payments among messages `from` to `to`. Those in `refused` were refused,
+    /// and the rest were credited. Every payment is settled once, in order.
     Settled {
-        /// The number of the first of them.
         from: u64,
-        /// The number of the last of them.
+        /// Inclusive.
         to: u64,
-        /// Those refused, in order, and why; a bounded number.
+        /// In order, and at most `REFUSED_MAX`.
         refused: Vec<(u64, Refusal)>,
     },
-    /// Here a consistent cut of this number was made: what comes before it belongs to the cut, what comes after does not.
+    /// The Chandy–Lamport marker of a consistent cut. The messages before it belong to the cut.
     Marker(u64),
-    /// The meta group to a shard: this is known from now on.
+    /// A directory change, from the meta group to a shard.
     Record {
-        /// Under which name.
         name: Name,
-        /// The version of the change.
+        /// The directory version of the change.
         version: u64,
-        /// What is known.
         record: Record,
     },
-    /// The meta group to a shard: it is this late, and everything published before was sent before.
+    /// A heartbeat from the meta group with its log time. Every change published before that time
+    /// has been sent.
     Told(Time),
-    /// A shard to the meta group: what it has heard.
+    /// A shard's acknowledgement to the meta group.
     Heard {
-        /// It was told that it is this late.
+        /// The time of the last [`Self::Told`] that the shard applied.
         at: Time,
-        /// The version of the last change that it was told of.
+        /// The version of the last directory change that the shard applied.
         version: u64,
     },
-    /// The same of a whole cut: whoever meets it keeps its accounts and holds too.
+    /// The marker of a whole cut, for which each shard also keeps its accounts and holds.
     WholeMarker(u64),
-    /// The same of a state cut: whoever meets it keeps all of its state.
+    /// The marker of a state cut, for which each shard keeps all of its state.
     StateMarker {
-        /// The cut's number.
         cut: u64,
-        /// The last message of the receiver's that the sender had applied when it made the cut.
+        /// The last of the receiver's messages that the sender had applied when it made the cut.
         inbox: u64,
     },
-    /// An order has something to say to an account of the receiver's. It is settled like a payment, so that nothing of it is kept for long.
+    /// A notice from an order to an account on the receiving shard. It counts towards the backlog
+    /// like a payment.
     Notice(Notice),
     /// A merchant with a bucket on the receiving shard was frozen or unfrozen.
     Freeze(BucketFreeze),
@@ -73,14 +71,14 @@ pub enum Message {
     Annotation(Box<(Annotated, StoredAnnotation)>),
     /// A message for an order on the receiving shard. It is settled like a notice.
     Order(Box<OrderMessage>),
-    /// Something about overdraft caps or distributed income. Never sent below level 3.
+    /// A message about overdraft caps or distributed income. Never sent below level 3.
     Treasury(Box<TreasuryMessage>),
     /// A step of a transaction, from feature level 3. It is settled like a notice.
     Transaction(Box<TransactionMessage>),
 }
 
 impl Message {
-    /// Whether it is no payment but counts towards [`UNSETTLED_MAX`].
+    /// Whether it counts towards [`UNSETTLED_MAX`] without being a payment.
     pub(crate) const fn is_notice(&self) -> bool {
         matches!(
             self,
@@ -98,25 +96,21 @@ impl Message {
     }
 }
 
-/// A message on its way: its number in the channel, from 1 on.
+/// A message with its number in the channel. Numbers start at 1.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Numbered {
-    /// Its number.
     pub number: u64,
-    /// What it says.
     pub message: Message,
 }
 
 /// A merchant's freeze, as sent to the shard of one of its buckets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct BucketFreeze {
-    /// The merchant's account.
     pub merchant: AccountId,
-    /// The merchant's tenant.
     pub tenant: TenantId,
     /// The widest of its freezes; `None` when the last one was lifted.
     pub scope: Option<FreezeScope>,
-    /// The request that waits for the confirmation, if one does.
+    /// The request that waits for the confirmation, if any.
     pub request: Option<TransferId>,
 }
 
@@ -147,7 +141,6 @@ pub(crate) enum MessageKind {
 pub enum Annotated {
     /// A request, by its place in the log: a transfer, a posted hold, a refund or an update.
     Transfer(TransferId),
-    /// A hold.
     Hold(HoldId),
     /// An account as it is now.
     Account(AccountId),
@@ -160,8 +153,6 @@ pub enum Annotated {
 /// An annotation and its author.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct StoredAnnotation {
-    /// The tenant that wrote it.
     pub tenant: TenantId,
-    /// The memo and the metadata.
     pub annotation: Annotation,
 }

@@ -11,7 +11,8 @@ use crate::protocol::child::{Family, Parent};
 use crate::protocol::transaction::TransactionLeg;
 
 impl Parent {
-    /// The versions of a [`TransactionRecord`], on the shard that its name gives. A rejected transaction has none.
+    /// The versions of a [`TransactionRecord`], on the shard in its id. A rejected transaction has
+    /// none.
     #[must_use]
     pub fn transaction(id: TransferId) -> Self {
         Self { family: Family(180), owner: id.packed() }
@@ -41,7 +42,6 @@ impl Parent {
 pub struct TransactionRecord {
     /// The tenant that created it.
     pub tenant: TenantId,
-    /// Its state.
     pub state: TransactionState,
     /// Its legs, in order.
     pub legs: Vec<TransactionLeg>,

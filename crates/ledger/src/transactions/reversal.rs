@@ -104,7 +104,8 @@ fn add_legs(totals: &mut [u64], reversal: &Part) {
 }
 
 impl Ledger {
-    /// The transaction that a reversal is, and what earlier ones have paid back. The last leg is undone first.
+    /// The transaction that carries out a reversal, and what earlier ones have paid back. The last
+    /// leg is undone first.
     pub(super) fn plan_reversal(
         &self,
         tenant: TenantId,

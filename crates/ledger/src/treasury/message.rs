@@ -9,7 +9,8 @@ impl Ledger {
         self.channels.send(peer, Message::Treasury(Box::new(message)));
     }
 
-    /// Takes a message, which is then settled like a notice. One that is not meant for this kind of group changes nothing else.
+    /// Applies a message, which is then settled like a notice. A message for the other kind of
+    /// group has no further effect.
     #[cold]
     pub(crate) fn take_treasury(
         &mut self,

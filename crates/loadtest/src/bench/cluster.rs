@@ -1,4 +1,5 @@
-//! A cluster of the run's own: real node processes and a gateway on this machine, with their data in the run's folder.
+//! The cluster that a run starts itself: real node processes and a gateway on this machine, with
+//! their data in the run directory.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -17,47 +18,45 @@ use super::status;
 use super::threads::Threads;
 use super::usage::Usage;
 
-/// How long a cluster may take to be ready: an election, and no data to read.
+/// The startup timeout. A new cluster has no data to load, and needs only an election.
 const READY_MAX: Duration = Duration::from_secs(60);
 
-/// What its bank keeps, what that signs with, how long it may take to pay, and what it does wrong.
+/// The simulated bank's data file, secret file and payment window.
 pub(super) const BANK_DATA: &str = "bank.jsonl";
 const BANK_SECRET: &str = "bank.secret";
 const BANK_WINDOW_S: u32 = 60;
 
-/// The same of one that errs in nothing: whoever has very much to pay takes his time.
+/// The payment window of a bank without faults. It is longer, because that bank may get a large
+/// backlog.
 const PATIENT_WINDOW_S: u32 = 3_600;
 const BANK_ERRORS: [&str; 6] =
     ["--drop", "--slow", "--later", "--decline", "--contradict", "--call-back"];
 
-/// What its gateway seals payment codes with.
+/// The file with the secret that encrypts payment codes.
 const CODE_SECRET: &str = "passwords.secret";
 
-/// How often it is asked.
+/// The polling interval for readiness.
 const READY_LOOK: Duration = Duration::from_millis(50);
 
-/// What a cluster is made of.
+/// The parameters of a new cluster.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Layout {
-    /// How many nodes.
     pub(super) nodes: u8,
-    /// How many shards.
     pub(super) shards: u16,
-    /// How many groups carry them.
+    /// The number of Raft groups.
     pub(super) groups: u16,
     /// The worker threads of each process.
     pub(super) threads: Threads,
-    /// What nodes keep their checkpoints in.
     pub(super) store: Store,
-    /// How many of a hundred things its bank does wrong in each way, if it has one.
+    /// The percentage for each of the bank's faults. `None` for no bank.
     pub(super) bank_errors: Option<u8>,
     /// Whether merchants are charged a fee, and customers can show payment codes.
     pub(super) is_retail: bool,
-    /// Where its test clock starts, if it has one.
+    /// The start time of the test clock, if there is one.
     pub(super) clock_start: Option<&'static str>,
 }
 
-/// The processes of a cluster. Dropped, it kills them.
+/// The processes of a cluster. They are killed when it is dropped.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     program: PathBuf,
@@ -68,7 +67,7 @@ pub(crate) struct Cluster {
     gateway: String,
     http: String,
     nodes: BTreeMap<u64, String>,
-    /// Where nodes and gateway show their metrics.
+    /// The admin addresses of the nodes and the gateway.
     admins: BTreeMap<Role, String>,
     processes: launcher::Cluster,
     /// What killed processes had used. The kernel forgets it with them.
@@ -76,7 +75,8 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Writes down a cluster on free ports; nothing runs yet. `program` is `paycore` itself.
+    /// Writes the topology of a cluster on free ports, without starting it. `program` is the
+    /// `paycore` binary.
     pub(super) fn lay_out(program: &Path, dir: &Path, layout: Layout) -> anyhow::Result<Self> {
         let Layout { shards, groups, threads, .. } = layout;
         // Two for each node, three for the gateway, one for the bank.
@@ -179,7 +179,6 @@ impl Cluster {
         Process::new(command, self.processes.log("scale"))
     }
 
-    /// Starts everything.
     pub(super) fn start_all(&self) -> anyhow::Result<()> {
         self.processes.roles().into_iter().try_for_each(|role| self.start(role).map(drop))
     }
@@ -201,7 +200,7 @@ impl Cluster {
         status::gateway_answers(&self.gateway).await.map(drop).context("the gateway")
     }
 
-    /// Starts the bank anew, which errs no more.
+    /// Restarts the bank without faults.
     pub(super) fn calm_bank(&self) -> anyhow::Result<()> {
         self.define_bank(0)?;
         self.kill(Role::Bank)?;
@@ -223,7 +222,6 @@ impl Cluster {
         self.start(role).map(drop)
     }
 
-    /// How many shards it has.
     pub(super) const fn shards(&self) -> u16 {
         self.shards
     }
@@ -248,24 +246,24 @@ impl Cluster {
         None
     }
 
-    /// Kills a process. Gives the id that it had; `None` when it did not run.
+    /// Kills a process, and returns its id. `None` if it was not running.
     pub(super) fn kill(&self, role: Role) -> anyhow::Result<Option<u32>> {
         let used = self.usage_of(role);
         self.past_usage.borrow_mut().insert(role, used);
         self.processes.kill(role)
     }
 
-    /// Starts a process that does not run. Gives its id.
+    /// Starts a stopped process, and returns its id.
     pub(super) fn start(&self, role: Role) -> anyhow::Result<u32> {
         self.processes.start(role)
     }
 
-    /// Processes that ended without being told to, and how.
+    /// Processes that exited unexpectedly, with their exit status.
     pub(super) fn died(&self) -> Vec<(Role, ExitStatus)> {
         self.processes.deaths()
     }
 
-    /// Stops everything: the gateway first, so that nothing new comes in.
+    /// Stops all processes. The gateway goes first, so that no new requests arrive.
     pub(super) async fn stop_all(&self) -> anyhow::Result<()> {
         let bank = self.bank.iter().map(|_| Role::Bank).collect();
         for roles in [vec![Role::GATEWAY], self.nodes().map(Role::Node).collect(), bank] {
@@ -274,7 +272,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// What each process used.
+    /// The resource usage of each process.
     pub(super) fn usage(&self) -> BTreeMap<String, Usage> {
         let roles = self.processes.roles().into_iter();
         roles.map(|role| (role.to_string(), self.usage_of(role))).collect()
@@ -285,13 +283,13 @@ impl Cluster {
         past.and(self.processes.pid(role).map(Usage::of).unwrap_or_default())
     }
 
-    /// Bytes on disk that each node takes.
+    /// The disk usage of each node.
     pub(super) fn disk_bytes(&self) -> BTreeMap<String, u64> {
         let bytes = |id| (Role::Node(id).to_string(), bytes_below(&self.processes.data(id)));
         self.nodes().map(bytes).collect()
     }
 
-    /// Removes what the nodes kept. They have stopped.
+    /// Deletes the nodes' data. They must have stopped.
     pub(super) fn remove_data(&self) -> anyhow::Result<()> {
         if self.bank.is_some() {
             for file in [BANK_DATA, BANK_SECRET] {
@@ -303,7 +301,6 @@ impl Cluster {
         std::fs::remove_dir_all(&data).with_context(|| format!("removing {}", data.display()))
     }
 
-    /// The nodes' ids.
     pub(super) fn nodes(&self) -> impl Iterator<Item = u64> + '_ {
         self.nodes.keys().copied()
     }
@@ -313,7 +310,7 @@ impl Cluster {
         &self.nodes
     }
 
-    /// The process id and the admin port of each node and gateway that runs.
+    /// The process id and the admin address of each running node and gateway.
     pub(super) fn admin_ports(&self) -> Vec<(u32, &str)> {
         let admins = self.admins.iter();
         admins.filter_map(|(role, admin)| Some((self.processes.pid(*role)?, &**admin))).collect()
@@ -335,7 +332,7 @@ impl Cluster {
     }
 }
 
-/// What a directory takes on disk. Files may come and go meanwhile; what cannot be read counts nothing.
+/// A directory's disk usage. Files may change meanwhile, and unreadable ones count as 0.
 fn bytes_below(dir: &Path) -> u64 {
     let Ok(entries) = std::fs::read_dir(dir) else { return 0 };
     let bytes = entries.flatten().map(|entry| match entry.metadata() {
@@ -351,7 +348,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_laid_out_is_a_topology() {
+    fn the_written_topology_is_valid() {
         let dir = tempfile::tempdir().unwrap();
         let layout = Layout {
             nodes: 3,

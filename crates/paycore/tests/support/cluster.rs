@@ -14,13 +14,13 @@ use tonic::transport::ClientTlsConfig;
 use super::wait::POLL_MIN;
 use super::{PATIENCE, free, get, until};
 
-/// How a node ends that an operator has restarted.
+/// The exit code of a node that an operator has asked to restart.
 const ASKS_TO_BE_RESTARTED: i32 = 75;
 
-/// So much of each node's log is shown when a test fails.
+/// The number of log lines per node that a failed test prints.
 const LAST_LINES: usize = 30;
 
-/// A cluster. Dropped, it is killed.
+/// A cluster of real processes, which are killed on drop.
 pub(crate) struct Cluster {
     pub(super) program: PathBuf,
     /// Declared before `home`, so that they end before it is removed.
@@ -31,7 +31,7 @@ pub(crate) struct Cluster {
     /// Nodes that are started with `--join`.
     pub(super) joining: BTreeSet<u64>,
     pub(crate) endpoint: String,
-    /// How a gateway of a cluster with TLS speaks to its nodes.
+    /// The TLS configuration for connecting to the nodes as a gateway.
     pub(super) tls: Option<ClientTlsConfig>,
     /// The gateway's HTTP address.
     pub(crate) http: String,
@@ -39,7 +39,7 @@ pub(crate) struct Cluster {
     pub(super) flags: Vec<String>,
     /// Every process's admin port, by the process's name.
     pub(super) admin: BTreeMap<String, String>,
-    /// What is in every process's environment.
+    /// Variables for every process's environment.
     pub(super) environment: Vec<(String, String)>,
     /// The shared cluster whose processes this one uses.
     pub(super) host: Option<Arc<Cluster>>,
@@ -55,17 +55,17 @@ impl Cluster {
         self.start_gateway();
     }
 
-    /// Where a node keeps what it knows.
+    /// A node's data directory.
     pub(crate) fn data(&self, id: u64) -> PathBuf {
         self.processes.data(id)
     }
 
-    /// Where files say at which failpoint a process is to die.
+    /// The directory of the files that arm failpoints.
     pub(crate) fn failpoints(&self) -> PathBuf {
         self.home.path().join("failpoints")
     }
 
-    /// What a process has said about itself.
+    /// A process's log output.
     pub(crate) fn log_of(&self, name: &str) -> String {
         std::fs::read_to_string(self.processes.log(name)).unwrap()
     }
@@ -76,14 +76,14 @@ impl Cluster {
         self.start_node_with(id, &topology);
     }
 
-    /// The same, with a topology file of its own.
+    /// Like [`Self::start_node`], with another topology file.
     pub(crate) fn start_node_with(&mut self, id: u64, topology: &Path) {
         let flags = self.joining.contains(&id).then(|| "--join".to_owned());
         let pid = self.spawn(Role::Node(id), topology, flags.as_slice());
         std::fs::write(self.home.path().join(format!("n{id}.pid")), pid.to_string()).unwrap();
     }
 
-    /// Starts a node that is to join: the topology names it from now on. Gives its address.
+    /// Adds a node to the topology and starts it with `--join`. Returns its address.
     pub(crate) fn join_node(&mut self, id: u64) -> String {
         let address = self.name_node(id);
         self.start_node(id);
@@ -91,7 +91,7 @@ impl Cluster {
         address
     }
 
-    /// Has the topology name a node no more that has left, and stops it.
+    /// Removes a retired node from the topology, and stops it.
     pub(crate) fn retire_node(&mut self, id: u64) -> ExitStatus {
         self.forget_node(id);
         self.stop_node(id)
@@ -103,7 +103,7 @@ impl Cluster {
         self.start_gateway_with(&topology);
     }
 
-    /// The same, with a topology file of its own.
+    /// Like [`Self::start_gateway`], with another topology file.
     pub(crate) fn start_gateway_with(&mut self, topology: &Path) {
         let flags = self.flags.clone();
         self.spawn(Role::GATEWAY, topology, &flags);
@@ -124,12 +124,12 @@ impl Cluster {
         self.with_started(Role::GATEWAY, Process::kill).unwrap();
     }
 
-    /// Kills a node as a power cut would.
+    /// Kills a node with SIGKILL.
     pub(crate) fn kill_node(&mut self, id: u64) {
         self.with_started(Role::Node(id), Process::kill).unwrap();
     }
 
-    /// Keeps a node's process from running for a while.
+    /// Pauses a node's process for `time`.
     pub(crate) fn suspend_node(&self, id: u64, time: std::time::Duration) {
         let send = |signal| self.with_started(Role::Node(id), |node| node.signal(signal)).unwrap();
         send(Signal::STOP);
@@ -166,8 +166,8 @@ impl Cluster {
         program.clone_into(&mut self.program);
     }
 
-    /// Watches over the nodes as a supervisor does, as long as `goes_on` says: who ends in good order, or asks to be
-    /// started again, is started again. Gives who that was, in turn.
+    /// Acts as a supervisor while `goes_on` returns true: restarts each node that exits with 0
+    /// or 75. Returns the restarted nodes in order.
     pub(crate) fn supervise(&mut self, mut goes_on: impl FnMut() -> bool) -> Vec<u64> {
         let began = Instant::now();
         let mut restarted = Vec::new();
@@ -186,7 +186,7 @@ impl Cluster {
         }
     }
 
-    /// Prints how each node does, and its last words: on another machine that is all that stays of a failure.
+    /// Prints each node's state and last log lines. In CI, that is all that remains of a failure.
     fn print_nodes(&self) {
         for id in self.ids() {
             let ended =
@@ -244,7 +244,7 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.print_nodes();
-            // Its logs say why.
+            // Keep the logs for diagnosis.
             self.home.disable_cleanup(true);
             eprintln!("the cluster's files are left in {}", self.home.path().display());
         }

@@ -15,7 +15,8 @@ layout! {
 }
 
 impl Terms {
-    /// The same, of an envelope that expires so many milliseconds after it is paid: [`OPEN_MS`] at the most, and that long for 0.
+    /// Encodes the terms with a lifetime, counted from the payment. It is at most [`OPEN_MS`], and
+    /// 0 means that maximum.
     #[must_use]
     pub fn encode_lasting(&self, ttl_ms: u64) -> Vec<u8> {
         // The bytes of a `NewEnvelope`, without a copy of the named shares.

@@ -40,10 +40,9 @@ impl BirthDate {
     }
 }
 
-/// What opens a score.
+/// The terms that open a score.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Terms {
-    /// The customer's wallet.
     pub account: AccountId,
     /// It is checked, and not kept in the record.
     pub born: BirthDate,

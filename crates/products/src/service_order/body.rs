@@ -15,7 +15,7 @@ use crate::score::Decision;
 /// How long an order waits for its confirmation: 30 days.
 const CONFIRM_MS: u64 = 30 * 24 * HOUR_MS;
 
-/// What the ledger keeps of a service order.
+/// The stored state of a service order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// Its terms, with the latest lines.
@@ -23,7 +23,6 @@ pub struct Body {
     /// Identifies the original terms, to tell a repetition from a conflict.
     pub(super) fingerprint: u128,
     pub(super) stage: Stage,
-    /// When it was created.
     pub created_at: Time,
     /// Its customer and the time of confirmation.
     pub confirmed: Option<(AccountId, Time)>,
@@ -35,7 +34,7 @@ pub struct Body {
     pub decision: Option<Decision>,
     /// Its total and schedule, once it is completed.
     pub collection: Option<Collection>,
-    /// How many payments it has asked for.
+    /// The number of payments that it has requested.
     pub(super) payments: u32,
     /// What paid it.
     pub paid_by: Option<PaidBy>,
@@ -51,7 +50,7 @@ pub struct Body {
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(super) enum Stage {
     Created,
-    /// The checks of a confirmation are under way.
+    /// The checks of a confirmation are in progress.
     Confirming {
         customer: AccountId,
         request: TransferId,

@@ -81,7 +81,7 @@ impl Client {
         self.read(v1::GetCreditLineRequest { name }).await
     }
 
-    /// Quotes everything that a wallet owes, dearest first.
+    /// Quotes everything that a wallet owes, most expensive first.
     pub async fn credit_debts(&self, account: AccountId) -> Result<v1::CreditDebts, Error> {
         let account = account_name(account);
         self.read(v1::GetCreditDebtsRequest { account }).await

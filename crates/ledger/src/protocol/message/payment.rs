@@ -9,26 +9,21 @@ use crate::model::posting::JournalKind;
 use crate::model::value_date::ValueDate;
 use crate::protocol::rejection::Rejection;
 
-/// Money for an account of the peer's.
+/// A payment to an account on the peer shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Payment {
-    /// The transfer it belongs to, by its name at home.
+    /// The transfer's id on the payer's shard.
     pub transfer: TransferId,
-    /// Who paid, at home.
     pub debit: AccountId,
-    /// Who is paid.
     pub credit: AccountId,
-    /// How much.
     pub amount: Amount,
-    /// In what.
     pub currency: Currency,
-    /// Why money moves.
     pub kind: JournalKind,
-    /// Which of the transfer's legs it is.
+    /// The index of this leg in the transfer.
     pub leg: u8,
-    /// Whether it is the only one: only then can the payee's side undo it.
+    /// Whether this is the transfer's only leg. Only then can the payee's shard reverse it.
     pub is_whole: bool,
-    /// The transfer that it undoes, if it does, by its name on the payee's shard.
+    /// The transfer that this reverses, by its id on the payee's shard.
     pub reverses: Option<TransferId>,
     /// The paying side, if the payee's shard must check tenant isolation. Never set at level 1.
     pub origin: Option<Origin>,
@@ -41,18 +36,17 @@ pub struct Payment {
 extended!(Payment { transfer, debit, credit, amount, currency, kind, leg, is_whole; reverses + origin + financing + value_date });
 
 impl Payment {
-    /// Whether it is an order's payout: then no key waits for what becomes of it.
+    /// Whether it is an order's payout, for whose result no key waits.
     pub(crate) fn is_from_order(&self) -> bool {
         OrderId::of_payee(self.debit).is_some() && self.financing.is_none()
     }
 }
 
-/// The paying side of a payment, as tenant isolation sees it.
+/// The payer's side of a payment, for the isolation check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Origin {
-    /// The paying tenant.
     pub tenant: TenantId,
-    /// When the hold or order that pays was opened. The end of time for a new payment.
+    /// When the paying hold or order was opened. The maximum time for a new payment.
     pub agreed_at: Time,
 }
 

@@ -16,10 +16,11 @@ impl Amount {
         Self::checked(minor).ok_or(ReleasedRejection::InvalidAmount)
     }
 
-    /// Reads an amount a person wrote. Too many digits is a refusal, never a rounding.
+    /// An amount from a decimal in major units. It is never rounded.
     ///
     /// # Errors
-    /// [`ReleasedRejection::InvalidAmount`] when it is not positive, too large, or finer than the currency's minor unit.
+    /// [`ReleasedRejection::InvalidAmount`] when it is not positive, too large, or finer than the
+    /// currency's minor unit.
     pub fn from_decimal(written: Decimal, currency: Currency) -> Result<Self, ReleasedRejection> {
         let minor = written
             .checked_mul(Decimal::from(currency.minor_units()))
@@ -73,7 +74,7 @@ mod tests {
             ("-1", "CNY"),
             ("10000000000000.01", "CNY"),
             ("79228162514264337593543950335", "CNY"),
-            // More digits than a product of decimals can keep.
+            // More digits than a `Decimal` multiplication preserves.
             ("1.0000000000000000000000000001", "CNY"),
             ("0.0000000000000000000000000001", "CNY"),
         ] {

@@ -6,7 +6,8 @@ use bincode::{Decode, Encode};
 
 use crate::protocol::rejection::{Rejection, ReleasedRejection};
 
-/// Why a payment was refused on its payee's shard. Encoded: reasons are only ever added at the end (A10).
+/// Why the payee's shard refused a payment. The enum is encoded, so new variants go at the end
+/// (A10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum Refusal {
     /// There is no such account.
@@ -17,14 +18,14 @@ pub enum Refusal {
     AccountFrozen,
     /// The account has another currency.
     CurrencyMismatch,
-    /// The account would hold too much.
+    /// The balance would exceed its maximum.
     BalanceLimit,
-    /// There is no such order, or it takes no such payment.
+    /// The order does not exist, or does not accept this payment.
     OrderNotPayable,
 }
 
 impl Refusal {
-    /// Every reason, in the order of their numbers.
+    /// Every variant, in encoding order.
     pub const ALL: [Self; 6] = [
         Self::AccountNotFound,
         Self::AccountClosed,
@@ -34,7 +35,7 @@ impl Refusal {
         Self::OrderNotPayable,
     ];
 
-    /// The rejection that the payer would have heard had the payee been on his shard.
+    /// The rejection that a same-shard payee would have caused.
     #[must_use]
     pub const fn rejection(self) -> ReleasedRejection {
         match self {
