@@ -24,7 +24,7 @@ use futures::TryStreamExt as _;
 
 use crate::history::{
     AccountSeen, Answer, Call, Done, End, EnvelopeSeen, HoldSeen, HoldStage, LARGE_MERCHANT,
-    LineKind, Picture, Refusal, Share, StatementLine,
+    LineKind, ReadAllResult, Refusal, Share, StatementLine,
 };
 
 pub(crate) use book::Book;
@@ -295,9 +295,9 @@ fn subject(book: &Book, call: Option<&Call>) -> anyhow::Result<(Subject, Operati
     })
 }
 
-async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<Picture, Error> {
+async fn read_all(client: &Client, book: &RefCell<Book>) -> Result<ReadAllResult, Error> {
     let pieces: Vec<Piece> = client.read_all(None).await?.try_collect().await?;
-    let mut picture = Picture::default();
+    let mut picture = ReadAllResult::default();
     let mut book = book.borrow_mut();
     for piece in pieces {
         match piece {

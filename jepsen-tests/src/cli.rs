@@ -179,7 +179,7 @@ fn in_hub(
     if let Some(net) = net::inherited()? {
         return go(around, net.as_ref());
     }
-    let why = if around.loopback { Some("of --loopback".to_owned()) } else { net::obstacle() };
+    let why = if around.loopback { Some("of --loopback".to_owned()) } else { net::unavailable() };
     let made = match why {
         Some(why) => Err(why),
         None => Net::make().map_err(|why| format!("{why:#}")),

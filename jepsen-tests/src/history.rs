@@ -33,7 +33,7 @@ pub(crate) use event::{
 };
 pub(crate) use seen::{
     AccountSeen, BankLine, ChargeSeen, ChargeStage, CustomerSeen, Done, EnvelopeSeen, HoldSeen,
-    HoldStage, LineKind, LineSeen, OfferSeen, OfferStage, Picture, RepaymentSeen, RepaymentStage,
+    HoldStage, LineKind, LineSeen, OfferSeen, OfferStage, ReadAllResult, RepaymentSeen, RepaymentStage,
     Share, StatementLine,
 };
 

@@ -94,12 +94,12 @@ impl Wanted {
         let all: Vec<Fault> =
             self.families.iter().flat_map(|family| family.faults.iter().copied()).collect();
         let needs_disks = all.iter().any(|fault| fault.needs() == Needs::Disks);
-        let no_disks = needs_disks.then(|| disks::obstacle(&self.out)).flatten();
+        let no_disks = needs_disks.then(|| disks::unavailable(&self.out)).flatten();
         // Only a planted build contains the name of this variable.
         let binary = self.binary();
         let is_planted = works(&["grep", "-q", "PAYCORE_CLOCK_FILE", &text(binary)]);
         let needs_true_time = self.workloads.iter().find_map(|workload| workload.needs_true_time());
-        let obstacle = |fault: &Fault| match fault.needs() {
+        let unavailable = |fault: &Fault| match fault.needs() {
             Needs::Planted if needs_true_time.is_some() => needs_true_time.map(str::to_owned),
             Needs::Nothing => None,
             Needs::Net => self.net.is_none().then(|| "there are no network namespaces".to_owned()),
@@ -110,10 +110,10 @@ impl Wanted {
         };
         let refused: Vec<String> = all
             .iter()
-            .filter_map(|fault| Some(format!("{}: {}", fault.name(), obstacle(fault)?)))
+            .filter_map(|fault| Some(format!("{}: {}", fault.name(), unavailable(fault)?)))
             .collect();
         let mut can = all.clone();
-        can.retain(|fault| obstacle(fault).is_none());
+        can.retain(|fault| unavailable(fault).is_none());
         for family in self.families.iter().filter(|family| !family.faults.is_empty()) {
             let has_any = family.faults.iter().any(|fault| can.contains(fault));
             anyhow::ensure!(
@@ -303,7 +303,7 @@ impl Shared {
             callers.push(tokio::task::spawn_local(self.clone().caller(number)));
         }
         if has_pictures(&wanted.workloads) {
-            callers.push(tokio::task::spawn_local(self.clone().photographer()));
+            callers.push(tokio::task::spawn_local(self.clone().read_all_loop()));
         }
         if wanted.workloads.contains(&Workload::Passwords) {
             callers.push(tokio::task::spawn_local(self.clone().guesser()));
@@ -318,7 +318,7 @@ impl Shared {
         let began = Instant::now();
         let mut nemesis = Nemesis::new(cluster, &self.recorder, wanted.seed);
         let until = u64::try_from(wanted.duration.as_nanos())?.saturating_add(self.recorder.now());
-        nemesis.torment(faults, until).await?;
+        nemesis.run_faults(faults, until).await?;
         tokio::time::sleep(wanted.duration.saturating_sub(began.elapsed())).await;
         self.over.set(true);
         self.recorder.phase("liveness")?;
@@ -398,7 +398,7 @@ impl Shared {
     }
 
     /// Makes one `read-all` after another.
-    async fn photographer(self: Rc<Self>) -> anyhow::Result<()> {
+    async fn read_all_loop(self: Rc<Self>) -> anyhow::Result<()> {
         let mut gateway = 0_usize;
         while !self.over.get() {
             if matches!(self.call(0, gateway, &Call::ReadAll).await?, End::Fail(..)) {

@@ -135,10 +135,10 @@ fn never_bit(history: &History) -> impl Iterator<Item = String> {
     for fault in &history.faults {
         let why =
             || (false, format!("at {} ms: {}", fault.began / 1_000_000, fault.evidence.join("; ")));
-        let (has_bitten, _) = kinds.entry(&fault.name).or_insert_with(why);
-        *has_bitten |= fault.bit;
+        let (has_effect, _) = kinds.entry(&fault.name).or_insert_with(why);
+        *has_effect |= fault.bit;
     }
-    let never = kinds.into_iter().filter(|(_, (has_bitten, _))| !has_bitten);
+    let never = kinds.into_iter().filter(|(_, (has_effect, _))| !has_effect);
     never.map(|(name, (_, why))| format!("{name} had no effect {why}"))
 }
 

@@ -94,7 +94,7 @@ fn gather(criterion: &mut Criterion) {
 
 /// A frame's path through the leader state: admission, sealing into an entry, and the replies.
 fn leader_state(criterion: &mut Criterion) {
-    let mut group = criterion.benchmark_group("desk");
+    let mut group = criterion.benchmark_group("leader state");
     group.throughput(Throughput::Elements(TRANSFERS_PER_BATCH));
     let (mut books, index) = bank();
     let batch = Batch::new(NOW, transfers(0).collect()).expect("a batch");

@@ -24,11 +24,8 @@ pub struct Invocation {
 }
 
 impl Invocation {
-    /// Gathers settings: files, environment, and flags above all. `flags` are the flags of a command that speaks for a
-    /// person; for those, and only those, the context file counts too.
-    ///
-    /// # Errors
-    /// When any of them is wrong.
+    /// Merges the settings of files, the environment and flags, of which flags win. Only a client
+    /// command has `flags`, and only it reads the context file.
     pub fn gather(
         global: &Global,
         connection: Connection,

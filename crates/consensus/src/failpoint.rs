@@ -41,7 +41,7 @@ mod planted;
 use std::fmt;
 
 #[cfg(not(feature = "planted"))]
-pub(crate) use absent::{Crew, Shift};
+pub(crate) use absent::{MembershipTracker, Shift};
 #[cfg(not(feature = "planted"))]
 pub use absent::{Traffic, arm, loses_payment};
 pub use ledger::Plant;
@@ -50,7 +50,7 @@ pub use observer::observe;
 pub use observer::{Observed, ShardStep};
 pub use operation::Operation;
 #[cfg(feature = "planted")]
-pub(crate) use planted::{Crew, Shift};
+pub(crate) use planted::{MembershipTracker, Shift};
 #[cfg(feature = "planted")]
 pub use planted::{Traffic, arm, loses_payment};
 

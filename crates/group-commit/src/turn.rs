@@ -127,7 +127,7 @@ impl<T> Driver<T> {
         }
         let sealed = self.group.lock().seal();
         self.has_turn = sealed.is_some();
-        Some(Batch { items: sealed?, flight: Flight { group: self.group.clone(), is_aloft: true } })
+        Some(Batch { items: sealed?, flight: Flight { group: self.group.clone(), holds_slot: true } })
     }
 }
 
@@ -154,14 +154,14 @@ pub struct Batch<T> {
 #[must_use = "dropping a flight frees its slot, but starts no driver"]
 pub struct Flight<T> {
     group: GroupCommit<T>,
-    is_aloft: bool,
+    holds_slot: bool,
 }
 
 impl<T> Flight<T> {
     /// Frees the slot. The caller becomes the driver if an item is queued and there is no driver.
     #[must_use = "a driver that is dropped drives nothing"]
     pub fn land(mut self) -> Option<Driver<T>> {
-        self.is_aloft = false;
+        self.holds_slot = false;
         let drives = {
             let mut queue = self.group.lock();
             queue.free_place();
@@ -173,7 +173,7 @@ impl<T> Flight<T> {
 
 impl<T> Drop for Flight<T> {
     fn drop(&mut self) {
-        if self.is_aloft {
+        if self.holds_slot {
             self.group.on_drop(Queue::free_place);
         }
     }

@@ -195,7 +195,7 @@ async fn a_crash_at_any_call_costs_nothing_and_doubles_nothing() {
             let bank = Bank::new(move |call| if call == at { crash } else { Mood::Answers });
             let killed = tokio::time::timeout(Duration::from_secs(60), fixture.import(&bank)).await;
             assert!(killed.is_err(), "call {at} came back");
-            let bank = bank.with_mood(|_| Mood::Answers);
+            let bank = bank.with_faults(|_| Mood::Answers);
             let summary = fixture.import(&bank).await.unwrap();
             assert_eq!(summary.verdict(), Ok(()), "{crash:?} at call {at}");
             check_exactly_once(&bank, &file, 3);
@@ -235,7 +235,7 @@ async fn outcomes_unknown_at_the_deadline_are_reported_as_unknown() {
     assert_eq!(summary.verdict().unwrap_err().exit(), 76);
     assert!(fixture.report().contains("unknown,OUTCOME_UNKNOWN"), "{}", fixture.report());
     // A second run finds that the payments were made.
-    let again = fixture.import(&bank.with_mood(|_| Mood::Answers)).await.unwrap();
+    let again = fixture.import(&bank.with_faults(|_| Mood::Answers)).await.unwrap();
     assert_eq!((again.tally.replayed, again.verdict()), (3, Ok(())));
 }
 
@@ -343,7 +343,7 @@ async fn a_killed_import_is_finished_from_a_sorted_copy() {
     let (first, copy) =
         (Fixture::with(MAP, file.as_bytes()), Fixture::with(MAP, sorted.as_bytes()));
     assert!(tokio::time::timeout(Duration::from_secs(60), first.import(&bank)).await.is_err());
-    let bank = bank.with_mood(|_| Mood::Answers);
+    let bank = bank.with_faults(|_| Mood::Answers);
     let stopped = copy.import(&bank).await.unwrap_err();
     assert!(stopped.message().contains("earlier import") && bank.calls() == 0, "{stopped}");
     let import = Job { on_paid: OnPaid::Skip, ..copy.job() }.prepare(quiet()).unwrap();

@@ -29,7 +29,7 @@ pub(crate) struct EntryOutput {
     /// While a transaction runs within a joint step: its messages, which skip the channels.
     pub(crate) direct: Option<Vec<(u16, TransactionMessage)>>,
     /// Whether the meta group is owed an acknowledgement.
-    pub(crate) heard_meta: bool,
+    pub(crate) owes_meta_ack: bool,
     /// Numbers the entry's events.
     pub(crate) numbering: Numbering,
     /// Numbers the entry's child records.

@@ -36,7 +36,9 @@
 //! | Module | Subject |
 //! | --- | --- |
 //! | `ledger`, `apply`, `audit` | The state, the function that changes it, and its invariants |
-//! | `model` | Ids, amounts, requests, outcomes and rejections |
+//! | `model` | Ids, amounts, keys and time |
+//! | `protocol` | Commands, messages between shards, outcomes and rejections |
+//! | [`feature`] | What each feature level brings |
 //! | `accounts` | Balances, transfers, holds and freezes |
 //! | `orders` | Money that a product keeps for a while |
 //! | `treasury` | Overdrafts, tenants' own assets, and payouts of income |
@@ -84,7 +86,7 @@ pub use accounts::account::{Account, BALANCE_MAX, Freezes};
 pub use accounts::buckets::{Buckets, Unsettled};
 pub use accounts::closing::Closing;
 #[cfg(next_level)]
-pub use accounts::extend::HOLD_MS_AT_ONCE_MAX;
+pub use accounts::extend::HOLD_TIMEOUT_MS_MAX;
 pub use accounts::funding::{Funding, collected_income, credit_net};
 pub use accounts::hold::{HOLDS_PER_ACCOUNT_MAX, Hold, HoldChange, HoldState};
 pub use accounts::owner::OwnerRecord;

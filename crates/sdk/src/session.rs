@@ -176,10 +176,10 @@ impl Driver {
                 let Some(frame) = self.incoming.recv().await else { return };
                 self.take(frame);
             }
-            match self.meanwhile(open(&mut dial)).await {
+            match self.while_disconnected(open(&mut dial)).await {
                 Ok((frames, answers)) => {
                     let answered_before = self.next_id;
-                    if matches!(self.ride(frames, answers).await, Ended::Done) {
+                    if matches!(self.run_stream(frames, answers).await, Ended::Done) {
                         return;
                     }
                     if self.next_id != answered_before {
@@ -189,13 +189,13 @@ impl Driver {
                 Err(refused @ Error::Refused { .. }) => self.give_up(&refused),
                 Err(_) => {}
             }
-            self.meanwhile(sleep(pauses.draw())).await;
+            self.while_disconnected(sleep(pauses.draw())).await;
         }
     }
 
     /// Awaits a future while no stream is open. It keeps accepting new frames and timing out old
     /// ones.
-    async fn meanwhile<T>(&mut self, something: impl Future<Output = T>) -> T {
+    async fn while_disconnected<T>(&mut self, something: impl Future<Output = T>) -> T {
         tokio::pin!(something);
         loop {
             let due = self.earliest();
@@ -203,7 +203,7 @@ impl Driver {
                 biased;
                 done = &mut something => return done,
                 frame = self.incoming.recv(), if self.is_open => {
-                    self.hear(frame);
+                    self.accept_frame(frame);
                 }
                 () = until(due) => self.expire(),
             }
@@ -224,7 +224,7 @@ impl Driver {
     }
 
     /// Sends the unanswered frames and then new ones, until the stream ends.
-    async fn ride(
+    async fn run_stream(
         &mut self,
         frames: mpsc::Sender<SessionRequest>,
         mut answers: impl Stream<Item = Result<SessionResponse, Status>> + Unpin,
@@ -248,7 +248,7 @@ impl Driver {
                     }
                 }
                 frame = self.incoming.recv(), if self.is_open && next.is_none() => {
-                    unsent.extend(self.hear(frame));
+                    unsent.extend(self.accept_frame(frame));
                 }
                 () = until(due) => self.expire(),
             }
@@ -256,7 +256,7 @@ impl Driver {
     }
 
     /// Accepts a frame from a caller. `None` means that all handles were dropped.
-    fn hear(&mut self, frame: Option<Frame>) -> Option<u64> {
+    fn accept_frame(&mut self, frame: Option<Frame>) -> Option<u64> {
         self.is_open = frame.is_some();
         frame.map(|frame| self.take(frame))
     }

@@ -59,7 +59,7 @@ impl Admin {
     ) -> Result<Self, Failure> {
         let address = ports.admin.as_deref();
         let listener = address.map(|address| {
-            let bound = ports.sockets.listen_for_another(address);
+            let bound = ports.sockets.listen_std(address);
             bound.map_err(|why| {
                 Failure::io(format!("the admin port cannot listen on {address}"), &why)
             })

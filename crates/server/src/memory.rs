@@ -18,7 +18,7 @@ const PURGE_DELAY_MS: &str = "-1";
 /// Sets the purge delay, unless the operator has. mimalloc reads it before `main` and has no safe
 /// setter, so the process re-executes itself with the same arguments. Call this before anything
 /// else.
-pub(super) fn keep_what_is_freed() {
+pub(super) fn keep_freed_memory() {
     if env::var_os(PURGE_DELAY).is_some() {
         return;
     }

@@ -103,7 +103,7 @@ async fn serve_until(
 
     actix::spawn(registrar.run());
     supervisor.ready();
-    let asked = asked_anywhere(asked, to_end.clone());
+    let asked = stop_requested(asked, to_end.clone());
     let context = |worker| NodeContext {
         addresses: node.addresses(),
         lane: node.shard_lane_of(worker),
@@ -139,7 +139,7 @@ fn may_call_out(settings: &dyn shard::SettingsRecord) -> bool {
 }
 
 /// Completes on a stop signal, or on a restart request through the operator API.
-async fn asked_anywhere(
+async fn stop_requested(
     asked: impl Future<Output = Result<(), Failure>>,
     mut to_end: watch::Receiver<bool>,
 ) -> Result<(), Failure> {

@@ -44,7 +44,7 @@ impl Sockets {
     }
 
     /// Like [`Self::listen`], for use on another runtime.
-    pub(crate) fn listen_for_another(&self, address: &str) -> io::Result<TcpListener> {
+    pub(crate) fn listen_std(&self, address: &str) -> io::Result<TcpListener> {
         let listener = self.take(address).map_or_else(|| TcpListener::bind(address), Ok)?;
         listener.set_nonblocking(true)?;
         rustix::net::listen(&listener, BACKLOG)?;

@@ -312,7 +312,7 @@ impl<A: AccountActor> LeaderState<A> {
             have_gone = true;
         }
         if have_gone {
-            self.pending.forget_gone(|frame| self.frames.is_waiting(frame));
+            self.pending.drop_ended_frames(|frame| self.frames.is_waiting(frame));
         }
         self.take_effects()
     }
@@ -411,7 +411,7 @@ impl<A: AccountActor> LeaderState<A> {
         books: &impl Books,
     ) -> Result<Away, Reply> {
         let away = self.check(request, shard, now, books).map_err(Reply::Failure)?;
-        match books.refusal_for_ever(request) {
+        match books.permanent_refusal(request) {
             Some(refusal) => Err(Reply::Answer(Answer { outcome: Err(refusal), replayed: false })),
             // Refuse it here, so that it does not fail an entry that also has a freeze or an audit.
             None if !books.has_room() && !request.command.may_use_reserve() => {
@@ -493,7 +493,7 @@ impl<A: AccountActor> LeaderState<A> {
     /// Answers a request that was in flight, and the duplicates that joined it.
     fn land(&mut self, key: &ScopedKey, waiter: Waiter, reply: Reply) {
         let joined = self.complete(key, waiter);
-        self.pending.needs_not(key);
+        self.pending.discard_early(key);
         self.answer(waiter, key.operation, &reply);
         for other in joined {
             self.answer(other, key.operation, &repeated(reply));

@@ -62,4 +62,4 @@ pub use rounds::Rounds;
 pub use run::{CrossShardBatchNo, Run};
 pub use service::{ShardHandle, Shards, shard_server};
 pub use tally::Tally;
-pub use transport::{ShardTransport, mailbox, nobody_leads};
+pub use transport::{ShardTransport, mailbox, no_leader_answer};

@@ -26,7 +26,7 @@ use wire::proto::cluster::{
     RecordSettingsRequest, RegroupRequest, RemoveLearnerRequest, ReplicaState, RestartNodeRequest,
     RetireNodeRequest, Role, SetDrainedRequest, StatePiece, TransferLeaderRequest, state_piece,
 };
-use wire::{Failure, FixedSettings, Obstacle};
+use wire::{Failure, FixedSettings, AdminError};
 
 use crate::actor::{Addresses, ListDayHashes};
 use crate::recorder::{Recorder, attribution};
@@ -37,7 +37,7 @@ const ADDRESS_LEN_MAX: usize = 260;
 
 /// How long to wait for a replica to reach a state cut, since it may lag behind its leader.
 const CUT_WAIT_MAX: Duration = Duration::from_secs(20);
-const CUT_LOOK: Duration = Duration::from_millis(20);
+const CUT_POLL_EVERY: Duration = Duration::from_millis(20);
 
 /// Concurrent readers of state cuts: one for each group that a node can have. Each holds a thread
 /// that mostly waits.
@@ -50,7 +50,7 @@ const REQUEST_BYTES_MAX: usize = 16 << 20;
 const PIECES_WAITING_MAX: usize = 2;
 
 /// The delay before a restart, so that the caller gets the response first.
-const ANSWER_FIRST: Duration = Duration::from_millis(100);
+const RESTART_DELAY: Duration = Duration::from_millis(100);
 
 /// A node's process, as the operator API sees it.
 #[derive(Clone)]
@@ -195,7 +195,7 @@ impl ClusterRpc for Operations {
             ));
         }
         if self.registrar.is_retired(node) {
-            return Err(wire::status::obstacle(Obstacle::NodeRetired { node }));
+            return Err(wire::status::admin_error(AdminError::NodeRetired { node }));
         }
         self.change(shard, Change::AddLearner { node, address }, by).await
     }
@@ -262,7 +262,7 @@ impl ClusterRpc for Operations {
         match drained {
             Ok(is_new) => Ok(Response::new(ChangeReply { is_new })),
             Err(DrainError::NoHeir(shard)) => {
-                Err(wire::status::obstacle(Obstacle::NoHeir { shard: shard.into() }))
+                Err(wire::status::admin_error(AdminError::NoHeir { shard: shard.into() }))
             }
             Err(DrainError::NotKept) => Err(wire::status::failure(Failure::DiskFull, None)),
         }
@@ -301,14 +301,14 @@ impl ClusterRpc for Operations {
         }
         let Some(ends) = &self.process.ends else {
             let node = self.node.id();
-            return Err(wire::status::obstacle(Obstacle::NodeUnsupervised { node }));
+            return Err(wire::status::admin_error(AdminError::NodeUnsupervised { node }));
         };
         Operation::RestartAsked.reached();
         self.record(AuditAction::Membership, self.node.id(), "asked to restart", by).await;
         tracing::info!(node = self.node.id(), "exiting for a restart");
         let ends = ends.clone();
         tokio::spawn(async move {
-            tokio::time::sleep(ANSWER_FIRST).await;
+            tokio::time::sleep(RESTART_DELAY).await;
             ends.send_replace(true);
         });
         Ok(Response::new(ChangeReply { is_new: true }))
@@ -386,7 +386,7 @@ impl ClusterRpc for Operations {
         let replica = u16::try_from(shard).ok().and_then(|shard| self.node.replica(shard));
         let replica = replica.ok_or_else(|| wire::status::failure(Failure::NoLeader, None))?;
         let image = state_image(&replica, cut).await;
-        let image = image.ok_or_else(|| wire::status::obstacle(Obstacle::CutGone { shard }))?;
+        let image = image.ok_or_else(|| wire::status::admin_error(AdminError::CutGone { shard }))?;
         let (pieces, stream) = mpsc::channel(PIECES_WAITING_MAX);
         tokio::task::spawn_blocking(move || send_state(&replica, &image, (&pieces, turn)));
         Ok(Response::new(ReceiverStream::new(stream)))
@@ -401,7 +401,7 @@ async fn state_image(replica: &Replica, cut: u64) -> Option<Arc<StateImage>> {
         if image.is_some() || began.elapsed() >= CUT_WAIT_MAX {
             return image;
         }
-        sleep(CUT_LOOK).await;
+        sleep(CUT_POLL_EVERY).await;
     }
 }
 
@@ -470,7 +470,7 @@ impl Operations {
 
     fn not_changed(&self, shard: u32, error: ChangeError) -> Status {
         let count = |number: usize| u64::try_from(number).unwrap_or(u64::MAX);
-        let obstacle = match error {
+        let admin_error = match error {
             ChangeError::NotLeader { leader } => {
                 let leader = leader.and_then(|node_id| {
                     Some(Leader { node_id, address: self.addresses.get(node_id)? })
@@ -478,19 +478,19 @@ impl Operations {
                 return wire::status::failure(Failure::NoLeader, leader.as_ref());
             }
             ChangeError::Unknown => return wire::status::failure(Failure::OutcomeUnknown, None),
-            ChangeError::UnderWay => Obstacle::ChangeUnderWay { shard },
-            ChangeError::Unreachable(node) => Obstacle::NodeUnreachable { node },
-            ChangeError::OtherDisk(node) => Obstacle::DiskMismatch { node },
-            ChangeError::Stranger(node) => Obstacle::NodeMismatch { node },
-            ChangeError::Behind { node, lag } => Obstacle::ReplicaBehind { node, lag },
+            ChangeError::UnderWay => AdminError::ChangeUnderWay { shard },
+            ChangeError::Unreachable(node) => AdminError::NodeUnreachable { node },
+            ChangeError::OtherDisk(node) => AdminError::DiskMismatch { node },
+            ChangeError::Stranger(node) => AdminError::NodeMismatch { node },
+            ChangeError::Behind { node, lag } => AdminError::ReplicaBehind { node, lag },
             ChangeError::AtRisk { alive, voters } => {
-                Obstacle::QuorumAtRisk { alive: count(alive), voters: count(voters) }
+                AdminError::QuorumAtRisk { alive: count(alive), voters: count(voters) }
             }
-            ChangeError::Leads(node) => Obstacle::ReplicaLeads { node },
-            ChangeError::WrongRole(node) => Obstacle::ReplicaRole { node },
-            ChangeError::MustNotLead(node) => Obstacle::NodeMustNotLead { node },
+            ChangeError::Leads(node) => AdminError::ReplicaLeads { node },
+            ChangeError::WrongRole(node) => AdminError::ReplicaRole { node },
+            ChangeError::MustNotLead(node) => AdminError::NodeMustNotLead { node },
         };
-        wire::status::obstacle(obstacle)
+        wire::status::admin_error(admin_error)
     }
 }
 

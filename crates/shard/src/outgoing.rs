@@ -39,7 +39,7 @@ pub trait Books {
     /// The payee of an active hold.
     fn payee_of(&self, hold: HoldId) -> Option<AccountId>;
     /// A request's rejection, if no log entry could change it.
-    fn refusal_for_ever(&self, request: &Request) -> Option<Rejection>;
+    fn permanent_refusal(&self, request: &Request) -> Option<Rejection>;
     /// The time of the meta group's last heartbeat.
     fn told(&self) -> Time;
     /// The feature level in the shard's replicated state.
@@ -67,8 +67,8 @@ impl Books for Ledger {
         self.hold(&hold).map(|hold| hold.credit)
     }
 
-    fn refusal_for_ever(&self, request: &Request) -> Option<Rejection> {
-        Self::refusal_for_ever(self, request)
+    fn permanent_refusal(&self, request: &Request) -> Option<Rejection> {
+        Self::permanent_refusal(self, request)
     }
 
     fn told(&self) -> Time {
@@ -105,8 +105,8 @@ impl Books for WholeBooks<'_> {
 
     /// A key that may be in a volume may already have an outcome, so it must go through the log
     /// (A4).
-    fn refusal_for_ever(&self, request: &Request) -> Option<Rejection> {
-        let refusal = self.ledger.refusal_for_ever(request);
+    fn permanent_refusal(&self, request: &Request) -> Option<Rejection> {
+        let refusal = self.ledger.permanent_refusal(request);
         refusal.filter(|_| !self.replica.may_be_cold(&request.scoped_key()))
     }
 

@@ -31,28 +31,28 @@ impl Pending {
     }
 
     /// Removes and returns a key's callers. If a request with this key is still in flight
-    /// (`flies`), the outcome is kept for it.
+    /// (`is_in_flight`), the outcome is kept for it.
     pub(crate) fn became_final(
         &mut self,
         key: &ScopedKey,
         outcome: Outcome,
-        flies: bool,
+        is_in_flight: bool,
     ) -> Waiters {
-        if flies {
+        if is_in_flight {
             self.early.insert(*key, outcome);
         }
         self.waiting.remove(key).unwrap_or_default()
     }
 
     /// Drops the early outcome of a key whose request was answered without becoming pending.
-    pub(crate) fn needs_not(&mut self, key: &ScopedKey) {
+    pub(crate) fn discard_early(&mut self, key: &ScopedKey) {
         if !self.early.is_empty() {
             self.early.remove(key);
         }
     }
 
     /// Drops the callers whose frame has ended with `OUTCOME_UNKNOWN`.
-    pub(crate) fn forget_gone(&mut self, is_waiting: impl Fn(FrameNo) -> bool) {
+    pub(crate) fn drop_ended_frames(&mut self, is_waiting: impl Fn(FrameNo) -> bool) {
         self.waiting.retain(|_, waiters| {
             waiters.retain(|(waiter, _)| is_waiting(waiter.frame));
             !waiters.is_empty()

@@ -27,7 +27,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// How long to wait for a reported change to appear in a local shard's directory.
 const RETURN_MAX: Duration = Duration::from_secs(5);
-const RETURN_LOOK: Duration = Duration::from_millis(100);
+const RETURN_POLL_EVERY: Duration = Duration::from_millis(100);
 
 #[derive(Clone)]
 pub struct Registrar {
@@ -79,7 +79,7 @@ impl Registrar {
         let comes_back = async {
             while self.known(node).is_none_or(|record| !record.is_retired) {
                 let _read = self.say(&report).await;
-                tokio::time::sleep(RETURN_LOOK).await;
+                tokio::time::sleep(RETURN_POLL_EVERY).await;
             }
         };
         Some(tokio::time::timeout(RETURN_MAX, comes_back).await.is_ok())

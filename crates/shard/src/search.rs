@@ -10,7 +10,7 @@
 
 /// The most consecutive hints to follow. A former leader names its successor, which may have handed
 /// over too.
-const WORDS_MAX: u8 = 3;
+const HINTS_MAX: u8 = 3;
 
 /// The state of the search for one shard's leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub(crate) struct Search {
 impl Search {
     /// The hinted node to try next, if any.
     pub(crate) fn named(&mut self) -> Option<u64> {
-        let named = self.named.take().filter(|_| self.words < WORDS_MAX)?;
+        let named = self.named.take().filter(|_| self.words < HINTS_MAX)?;
         self.words = self.words.saturating_add(1);
         Some(named)
     }
@@ -117,7 +117,7 @@ mod tests {
                 let mut search = Search::default();
                 for round in 0..5 {
                     let mut asked = BTreeSet::new();
-                    for _ in 0..all.len() * (likely.len() + 1) * (usize::from(WORDS_MAX) + 1) {
+                    for _ in 0..all.len() * (likely.len() + 1) * (usize::from(HINTS_MAX) + 1) {
                         let node = search.next(&likely, &all).unwrap();
                         asked.insert(node);
                         let named = says.get(usize::try_from(node).unwrap() - 1).copied();

@@ -28,7 +28,7 @@ type LikelyLeaders = Arc<dyn Fn(u16) -> Vec<u64> + Send + Sync>;
 #[derive(Clone)]
 pub struct ShardTransport {
     lane: ShardLane,
-    believes: LikelyLeaders,
+    likely_leaders: LikelyLeaders,
     searches: Arc<Mutex<BTreeMap<u16, Search>>>,
 }
 
@@ -39,13 +39,13 @@ impl std::fmt::Debug for ShardTransport {
 }
 
 impl ShardTransport {
-    /// `believes` gives a shard's likely leaders, the likeliest first.
+    /// `likely_leaders` gives a shard's likely leaders, the likeliest first.
     #[must_use]
     pub fn new(
         lane: ShardLane,
-        believes: impl Fn(u16) -> Vec<u64> + Send + Sync + 'static,
+        likely_leaders: impl Fn(u16) -> Vec<u64> + Send + Sync + 'static,
     ) -> Self {
-        Self { lane, believes: Arc::new(believes), searches: Arc::default() }
+        Self { lane, likely_leaders: Arc::new(likely_leaders), searches: Arc::default() }
     }
 
     /// A transport that tries the leader known to the local replica first, and then the voters in
@@ -87,7 +87,7 @@ impl ShardTransport {
     fn guess(&self, peer: u16) -> Option<u64> {
         let named = self.searches().entry(peer).or_default().named();
         named.or_else(|| {
-            let likely = (self.believes)(peer);
+            let likely = (self.likely_leaders)(peer);
             let mut others = self.lane.nodes();
             others.push(self.lane.node());
             self.searches().entry(peer).or_default().in_turn(&likely, &others)
@@ -102,7 +102,7 @@ impl ShardTransport {
 
 /// The answer to a cross-shard batch for a shard that is not on this node.
 #[must_use]
-pub fn nobody_leads() -> Bytes {
+pub fn no_leader_answer() -> Bytes {
     CrossShardAnswer::NotLeader(None).write()
 }
 
@@ -112,7 +112,7 @@ pub fn mailbox(shards: Shards) -> BatchHandler {
     Arc::new(move |shard, cross_shard_batch| {
         let actor = shards.borrow().get(&u32::from(shard)).map(|handles| handles.actor.clone());
         let Some(actor) = actor else {
-            return std::future::ready(nobody_leads()).boxed();
+            return std::future::ready(no_leader_answer()).boxed();
         };
         async move {
             let answer = actor.send(Deliver(cross_shard_batch)).await;

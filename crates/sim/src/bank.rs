@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use ledger::{AccountId, Order, OrderId, Time};
 use products::ExternalResult;
 use products::bank::Word;
-use products::repayment::{self, Action, BankCall, Body, errand};
+use products::repayment::{self, Action, BankCall, Body, bank_call};
 use runtime::simulated;
 
 use crate::machine::Calendar;
@@ -36,7 +36,7 @@ const ANSWER_MS: u64 = 400;
 const LATER_MS: u64 = 6_000;
 
 /// From this inquiry on, the bank loses no call or reply.
-const POLITE_FROM: u32 = 2;
+const RELIABLE_FROM: u32 = 2;
 
 /// When the payment is made, by the bank's clock. `None` if it is declined.
 type Decision = Option<u64>;
@@ -184,14 +184,14 @@ impl Bank {
 
     /// Performs a leader's external call for an order, and returns the bank's replies, if any.
     pub(crate) async fn run(self, order: &Order) -> Vec<ExternalResult> {
-        let Some(errand) = errand(order) else { return Vec::new() };
-        let (reference, side) = (errand.reference, errand.side);
-        let inquiries = errand.payment.inquiries();
+        let Some(call) = bank_call(order) else { return Vec::new() };
+        let (reference, side) = (call.reference, call.side);
+        let inquiries = call.payment.inquiries();
         // The same reply about an order's second payment needs another key, or it would count as a
         // retry.
         let is_second = side == repayment::Bank::Cards && Body::of(order).terms.from.is_some();
         let second = if is_second { " second" } else { "" };
-        let heard = self.answer(errand).await.into_iter().filter_map(|word| {
+        let heard = self.answer(call).await.into_iter().filter_map(|word| {
             let key =
                 wire::convert::key(&format!("{reference}{second} {inquiries} {word:?}")).ok()?;
             Some(ExternalResult { action: Action::Hear(side, word).encode(), key })
@@ -200,8 +200,8 @@ impl Bank {
     }
 
     /// The bank's replies, after a delay. Empty if the call or the reply is lost.
-    async fn answer(self, errand: BankCall) -> Vec<Word> {
-        let is_polite = errand.payment.inquiries() >= POLITE_FROM;
+    async fn answer(self, call: BankCall) -> Vec<Word> {
+        let is_polite = call.payment.inquiries() >= RELIABLE_FROM;
         let (pause, is_unheard, is_untold) = {
             let rng = &mut self.lock().rng;
             let errs = |parts, rng: &mut Rng| !is_polite && rng.happens(parts);
@@ -211,7 +211,7 @@ impl Bank {
         if is_unheard {
             return Vec::new();
         }
-        let words = self.lock().act(&errand);
+        let words = self.lock().act(&call);
         if is_untold { Vec::new() } else { words }
     }
 
@@ -222,21 +222,21 @@ impl Bank {
 
 impl State {
     /// Starts a new payment if its cut-off has not passed, and returns the payment's status.
-    fn act(&mut self, errand: &BankCall) -> Vec<Word> {
-        let (now, until) = (self.calendar.honest_ms(), errand.payment.cut_off().0);
-        let flow = match errand.side {
+    fn act(&mut self, call: &BankCall) -> Vec<Word> {
+        let (now, until) = (self.calendar.honest_ms(), call.payment.cut_off().0);
+        let flow = match call.side {
             repayment::Bank::Payers => Flow::FromCard,
             repayment::Bank::Cards => Flow::ToCard,
         };
-        let decision = match self.payments.get(&(errand.reference, flow)) {
+        let decision = match self.payments.get(&(call.reference, flow)) {
             Some(payment) => payment.decision,
             None if until <= now => return vec![Word::NotFound, Word::NotInFile],
             None => {
                 let is_declined = self.rng.happens(DECLINED);
                 let later = now.saturating_add(self.rng.below(LATER_MS));
                 let decision = (!is_declined).then_some(later.min(until.saturating_sub(1)));
-                let (card, minor) = (errand.card.clone(), errand.amount.minor());
-                self.payments.insert((errand.reference, flow), Payment { card, minor, decision });
+                let (card, minor) = (call.card.clone(), call.amount.minor());
+                self.payments.insert((call.reference, flow), Payment { card, minor, decision });
                 decision
             }
         };

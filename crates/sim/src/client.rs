@@ -36,7 +36,7 @@ use wire::proto::cluster::{AccountQuestion, OutcomeQuestion};
 use crate::accounts::{self, OPENING};
 use crate::draw::Draw;
 use crate::lasting::PAYMENT_MAX;
-use crate::oracle::{Floor, Oracle, Sight};
+use crate::oracle::{Floor, Oracle, AccountRead};
 use crate::session::Session;
 use crate::work::Work;
 
@@ -74,7 +74,7 @@ impl Client {
         let outcomes = self.session.ask_all(opening.collect()).await;
         for (account, outcome) in self.accounts.iter().zip(outcomes) {
             if outcome.is_err() {
-                self.oracle().accuses(format!("account {account:?} was not opened: {outcome:?}"));
+                self.oracle().report_violation(format!("account {account:?} was not opened: {outcome:?}"));
             }
         }
     }
@@ -130,7 +130,7 @@ impl Client {
                 Work::StaticCode => self.pay_by_static_code().await,
                 Work::Fee => self.charge_with_fee().await,
                 Work::Late => self.pay_late().await,
-                Work::Suspense => self.pay_unasked().await,
+                Work::Suspense => self.pay_unrequested().await,
                 Work::Settlement => self.settle_day().await,
                 Work::Freeze => self.freeze().await,
                 Work::Payroll => self.payroll().await,
@@ -181,7 +181,7 @@ impl Client {
             if let Some(reply) = told {
                 let what =
                     format!("A4: {key:?} was reported as not done, but has the outcome {reply:?}");
-                self.oracle().accuses(what);
+                self.oracle().report_violation(what);
             }
         }
     }
@@ -193,7 +193,7 @@ impl Client {
     /// Reports a violation unless `holds`.
     fn expect(&self, holds: bool, what: impl FnOnce() -> String) {
         if !holds {
-            self.oracle().accuses(what());
+            self.oracle().report_violation(what());
         }
     }
 
@@ -451,9 +451,9 @@ impl Client {
                     "client {}: {account:?} has {posted} at {index}",
                     self.session.number
                 ));
-                self.oracle().saw_account(Sight { account, index, posted });
+                self.oracle().saw_account(AccountRead { account, index, posted });
             }
-            None => self.oracle().accuses(format!("read: {account:?} is not there")),
+            None => self.oracle().report_violation(format!("read: {account:?} is not there")),
         }
     }
 
@@ -467,7 +467,7 @@ impl Client {
             other => {
                 let key = request.scoped_key();
                 let what = format!("read: {key:?} was {outcome:?}, but a read returns {other:?}");
-                self.oracle().accuses(what);
+                self.oracle().report_violation(what);
             }
         }
     }

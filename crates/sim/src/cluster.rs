@@ -12,21 +12,21 @@ use crate::draw::Draw;
 use crate::driver::Inbox;
 use crate::host::{Host, Plan};
 use crate::leader_terms::LeaderTerms;
-use crate::machine::{Machine, Watchmaker};
+use crate::machine::{Machine, ClockRegistry};
 use crate::outside::Outside;
 use crate::owners::Owners;
 use crate::receiver::Receiver;
 use crate::rng::Rng;
 use crate::trace::Trace;
-use crate::weather::Sky;
+use crate::network_faults::NetworkFaults;
 use crate::wires::Wires;
 
 /// A handle to the cluster. Clones share its state.
 #[derive(Clone)]
 pub(crate) struct Cluster {
     pub(crate) plan: Plan,
-    pub(crate) sky: Sky,
-    pub(crate) watchmaker: Watchmaker,
+    pub(crate) sky: NetworkFaults,
+    pub(crate) clock_registry: ClockRegistry,
     /// The gateways' streams to the nodes.
     pub(crate) wires: Wires,
     pub(crate) owners: Owners,
@@ -46,7 +46,7 @@ struct Place {
 impl Cluster {
     /// Creates the machines, without starting any node.
     pub(crate) fn new(seed: u64, draw: &Draw, trace: Trace) -> Self {
-        let sky = Sky::new(Rng::of(seed, "weather"), trace.clone());
+        let sky = NetworkFaults::new(Rng::of(seed, "weather"), trace.clone());
         let network = SimNetwork::new(Arc::new(sky.clone()));
         let shards = Shards::new(draw.shards).expect("the shard count is valid");
         let (nodes, replicas) = (draw.nodes, draw.replicas);
@@ -64,10 +64,10 @@ impl Cluster {
             outside,
             calendar,
         };
-        let (watchmaker, places) = (Watchmaker::default(), Arc::default());
+        let (clock_registry, places) = (ClockRegistry::default(), Arc::default());
         let wires = Wires::new(Rng::of(seed, "wires"));
         let cluster =
-            Self { plan, sky, watchmaker, wires, owners: Owners::default(), seed, places };
+            Self { plan, sky, clock_registry, wires, owners: Owners::default(), seed, places };
         for id in 1..=nodes {
             cluster.add(id);
         }
@@ -77,7 +77,7 @@ impl Cluster {
     fn add(&self, id: u64) {
         let machine =
             Machine::new(Rng::of(self.seed, &format!("machine {id}")), self.plan.calendar);
-        self.watchmaker.knows(&machine.clocks);
+        self.clock_registry.knows(&machine.clocks);
         let place = Place { machine: Some(machine), host: None, is_gone: false };
         self.places().insert(id, place);
     }
@@ -187,7 +187,7 @@ impl Cluster {
     }
 
     /// Removes a node permanently.
-    pub(crate) fn bury(&self, id: u64) {
+    pub(crate) fn remove_for_good(&self, id: u64) {
         self.crash(id, false);
         if let Some(place) = self.places().get_mut(&id) {
             place.is_gone = true;

@@ -118,8 +118,8 @@ impl Driver {
                 return;
             }
             Ask::Frame(session, frame) => self.group_runtime.execute(session, frame),
-            Ask::CrossShardBatch(letter, writer) => {
-                let (works, answer) = self.group_runtime.deliver(&letter);
+            Ask::CrossShardBatch(batch, writer) => {
+                let (works, answer) = self.group_runtime.deliver(&batch);
                 simulated::spawn(async move {
                     // If the sender is gone, it will retry.
                     let _gone = writer.send(answer.await);

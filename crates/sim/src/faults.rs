@@ -254,9 +254,9 @@ impl fmt::Display for Fault {
 /// How often each kind of fault took effect, as opposed to being attempted. Clones share the
 /// counts.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Bites(Arc<Mutex<BTreeMap<Fault, u64>>>);
+pub(crate) struct FaultCounts(Arc<Mutex<BTreeMap<Fault, u64>>>);
 
-impl Bites {
+impl FaultCounts {
     /// Records that a fault took effect.
     pub(crate) fn bit(&self, fault: Fault) {
         let mut bites = self.0.lock().unwrap_or_else(PoisonError::into_inner);

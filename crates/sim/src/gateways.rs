@@ -29,7 +29,7 @@ use crate::host::address;
 use crate::lines::{ClientEnd, GatewayEnd, LINE_MAX, Lines, Said};
 use crate::oracle::Oracle;
 use crate::rng::Rng;
-use crate::session::NOBODY;
+use crate::session::CLIENT_ID;
 use crate::wires::answers;
 
 /// The first gateway id. The fault profile addresses gateways like nodes.
@@ -224,9 +224,9 @@ impl Gateways {
         frames: mpsc::Receiver<SessionRequest>,
     ) -> Option<mpsc::Receiver<Said>> {
         let cluster = &self.cluster;
-        cluster.wires.carry(cluster, (NOBODY, id)).await?;
+        cluster.wires.carry(cluster, (CLIENT_ID, id)).await?;
         let end = self.begin_session(id).await?;
-        cluster.wires.carry(cluster, (id, NOBODY)).await?;
+        cluster.wires.carry(cluster, (id, CLIENT_ID)).await?;
         let (told, answers) = mpsc::channel(LINE_MAX);
         self.lines.join(cluster, ClientEnd { frames, answers: told }, (id, end));
         Some(answers)

@@ -180,14 +180,14 @@ fn inbox(plan: &Plan, node: &Arc<Node>, replica: &Arc<Replica>, rounds: &shard::
 /// The handler that passes each cross-shard batch to its shard's inbox.
 fn mailbox(inboxes: &Inboxes) -> BatchHandler {
     let inboxes = Arc::clone(inboxes);
-    Arc::new(move |shard, letter| {
+    Arc::new(move |shard, batch| {
         let inbox = inboxes.lock().unwrap_or_else(PoisonError::into_inner).get(&shard).cloned();
         async move {
-            let Some(inbox) = inbox else { return shard::nobody_leads() };
+            let Some(inbox) = inbox else { return shard::no_leader_answer() };
             let (writer, answer) = oneshot::channel();
-            let sent = inbox.send(Ask::CrossShardBatch(letter, writer)).await;
+            let sent = inbox.send(Ask::CrossShardBatch(batch, writer)).await;
             let answered = if sent.is_ok() { answer.await.ok() } else { None };
-            answered.unwrap_or_else(shard::nobody_leads)
+            answered.unwrap_or_else(shard::no_leader_answer)
         }
         .boxed()
     })

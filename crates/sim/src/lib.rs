@@ -71,7 +71,7 @@ mod sdk;
 mod session;
 mod trace;
 mod traders;
-mod weather;
+mod network_faults;
 mod wires;
 mod work;
 

@@ -18,7 +18,7 @@ use wire::proto::v1::{SessionRequest, SessionResponse};
 
 use crate::cluster::Cluster;
 use crate::rng::Rng;
-use crate::session::NOBODY;
+use crate::session::CLIENT_ID;
 use crate::wires::{AIR_ARRIVES, AIR_LATE_MS, PING_EVERY, SILENCE_MAX};
 
 /// The maximum number of frames, and of replies, in flight on one line.
@@ -160,7 +160,7 @@ impl Line {
         while let Some(frame) = outgoing.recv().await {
             air.push_back(frame);
             self.count(|unanswered| unanswered.saturating_add(1));
-            if self.cluster.wires.carry(&self.cluster, (NOBODY, self.gateway)).await.is_none() {
+            if self.cluster.wires.carry(&self.cluster, (CLIENT_ID, self.gateway)).await.is_none() {
                 return;
             }
             let Some(frame) = air.pop_front() else { return };
@@ -176,7 +176,7 @@ impl Line {
     async fn back(&self, answers: &mut mpsc::Receiver<Said>, told: mpsc::Sender<Said>) {
         while let Some(answer) = answers.recv().await {
             let arrived =
-                self.cluster.wires.carry(&self.cluster, (self.gateway, NOBODY)).await.is_some();
+                self.cluster.wires.carry(&self.cluster, (self.gateway, CLIENT_ID)).await.is_some();
             if !arrived || told.send(answer).await.is_err() {
                 return;
             }

@@ -340,9 +340,9 @@ pub(crate) fn latest_ms(clocks: &[Clocks]) -> u64 {
 
 /// The clocks of all machines of a run, including removed ones. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Watchmaker(Arc<Mutex<Vec<Clocks>>>);
+pub(crate) struct ClockRegistry(Arc<Mutex<Vec<Clocks>>>);
 
-impl Watchmaker {
+impl ClockRegistry {
     /// Registers a machine's clocks.
     pub(crate) fn knows(&self, clocks: &Clocks) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(clocks.clone());

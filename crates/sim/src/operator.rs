@@ -15,7 +15,7 @@ use ledger::GroupId;
 use runtime::simulated;
 
 use crate::cluster::Cluster;
-use crate::faults::{Bites, Fault};
+use crate::faults::{FaultCounts, Fault};
 use crate::host::address;
 use crate::invariants::Keepers;
 
@@ -32,7 +32,7 @@ const STRANDED_AFTER: Duration = Duration::from_secs(8);
 #[derive(Clone)]
 pub(crate) struct Operator {
     cluster: Cluster,
-    bites: Bites,
+    bites: FaultCounts,
     plan: Arc<Mutex<Plan>>,
 }
 
@@ -60,7 +60,7 @@ impl Plan {
 }
 
 impl Operator {
-    pub(crate) fn new(cluster: Cluster, bites: Bites) -> Self {
+    pub(crate) fn new(cluster: Cluster, bites: FaultCounts) -> Self {
         let keepers = Keepers::new();
         let (leaving, under_way) = (BTreeSet::new(), Vec::new());
         let plan = Plan { keepers, leaving, under_way, is_done: true, may_align: true };
@@ -169,7 +169,7 @@ impl Operator {
             std::mem::take(&mut plan.leaving)
         };
         for node in leaving {
-            self.cluster.bury(node);
+            self.cluster.remove_for_good(node);
         }
         self.cluster.plan.trace.note(format_args!("the operator is done"));
     }

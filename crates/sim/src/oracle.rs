@@ -62,7 +62,7 @@ impl Promise {
 
 /// What a read showed of an account.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Sight {
+pub(crate) struct AccountRead {
     pub(crate) account: AccountId,
     /// The last entry that the ledger had applied.
     pub(crate) index: u64,
@@ -90,7 +90,7 @@ pub(crate) struct Oracle(Arc<Mutex<State>>);
 struct State {
     promises: BTreeMap<ScopedKey, Vec<Promise>>,
     floors: BTreeMap<u16, Floor>,
-    sights: Vec<Sight>,
+    sights: Vec<AccountRead>,
     envelopes: Vec<OrderId>,
     shares: Shares,
     broken: Vec<String>,
@@ -190,12 +190,12 @@ impl Oracle {
     }
 
     /// Records a read of an account.
-    pub(crate) fn saw_account(&self, sight: Sight) {
+    pub(crate) fn saw_account(&self, sight: AccountRead) {
         self.lock().sights.push(sight);
     }
 
     /// All recorded reads of accounts.
-    pub(crate) fn sights(&self) -> Vec<Sight> {
+    pub(crate) fn sights(&self) -> Vec<AccountRead> {
         self.lock().sights.clone()
     }
 
@@ -211,7 +211,7 @@ impl Oracle {
     }
 
     /// Records a violation.
-    pub(crate) fn accuses(&self, what: String) {
+    pub(crate) fn report_violation(&self, what: String) {
         let mut state = self.lock();
         if state.broken.len() < BROKEN_MAX {
             state.broken.push(what);

@@ -16,7 +16,7 @@ use crate::client::Client;
 use crate::cluster::Cluster;
 use crate::draw::Draw;
 use crate::effects::Effects;
-use crate::faults::Bites;
+use crate::faults::FaultCounts;
 use crate::gateways::Gateways;
 use crate::invariants::{self, View};
 use crate::nemesis::Nemesis;
@@ -62,7 +62,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
     trace.note(format_args!("{draw}"));
     let (cluster, oracle) = (Cluster::new(seed, &draw, trace.clone()), Oracle::default());
     let accounts = Arc::new(accounts::all(cluster.plan.shards));
-    let (bites, streams) = (Bites::default(), Arc::new(AtomicU64::new(1)));
+    let (bites, streams) = (FaultCounts::default(), Arc::new(AtomicU64::new(1)));
     let operator = Operator::new(cluster.clone(), bites.clone());
     let gateways = Gateways::new(seed, &draw, cluster.clone(), oracle.clone());
     let client = |number, via: &[u64]| {
@@ -88,7 +88,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         come_to_rest((&cluster, &oracle, &operator), &mut first).await;
         look_at_nodes(&cluster, &oracle);
     } else {
-        oracle.accuses("liveness: clients still wait for outcomes".to_owned());
+        oracle.report_violation("liveness: clients still wait for outcomes".to_owned());
     }
 
     let all = [&accounts[..], &oracle.spares()].concat();
@@ -134,7 +134,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
 async fn harm(nemesis: Nemesis, draw: &Draw, until: Duration) {
     match draw.lasting {
         Some(lasting) => nemesis.persist(lasting, until).await,
-        None => nemesis.rage(draw, until).await,
+        None => nemesis.inject_faults(draw, until).await,
     }
 }
 
@@ -161,7 +161,7 @@ async fn effects(cluster: &Cluster, oracle: &Oracle, accounts: &[AccountId]) -> 
 async fn credit_lines(cluster: &Cluster, oracle: &Oracle) -> Option<Vec<credit::Statement>> {
     let lines = simulated::timeout(BANK_LIVENESS, credit::statements(cluster, oracle)).await;
     if lines.is_none() {
-        oracle.accuses("liveness: a credit line does not become quiescent".to_owned());
+        oracle.report_violation("liveness: a credit line does not become quiescent".to_owned());
     }
     lines
 }
@@ -170,22 +170,22 @@ async fn credit_lines(cluster: &Cluster, oracle: &Oracle) -> Option<Vec<credit::
 async fn begin(cluster: &Cluster, oracle: &Oracle, draw: &Draw, first: &mut Client) {
     for id in cluster.ids() {
         if let Err(error) = cluster.start(id).await {
-            oracle.accuses(format!("node {id} does not open a new disk: {error}"));
+            oracle.report_violation(format!("node {id} does not open a new disk: {error}"));
         }
     }
     if cluster.plan.calendar.skips {
         simulated::spawn(nights::advance_clocks(cluster.clone()));
     }
     if simulated::timeout(LIVENESS, first.open()).await.is_none() {
-        oracle.accuses("liveness: no accounts in a new cluster".to_owned());
+        oracle.report_violation("liveness: no accounts in a new cluster".to_owned());
     }
     if simulated::timeout(LIVENESS, first_directory_message(cluster)).await.is_none() {
-        oracle.accuses("liveness: a new shard gets no message from the meta group".to_owned());
+        oracle.report_violation("liveness: a new shard gets no message from the meta group".to_owned());
     }
     if draw.has(Work::Transaction)
         && simulated::timeout(LIVENESS, Box::pin(first.open_traders())).await.is_none()
     {
-        oracle.accuses("liveness: no accounts in dollars and points".to_owned());
+        oracle.report_violation("liveness: no accounts in dollars and points".to_owned());
     }
 }
 
@@ -234,17 +234,17 @@ async fn come_to_rest(
     first: &mut Client,
 ) {
     if simulated::timeout(LIVENESS, first.ask_again()).await.is_none() {
-        oracle.accuses("liveness: repeated requests get no outcome".to_owned());
+        oracle.report_violation("liveness: repeated requests get no outcome".to_owned());
     }
     if simulated::timeout(LIVENESS, first.stop_endpoints()).await.is_none() {
-        oracle.accuses("liveness: webhook endpoints cannot be stopped".to_owned());
+        oracle.report_violation("liveness: webhook endpoints cannot be stopped".to_owned());
     }
     // Deliveries in flight still have to be reported.
     simulated::sleep(LAST_EVENTS).await;
     credit_lines(cluster, oracle).await;
     rest(cluster, oracle, operator).await;
     if simulated::timeout(LIVENESS, first.look_for_given_up()).await.is_none() {
-        oracle.accuses("liveness: a request's outcome cannot be read".to_owned());
+        oracle.report_violation("liveness: a request's outcome cannot be read".to_owned());
     }
     // A leader may have changed meanwhile, and its first entry must reach all replicas.
     rest(cluster, oracle, operator).await;
@@ -260,7 +260,7 @@ async fn rest(cluster: &Cluster, oracle: &Oracle, operator: &Operator) {
     if simulated::timeout(LIVENESS, resting).await.is_none() {
         let is_done = operator.is_done();
         let what = format!("liveness: the cluster does not become quiescent (operator: {is_done})");
-        oracle.accuses(what);
+        oracle.report_violation(what);
     }
 }
 
@@ -269,10 +269,10 @@ fn look_at_nodes(cluster: &Cluster, oracle: &Oracle) {
     for id in cluster.ids() {
         let Some(host) = cluster.host(id) else { continue };
         if let Some(reason) = host.stopped() {
-            oracle.accuses(format!("node {id} stopped by itself: {reason}"));
+            oracle.report_violation(format!("node {id} stopped by itself: {reason}"));
         }
         if host.life.has_panicked() {
-            oracle.accuses(format!("node {id} panicked"));
+            oracle.report_violation(format!("node {id} panicked"));
         }
     }
 }

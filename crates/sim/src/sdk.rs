@@ -58,7 +58,7 @@ impl Sdk {
             let took = simulated::elapsed().saturating_sub(begun);
             if took > self.timeout.saturating_add(LATE_MAX) {
                 let what = format!("the SDK's timeout is {:?}, but it took {took:?}", self.timeout);
-                self.oracle.accuses(what);
+                self.oracle.report_violation(what);
             }
             results
         });

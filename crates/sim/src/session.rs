@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use consensus::simulated::Weather;
+use consensus::simulated::FaultProfile;
 use futures::future::join_all;
 use ledger::batch::put_record;
 use ledger::{Answer, Outcome, Request, Slot};
@@ -48,7 +48,7 @@ const DIRECT: u64 = 250;
 const GIVES_UP: u64 = 300;
 
 /// The id of all clients in the network's fault profile. No node has it.
-pub(crate) const NOBODY: u64 = 0;
+pub(crate) const CLIENT_ID: u64 = 0;
 
 /// The probability that an SDK session sends each request in its own frame, per thousand.
 const FRAME_EACH: u64 = 500;
@@ -321,7 +321,7 @@ impl Session {
         if let Ok(posted) = answer.outcome
             && is_ahead(&self.cluster, posted.at)
         {
-            self.oracle.accuses(format!("A7: {posted:?}, which is ahead of every clock"));
+            self.oracle.report_violation(format!("A7: {posted:?}, which is ahead of every clock"));
         }
         let (outcome, replayed) =
             (if answer.outcome.is_ok() { "posted" } else { "rejected" }, answer.replayed);
@@ -351,7 +351,7 @@ impl Session {
             | Failure::RiskChallenged
             | Failure::ListsNotReady
             | Failure::RiskHeld => {
-                self.oracle.accuses(format!("a client got {failure:?}"));
+                self.oracle.report_violation(format!("a client got {failure:?}"));
             }
         }
     }
@@ -403,8 +403,8 @@ impl Session {
     /// The delays of a request to a node or a gateway, and of its reply. `None` means lost.
     fn ways(&self, node: u64) -> (Option<Duration>, Option<Duration>) {
         let sky = &self.cluster.sky;
-        let there = sky.passage(NOBODY, node).copies.first().copied();
-        (there, sky.passage(node, NOBODY).copies.first().copied())
+        let there = sky.passage(CLIENT_ID, node).copies.first().copied();
+        (there, sky.passage(node, CLIENT_ID).copies.first().copied())
     }
 
     /// Reads from the shard's leader, with retries. `None` if every attempt failed.

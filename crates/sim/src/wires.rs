@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use consensus::simulated::Weather;
+use consensus::simulated::FaultProfile;
 use futures::StreamExt;
 use runtime::simulated::{self, Life};
 use shard::SessionId;

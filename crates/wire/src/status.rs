@@ -19,7 +19,7 @@ use tonic_types::{ErrorDetails, StatusExt};
 use crate::catalogue::{self, Entry, Kind};
 use crate::convert::{FieldViolation, Refusal};
 use crate::failure::Failure;
-use crate::obstacle::Obstacle;
+use crate::admin_error::AdminError;
 use crate::proto::cluster::Leader;
 use crate::reply;
 
@@ -110,10 +110,10 @@ pub fn refusal(refusal: &Refusal) -> Status {
 
 /// An administrative operation's error as a status.
 #[must_use]
-pub fn obstacle(obstacle: Obstacle) -> Status {
-    let numbers = obstacle.numbers().into_iter();
+pub fn admin_error(admin_error: AdminError) -> Status {
+    let numbers = admin_error.numbers().into_iter();
     let metadata = numbers.map(|(name, value)| (name.to_owned(), value.to_string())).collect();
-    coded(obstacle.entry(), obstacle.to_string(), metadata, &[])
+    coded(admin_error.entry(), admin_error.to_string(), metadata, &[])
 }
 
 fn coded(

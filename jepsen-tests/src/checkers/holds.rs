@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use super::Verdict;
-use crate::history::{Answer, Call, End, History, HoldSeen, HoldStage, Op, Picture};
+use crate::history::{Answer, Call, End, History, HoldSeen, HoldStage, Op, ReadAllResult};
 
 /// Everything that the history has about one hold.
 #[derive(Default)]
@@ -74,7 +74,7 @@ pub(super) fn check(history: &History) -> Verdict {
 }
 
 /// In a `read-all`, each account's held amount must equal the sum of its active holds.
-fn add_up(op: &Op, picture: &Picture, verdict: &mut Verdict) {
+fn add_up(op: &Op, picture: &ReadAllResult, verdict: &mut Verdict) {
     let mut held: BTreeMap<&str, i64> = BTreeMap::new();
     for hold in &picture.holds {
         let of = held.entry(&hold.from).or_default();

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::call::Call;
 use super::seen::{
     AccountSeen, BankLine, ChargeSeen, CustomerSeen, Done, EnvelopeSeen, HoldSeen, LineSeen,
-    OfferSeen, Picture, RepaymentSeen, Share, StatementLine,
+    OfferSeen, ReadAllResult, RepaymentSeen, Share, StatementLine,
 };
 
 /// The result of a successful call. Each variant matches the [`Call`] of the same name.
@@ -60,7 +60,7 @@ pub(crate) enum Answer {
     ReadBank(Vec<BankLine>),
     /// A statement, oldest first.
     Statement(Vec<StatementLine>),
-    ReadAll(Picture),
+    ReadAll(ReadAllResult),
 }
 
 /// The first line of a history.

@@ -113,7 +113,7 @@ pub(crate) struct StatementLine {
 
 /// The result of a `read-all`: one consistent cut of all shards.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Picture {
+pub(crate) struct ReadAllResult {
     /// The customers' accounts.
     pub(crate) accounts: Vec<AccountSeen>,
     /// Active holds.

@@ -26,7 +26,7 @@ const WINDOW_S: u32 = 20;
 
 /// The bank's fault percentages. It never pays after declining, because that case needs a
 /// reconciliation.
-const MANNERS: &[(&str, u8)] = &[("--slow", 5), ("--later", 20), ("--decline", 10)];
+const FAULT_RATES: &[(&str, u8)] = &[("--slow", 5), ("--later", 20), ("--decline", 10)];
 
 /// The argument that makes the bank drop 8 % of requests, until it is healed.
 pub(super) const DROPS: &str = "--drop=8";
@@ -70,8 +70,8 @@ pub(super) fn arguments(dir: &Path, address: &str, seed: u64) -> Vec<String> {
     let (secret, data) = (text(&dir.join(SECRET)), text(&dir.join(DATA)));
     let mut words = ["--files-at-once", "--listen", address].map(str::to_owned).to_vec();
     words.extend(["--secret".to_owned(), secret, "--data".to_owned(), data]);
-    let manners = MANNERS.iter().map(|(flag, percent)| (*flag, u64::from(*percent)));
-    for (flag, value) in manners.chain([("--seed", seed)]) {
+    let rates = FAULT_RATES.iter().map(|(flag, percent)| (*flag, u64::from(*percent)));
+    for (flag, value) in rates.chain([("--seed", seed)]) {
         words.extend([flag.to_owned(), value.to_string()]);
     }
     words

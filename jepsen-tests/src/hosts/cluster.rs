@@ -435,7 +435,6 @@ impl Cluster {
         Ok(died.chain(hung).map(describe).collect())
     }
 
-    /// The topology's file.
     pub(crate) fn topology(&self) -> &Path {
         self.processes.topology()
     }

@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-use super::BedFailed;
+use super::TestBedFailed;
 use super::shell::{run, text, works};
 
 /// The size of each image. A run fills only a small part, and the file is sparse.
@@ -247,11 +247,11 @@ fn copy(
         // The partial copy may not exist.
         let _ = works(&["rm", "-rf", &text(&part)]);
     }
-    copied.with_context(|| format!("copying {}", from.display())).context(BedFailed)
+    copied.with_context(|| format!("copying {}", from.display())).context(TestBedFailed)
 }
 
 /// Why disk faults are unavailable, or `None` if they work. `dir` is used for a trial.
-pub(crate) fn obstacle(dir: &Path) -> Option<String> {
+pub(crate) fn unavailable(dir: &Path) -> Option<String> {
     let tools = ["mkfs.ext4", "mount", "umount", "fallocate", "python3"];
     let missing: Vec<&str> = tools.into_iter().filter(|tool| !works(&["which", tool])).collect();
     if !missing.is_empty() {
@@ -280,7 +280,7 @@ mod tests {
     #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_takes_writes_that_it_cannot_sync() {
         let dir = tempfile::tempdir().unwrap();
-        assert_eq!(obstacle(dir.path()), None);
+        assert_eq!(unavailable(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
         disks.give(1).unwrap();
         let path = disks.disk(1).join("file");
@@ -300,7 +300,7 @@ mod tests {
     #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_power_cut_does_not_bring_the_ballast_back() {
         let dir = tempfile::tempdir().unwrap();
-        assert_eq!(obstacle(dir.path()), None);
+        assert_eq!(unavailable(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
         disks.give(1).unwrap();
         disks.fill(1, NEARLY_FULL_BYTES).unwrap();
@@ -318,7 +318,7 @@ mod tests {
         let (short, image) = (dir.path().join("short"), dir.path().join("n1.img"));
         std::fs::write(&short, [1; 4_096]).unwrap();
         let why = copy_image(&short, &image).unwrap_err();
-        assert!(why.is::<BedFailed>(), "{why:#}");
+        assert!(why.is::<TestBedFailed>(), "{why:#}");
         assert!(format!("{why:#}").contains("4096 bytes of"), "{why:#}");
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1, "nothing is left of it");
         File::create(&short).unwrap().set_len(DISK_BYTES).unwrap();
@@ -330,7 +330,7 @@ mod tests {
     #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_is_copied_and_put_back() {
         let dir = tempfile::tempdir().unwrap();
-        assert_eq!(obstacle(dir.path()), None);
+        assert_eq!(unavailable(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
         disks.give(1).unwrap();
         let (data, old) = (disks.data(1), disks.disk(1).join("old"));
@@ -338,7 +338,7 @@ mod tests {
         std::fs::write(data.join("log"), vec![7; 8 << 20]).unwrap();
         disks.fill(1, NEARLY_FULL_BYTES).unwrap();
         let why = copy_dir(&data, &old).unwrap_err();
-        assert!(why.is::<BedFailed>() && format!("{why:#}").contains("No space"), "{why:#}");
+        assert!(why.is::<TestBedFailed>() && format!("{why:#}").contains("No space"), "{why:#}");
         assert!(!old.exists() && !old.with_extension("part").exists());
         disks.make_room(1).unwrap();
         copy_dir(&data, &old).unwrap();
@@ -351,7 +351,7 @@ mod tests {
     #[ignore = "needs root, mkfs.ext4 and loop devices; run by `make ignored`"]
     fn a_disk_forgets_what_was_not_synced_and_is_full_until_there_is_room() {
         let dir = tempfile::tempdir().unwrap();
-        assert_eq!(obstacle(dir.path()), None);
+        assert_eq!(unavailable(dir.path()), None);
         let disks = Disks::create(dir.path().join("disks")).unwrap();
         disks.give(1).unwrap();
         let file = disks.disk(1).join("kept");

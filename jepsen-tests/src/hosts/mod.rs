@@ -15,9 +15,9 @@ pub(crate) use launcher::Role;
 
 /// Marks an error as a failure of the test bed. The history then proves nothing about the cluster.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct BedFailed;
+pub(crate) struct TestBedFailed;
 
-impl fmt::Display for BedFailed {
+impl fmt::Display for TestBedFailed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("the test bed failed, not the cluster")
     }

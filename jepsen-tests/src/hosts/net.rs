@@ -193,7 +193,7 @@ fn remove_all(which: &dyn Fn(&str) -> bool) {
 }
 
 /// Why namespaces are unavailable, or `None` if they work.
-pub(crate) fn obstacle() -> Option<String> {
+pub(crate) fn unavailable() -> Option<String> {
     let tools = ["ip", "iptables", "tc"];
     let missing: Vec<&str> = tools.into_iter().filter(|tool| !works(&["which", tool])).collect();
     if !missing.is_empty() {

@@ -13,16 +13,16 @@ use launcher::Process;
 use tokio::time::Instant;
 
 use super::members::said;
-use super::{Bite, Nemesis};
+use super::{FaultEffect, Nemesis};
 use crate::hosts::disks::copy_dir;
-use crate::hosts::{BedFailed, Role};
+use crate::hosts::{TestBedFailed, Role};
 
 /// The time allowed for the node to detect the loss. It has to contact its peers first.
 const NOTICE_MAX: Duration = Duration::from_secs(20);
 
 impl Nemesis<'_> {
     /// Restarts a node with an empty disk, and then replaces it with a new node.
-    pub(super) async fn lose_disk(&mut self) -> anyhow::Result<Bite> {
+    pub(super) async fn lose_disk(&mut self) -> anyhow::Result<FaultEffect> {
         let node = self.any_node();
         let keeps = self.cluster.status().await?.kept_by(node);
         self.cluster.process(Role::Node(node), Process::kill)??;
@@ -50,7 +50,7 @@ impl Nemesis<'_> {
     }
 
     /// Restarts a node with an older copy of its disk.
-    pub(super) async fn stale_disk(&mut self, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn stale_disk(&mut self, stays: Duration) -> anyhow::Result<FaultEffect> {
         let node = self.any_node();
         let (role, data) = (Role::Node(node), self.cluster.data(node));
         self.cluster.process(role, Process::kill)??;
@@ -69,7 +69,7 @@ impl Nemesis<'_> {
         if bite.bit {
             let given =
                 std::fs::remove_dir_all(&data).and_then(|()| std::fs::rename(&aside, &data));
-            given.context("restoring the disk").context(BedFailed)?;
+            given.context("restoring the disk").context(TestBedFailed)?;
             let pid = self.cluster.process(role, Process::start)??;
             bite.evidence.push(format!("restarted on its own disk as process {pid}"));
         }
@@ -78,13 +78,13 @@ impl Nemesis<'_> {
 
     /// Starts a node on another disk, where it must stop by itself. Returns the location of its
     /// real disk.
-    async fn comes_back(&self, node: u64, with: Option<&Path>) -> anyhow::Result<(PathBuf, Bite)> {
+    async fn comes_back(&self, node: u64, with: Option<&Path>) -> anyhow::Result<(PathBuf, FaultEffect)> {
         let (role, data) = (Role::Node(node), self.cluster.data(node));
         let aside = data.with_extension("aside");
         // If the swap fails halfway, the node must not be started again.
-        std::fs::rename(&data, &aside).context("moving a disk aside").context(BedFailed)?;
+        std::fs::rename(&data, &aside).context("moving a disk aside").context(TestBedFailed)?;
         if let Some(with) = with {
-            std::fs::rename(with, &data).context("installing an old disk").context(BedFailed)?;
+            std::fs::rename(with, &data).context("installing an old disk").context(TestBedFailed)?;
         }
         self.cluster.process(role, Process::start)??;
         let stopped = self.until_stopped(role, NOTICE_MAX).await?;
@@ -92,7 +92,7 @@ impl Nemesis<'_> {
         if stopped.is_none() {
             // The node has rejoined, so it keeps this disk. Remove the other one, whose path the
             // next fault needs.
-            std::fs::remove_dir_all(&aside).context("deleting a disk").context(BedFailed)?;
+            std::fs::remove_dir_all(&aside).context("deleting a disk").context(TestBedFailed)?;
         }
         let evidence = vec![
             format!("n{node}: restarted with {lost} bytes less"),
@@ -104,7 +104,7 @@ impl Nemesis<'_> {
             },
         ];
         let targets = vec![role.to_string()];
-        Ok((aside, Bite { targets, bit: stopped.is_some(), evidence }))
+        Ok((aside, FaultEffect { targets, bit: stopped.is_some(), evidence }))
     }
 }
 

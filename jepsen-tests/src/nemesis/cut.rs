@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context;
 use tokio::time::Instant;
 
-use super::{Bite, Nemesis, Trouble};
+use super::{FaultEffect, Nemesis, NetworkFault};
 use crate::hosts::Role;
 use crate::hosts::wires::Wires;
 
@@ -23,30 +23,30 @@ const FLAP: Duration = Duration::from_millis(400);
 type Cuts = BTreeSet<(Role, Role)>;
 
 impl Nemesis<'_> {
-    pub(super) async fn trouble_the_net(
+    pub(super) async fn inject_network_fault(
         &mut self,
-        trouble: Trouble,
+        trouble: NetworkFault,
         stays: Duration,
-    ) -> anyhow::Result<Bite> {
+    ) -> anyhow::Result<FaultEffect> {
         let wires = self.cluster.wires().clone();
         let cuts = self.cuts(trouble).await?;
         let done = match trouble {
-            Trouble::Flap => flap(&wires, &cuts, stays).await,
-            Trouble::Delay => delay(&wires, self.cluster.nodes(), stays).await,
-            Trouble::Loss => {
+            NetworkFault::Flap => flap(&wires, &cuts, stays).await,
+            NetworkFault::Delay => delay(&wires, self.cluster.nodes(), stays).await,
+            NetworkFault::Loss => {
                 let net = wires.net()?;
                 let lose = |(from, to): &(Role, Role)| net.lose(*from, *to, LOST_PERCENT);
                 cuts.iter().try_for_each(lose)?;
                 tokio::time::sleep(stays).await;
                 counted(&wires, &cuts)
             }
-            Trouble::CutLeader
-            | Trouble::CutNode
-            | Trouble::Bridge
-            | Trouble::Ring
-            | Trouble::CutLeaders
-            | Trouble::Mute
-            | Trouble::Deaf => {
+            NetworkFault::CutLeader
+            | NetworkFault::CutNode
+            | NetworkFault::Bridge
+            | NetworkFault::Ring
+            | NetworkFault::CutLeaders
+            | NetworkFault::Mute
+            | NetworkFault::Deaf => {
                 cuts.iter().try_for_each(|(from, to)| wires.cut(*from, *to))?;
                 tokio::time::sleep(stays).await;
                 counted(&wires, &cuts)
@@ -59,44 +59,44 @@ impl Nemesis<'_> {
     }
 
     /// The directions that a fault blocks.
-    async fn cuts(&mut self, trouble: Trouble) -> anyhow::Result<Cuts> {
+    async fn cuts(&mut self, trouble: NetworkFault) -> anyhow::Result<Cuts> {
         let nodes = self.cluster.nodes();
         let shard = self.any_shard();
         let mut cuts = Cuts::new();
         match trouble {
-            Trouble::CutLeader => {
+            NetworkFault::CutLeader => {
                 let leader = self.cluster.leader(shard).await?;
                 self.apart(leader, &mut cuts);
             }
-            Trouble::CutNode | Trouble::Flap => {
+            NetworkFault::CutNode | NetworkFault::Flap => {
                 let node = self.any_node();
                 self.apart(node, &mut cuts);
             }
-            Trouble::Bridge => {
+            NetworkFault::Bridge => {
                 let one = self.cluster.leader(shard).await?;
                 let other = nodes.iter().copied().find(|node| *node != one);
                 both(Role::Node(one), Role::Node(other.context("another node")?), &mut cuts);
             }
-            Trouble::Ring => ring(&nodes, &mut cuts),
-            Trouble::CutLeaders => {
+            NetworkFault::Ring => ring(&nodes, &mut cuts),
+            NetworkFault::CutLeaders => {
                 for (one, other) in pairs(&self.leaders().await?) {
                     both(Role::Node(one), Role::Node(other), &mut cuts);
                 }
             }
-            Trouble::Mute | Trouble::Deaf => {
+            NetworkFault::Mute | NetworkFault::Deaf => {
                 let leader = self.cluster.leader(shard).await?;
                 for other in self.others(&[leader]) {
                     let leader = Role::Node(leader);
-                    let hears = trouble == Trouble::Mute;
+                    let hears = trouble == NetworkFault::Mute;
                     cuts.insert(if hears { (leader, other) } else { (other, leader) });
                 }
             }
-            Trouble::Loss => {
+            NetworkFault::Loss => {
                 for (one, other) in pairs(&nodes) {
                     both(Role::Node(one), Role::Node(other), &mut cuts);
                 }
             }
-            Trouble::Delay => {}
+            NetworkFault::Delay => {}
         }
         Ok(cuts)
     }
@@ -156,9 +156,9 @@ fn ring(nodes: &[u64], cuts: &mut Cuts) {
     }
 }
 
-async fn flap(wires: &Wires, cuts: &Cuts, stays: Duration) -> anyhow::Result<Bite> {
+async fn flap(wires: &Wires, cuts: &Cuts, stays: Duration) -> anyhow::Result<FaultEffect> {
     let (began, mut times) = (Instant::now(), 0_u64);
-    let mut bite = Bite { bit: true, ..Bite::default() };
+    let mut bite = FaultEffect { bit: true, ..FaultEffect::default() };
     while began.elapsed() < stays {
         cuts.iter().try_for_each(|(from, to)| wires.cut(*from, *to))?;
         tokio::time::sleep(FLAP).await;
@@ -173,9 +173,9 @@ async fn flap(wires: &Wires, cuts: &Cuts, stays: Duration) -> anyhow::Result<Bit
     Ok(bite)
 }
 
-async fn delay(wires: &Wires, nodes: Vec<u64>, stays: Duration) -> anyhow::Result<Bite> {
+async fn delay(wires: &Wires, nodes: Vec<u64>, stays: Duration) -> anyhow::Result<FaultEffect> {
     let net = wires.net()?;
-    let mut bite = Bite::default();
+    let mut bite = FaultEffect::default();
     for node in &nodes {
         let how = net.delay(Role::Node(*node))?;
         bite.evidence.push(format!("n{node}: {how}"));
@@ -193,8 +193,8 @@ async fn delay(wires: &Wires, nodes: Vec<u64>, stays: Duration) -> anyhow::Resul
 }
 
 /// The blocked traffic, as evidence.
-fn counted(wires: &Wires, cuts: &Cuts) -> anyhow::Result<Bite> {
-    let mut bite = Bite::default();
+fn counted(wires: &Wires, cuts: &Cuts) -> anyhow::Result<FaultEffect> {
+    let mut bite = FaultEffect::default();
     let mut all = 0_u64;
     for to in cuts.iter().map(|(_, to)| *to).collect::<BTreeSet<_>>() {
         let (dropped, what) = wires.missed(to)?;

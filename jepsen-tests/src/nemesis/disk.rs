@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::Context;
 use launcher::Process;
 
-use super::{Bite, Nemesis};
+use super::{FaultEffect, Nemesis};
 use crate::hosts::Role;
 use crate::hosts::shell::{run, works};
 
@@ -28,7 +28,7 @@ const NOTICE_MAX: Duration = Duration::from_secs(10);
 
 impl Nemesis<'_> {
     /// Throttles the disk writes of a leader.
-    pub(super) async fn slow_disk(&mut self, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn slow_disk(&mut self, stays: Duration) -> anyhow::Result<FaultEffect> {
         let shard = self.any_shard();
         let leader = self.cluster.leader(shard).await?;
         let pid = self.cluster.process(Role::Node(leader), |process| process.pid())?;
@@ -57,12 +57,12 @@ impl Nemesis<'_> {
         let evidence = format!(
             "n{leader}: {writes} writes to {disk} carried out, at most {WRITES_A_SECOND} a second"
         );
-        Ok(Bite { targets: vec![format!("n{leader}")], bit: writes > 0, evidence: vec![evidence] })
+        Ok(FaultEffect { targets: vec![format!("n{leader}")], bit: writes > 0, evidence: vec![evidence] })
     }
 
     /// Flips a bit in a node's log while it is down. If the node then stops, the file is restored
     /// and the node restarted.
-    pub(super) async fn flip_bits(&mut self, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn flip_bits(&mut self, stays: Duration) -> anyhow::Result<FaultEffect> {
         let node = self.any_node();
         let role = Role::Node(node);
         self.cluster.process(role, Process::kill)??;
@@ -77,7 +77,7 @@ impl Nemesis<'_> {
         } else {
             evidence.push("it kept running with the changed file".to_owned());
         }
-        Ok(Bite { targets: vec![role.to_string()], bit: true, evidence })
+        Ok(FaultEffect { targets: vec![role.to_string()], bit: true, evidence })
     }
 }
 

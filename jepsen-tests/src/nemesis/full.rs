@@ -10,7 +10,7 @@ use launcher::Process;
 use tokio::time::Instant;
 
 use super::power::NOTICE_MAX;
-use super::{Bite, LOOK, Nemesis};
+use super::{FaultEffect, LOOK, Nemesis};
 use crate::hosts::Role;
 use crate::hosts::disks::FREE_BYTES_MIN;
 
@@ -28,11 +28,11 @@ impl Nemesis<'_> {
         nodes: &[u64],
         leave: u64,
         stays: Duration,
-    ) -> anyhow::Result<Bite> {
+    ) -> anyhow::Result<FaultEffect> {
         let disks = self.cluster.disks()?;
         let (began, since) = (Instant::now(), self.recorder.now());
         let before = self.cluster.status().await?;
-        let mut bite = Bite::default();
+        let mut bite = FaultEffect::default();
         for node in nodes {
             let left = disks.fill(*node, leave)?;
             let leads = before.led_by(*node);
@@ -42,7 +42,7 @@ impl Nemesis<'_> {
         while !bite.bit && began.elapsed() < NOTICE_MAX {
             tokio::time::sleep(LOOK).await;
             // If the status is unavailable, poll again.
-            bite.bit = self.has_bitten(nodes, since).await.unwrap_or(false);
+            bite.bit = self.has_effect(nodes, since).await.unwrap_or(false);
         }
         tokio::time::sleep(stays.saturating_sub(began.elapsed())).await;
         let now = self.cluster.status().await;
@@ -58,7 +58,7 @@ impl Nemesis<'_> {
 
     /// With one full disk, its node must give up its leaderships. With all full, callers must be
     /// refused.
-    async fn has_bitten(&self, nodes: &[u64], since: u64) -> anyhow::Result<bool> {
+    async fn has_effect(&self, nodes: &[u64], since: u64) -> anyhow::Result<bool> {
         if nodes.len() > 1 {
             return Ok(self.recorder.told(REFUSED, since) > 0);
         }
@@ -72,7 +72,7 @@ impl Nemesis<'_> {
 
     /// Fills a node's disk completely. The node must stop by itself with that error, and is
     /// restarted once there is space.
-    pub(super) async fn no_space(&mut self, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn no_space(&mut self, stays: Duration) -> anyhow::Result<FaultEffect> {
         let node = self.any_node();
         let disks = self.cluster.disks()?;
         let began = Instant::now();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use launcher::Process;
 use rand::RngExt as _;
 
-use super::{Bite, Nemesis};
+use super::{FaultEffect, Nemesis};
 use crate::hosts::Role;
 
 /// A killed process stays down for the fault's duration divided by this, so that it has to catch up
@@ -17,7 +17,7 @@ impl Nemesis<'_> {
         &mut self,
         many: usize,
         stays: Duration,
-    ) -> anyhow::Result<Bite> {
+    ) -> anyhow::Result<FaultEffect> {
         let mut nodes = self.cluster.nodes();
         while nodes.len() > many.max(1) {
             let place = self.rng.random_range(0..nodes.len());
@@ -26,24 +26,24 @@ impl Nemesis<'_> {
         self.kill(nodes.into_iter().map(Role::Node).collect(), stays).await
     }
 
-    pub(super) async fn kill_leader(&mut self, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn kill_leader(&mut self, stays: Duration) -> anyhow::Result<FaultEffect> {
         let shard = self.any_shard();
         let leader = self.cluster.leader(shard).await?;
         self.kill(vec![Role::Node(leader)], stays).await
     }
 
-    pub(super) async fn kill_gateway(&mut self, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn kill_gateway(&mut self, stays: Duration) -> anyhow::Result<FaultEffect> {
         let number = self.rng.random_range(1..=self.cluster.plan().gateways);
         self.kill(vec![Role::Gateway(number)], stays).await
     }
 
-    pub(super) async fn kill(&mut self, roles: Vec<Role>, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn kill(&mut self, roles: Vec<Role>, stays: Duration) -> anyhow::Result<FaultEffect> {
         let mut before = Vec::new();
         for role in &roles {
             before.push((*role, self.cluster.process(*role, Process::kill)??));
         }
         tokio::time::sleep(stays.checked_div(DEAD_PART).unwrap_or(stays)).await;
-        let mut bite = Bite { bit: !before.is_empty(), ..Bite::default() };
+        let mut bite = FaultEffect { bit: !before.is_empty(), ..FaultEffect::default() };
         for (role, pid) in before {
             let now = self.cluster.process(role, Process::start)??;
             bite.targets.push(role.to_string());

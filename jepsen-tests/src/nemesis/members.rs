@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context;
 use tokio::time::Instant;
 
-use super::{Bite, Nemesis};
+use super::{FaultEffect, Nemesis};
 use crate::hosts::Role;
 
 /// Bounds on the number of spare nodes in a run. Each has its own id, which is never reused.
@@ -32,7 +32,7 @@ impl Nemesis<'_> {
     }
 
     /// Adds a node, which gets its share of the replicas, and removes it again.
-    pub(super) async fn change_members(&mut self) -> anyhow::Result<Bite> {
+    pub(super) async fn change_members(&mut self) -> anyhow::Result<FaultEffect> {
         let (id, address, pid) = self.newcomer()?;
         let number = id.to_string();
         let joined = self.until_done(&["add-node", &number, &address, "--yes"]).await;
@@ -51,7 +51,7 @@ impl Nemesis<'_> {
             format!("joining: {}", said(joined)),
             format!("leaving: {}", said(left)),
         ];
-        Ok(Bite { targets: vec![format!("n{id}")], bit: kept > 0 && keeps == 0, evidence })
+        Ok(FaultEffect { targets: vec![format!("n{id}")], bit: kept > 0 && keeps == 0, evidence })
     }
 
     /// Retries a cluster command, which is safe because it plans from the current state. Returns
@@ -69,9 +69,9 @@ impl Nemesis<'_> {
     }
 
     /// Transfers the leadership of random shards to the next node, repeatedly.
-    pub(super) async fn hand_over(&mut self, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn hand_over(&mut self, stays: Duration) -> anyhow::Result<FaultEffect> {
         let began = Instant::now();
-        let mut bite = Bite::default();
+        let mut bite = FaultEffect::default();
         while began.elapsed() < stays {
             let shard = self.any_shard();
             let old = self.cluster.leader(shard).await?;

@@ -25,7 +25,7 @@ use tokio::time::Instant;
 
 use crate::history::{Event, FaultWindow};
 use crate::hosts::cluster::Cluster;
-use crate::hosts::{BedFailed, Role};
+use crate::hosts::{TestBedFailed, Role};
 use crate::recorder::Recorder;
 
 /// The duration of a fault, and of the quiet period after it. The quiet period is at least a third
@@ -49,7 +49,7 @@ pub(crate) enum Fault {
     /// A leader is paused for longer than its lease, and resumes after another is elected.
     PauseLeader,
     /// A network fault.
-    Net(Trouble),
+    Net(NetworkFault),
     /// One node's clock is an hour off.
     ClockJump,
     /// One node's clock jumps back and forth.
@@ -69,7 +69,7 @@ pub(crate) enum Fault {
     /// A node restarts with an empty disk, and is replaced.
     LoseDisk,
     /// A fault that needs the nodes' own disk images.
-    Disk(Ailment),
+    Disk(DiskFault),
     /// Groups are split or merged.
     Scale(Option<Disturbance>),
 }
@@ -89,7 +89,7 @@ pub(crate) enum Disturbance {
 
 /// A network fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Trouble {
+pub(crate) enum NetworkFault {
     /// A leader is isolated, together with one gateway.
     CutLeader,
     /// A random node is isolated, together with the first gateway.
@@ -114,7 +114,7 @@ pub(crate) enum Trouble {
 
 /// A fault that needs the nodes' own disk images.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Ailment {
+pub(crate) enum DiskFault {
     /// One node loses power, and its unsynced data.
     PowerCut,
     /// The power of all nodes is cut at once.
@@ -138,16 +138,16 @@ const FAULTS: &[(&str, Fault)] = &[
     ("kill-minority", Fault::KillMinority),
     ("kill-all", Fault::KillAll),
     ("pause-leader", Fault::PauseLeader),
-    ("cut-leader", Fault::Net(Trouble::CutLeader)),
-    ("cut-node", Fault::Net(Trouble::CutNode)),
-    ("bridge", Fault::Net(Trouble::Bridge)),
-    ("ring", Fault::Net(Trouble::Ring)),
-    ("cut-leaders", Fault::Net(Trouble::CutLeaders)),
-    ("mute", Fault::Net(Trouble::Mute)),
-    ("deaf", Fault::Net(Trouble::Deaf)),
-    ("loss", Fault::Net(Trouble::Loss)),
-    ("delay", Fault::Net(Trouble::Delay)),
-    ("flap", Fault::Net(Trouble::Flap)),
+    ("cut-leader", Fault::Net(NetworkFault::CutLeader)),
+    ("cut-node", Fault::Net(NetworkFault::CutNode)),
+    ("bridge", Fault::Net(NetworkFault::Bridge)),
+    ("ring", Fault::Net(NetworkFault::Ring)),
+    ("cut-leaders", Fault::Net(NetworkFault::CutLeaders)),
+    ("mute", Fault::Net(NetworkFault::Mute)),
+    ("deaf", Fault::Net(NetworkFault::Deaf)),
+    ("loss", Fault::Net(NetworkFault::Loss)),
+    ("delay", Fault::Net(NetworkFault::Delay)),
+    ("flap", Fault::Net(NetworkFault::Flap)),
     ("clock-jump", Fault::ClockJump),
     ("clock-strobe", Fault::ClockStrobe),
     ("members", Fault::Members),
@@ -157,13 +157,13 @@ const FAULTS: &[(&str, Fault)] = &[
     ("flip-bits", Fault::FlipBits),
     ("stale-disk", Fault::StaleDisk),
     ("lose-disk", Fault::LoseDisk),
-    ("power-cut", Fault::Disk(Ailment::PowerCut)),
-    ("power-cut-all", Fault::Disk(Ailment::PowerCutAll)),
-    ("fail-sync", Fault::Disk(Ailment::FailSync)),
-    ("fail-disk", Fault::Disk(Ailment::FailDisk)),
-    ("full-disk", Fault::Disk(Ailment::Full)),
-    ("full-disks", Fault::Disk(Ailment::FullAll)),
-    ("no-space", Fault::Disk(Ailment::NoSpace)),
+    ("power-cut", Fault::Disk(DiskFault::PowerCut)),
+    ("power-cut-all", Fault::Disk(DiskFault::PowerCutAll)),
+    ("fail-sync", Fault::Disk(DiskFault::FailSync)),
+    ("fail-disk", Fault::Disk(DiskFault::FailDisk)),
+    ("full-disk", Fault::Disk(DiskFault::Full)),
+    ("full-disks", Fault::Disk(DiskFault::FullAll)),
+    ("no-space", Fault::Disk(DiskFault::NoSpace)),
     ("scale", Fault::Scale(None)),
     ("scale-interrupt", Fault::Scale(Some(Disturbance::Interrupt))),
     ("scale-kill", Fault::Scale(Some(Disturbance::KillNode))),
@@ -179,22 +179,22 @@ const FAMILIES: &[(&str, &[Fault])] = &[
     (
         "n4",
         &[
-            Fault::Net(Trouble::CutLeader),
-            Fault::Net(Trouble::Bridge),
-            Fault::Net(Trouble::CutNode),
-            Fault::Net(Trouble::CutLeaders),
-            Fault::Net(Trouble::Ring),
+            Fault::Net(NetworkFault::CutLeader),
+            Fault::Net(NetworkFault::Bridge),
+            Fault::Net(NetworkFault::CutNode),
+            Fault::Net(NetworkFault::CutLeaders),
+            Fault::Net(NetworkFault::Ring),
         ],
     ),
-    ("n5", &[Fault::Net(Trouble::Mute), Fault::Net(Trouble::Deaf)]),
-    ("n6", &[Fault::Net(Trouble::Loss), Fault::Net(Trouble::Flap), Fault::Net(Trouble::Delay)]),
+    ("n5", &[Fault::Net(NetworkFault::Mute), Fault::Net(NetworkFault::Deaf)]),
+    ("n6", &[Fault::Net(NetworkFault::Loss), Fault::Net(NetworkFault::Flap), Fault::Net(NetworkFault::Delay)]),
     ("n7", &[Fault::ClockJump, Fault::ClockStrobe]),
-    ("n8", &[Fault::Disk(Ailment::PowerCutAll), Fault::Disk(Ailment::PowerCut)]),
-    ("n9", &[Fault::Disk(Ailment::FailSync), Fault::Disk(Ailment::FailDisk)]),
+    ("n8", &[Fault::Disk(DiskFault::PowerCutAll), Fault::Disk(DiskFault::PowerCut)]),
+    ("n9", &[Fault::Disk(DiskFault::FailSync), Fault::Disk(DiskFault::FailDisk)]),
     ("n10", &[Fault::SlowDisk]),
     (
         "n11",
-        &[Fault::Disk(Ailment::Full), Fault::Disk(Ailment::FullAll), Fault::Disk(Ailment::NoSpace)],
+        &[Fault::Disk(DiskFault::Full), Fault::Disk(DiskFault::FullAll), Fault::Disk(DiskFault::NoSpace)],
     ),
     ("n12", &[Fault::FlipBits, Fault::StaleDisk]),
     ("n13", &[Fault::LoseDisk]),
@@ -204,31 +204,31 @@ const FAMILIES: &[(&str, &[Fault])] = &[
         "n18",
         &[
             Fault::KillLeader,
-            Fault::Net(Trouble::CutLeader),
+            Fault::Net(NetworkFault::CutLeader),
             Fault::PauseLeader,
             Fault::Scale(Some(Disturbance::KillNode)),
-            Fault::Net(Trouble::Loss),
+            Fault::Net(NetworkFault::Loss),
             Fault::KillGateway,
-            Fault::Net(Trouble::Mute),
+            Fault::Net(NetworkFault::Mute),
             Fault::KillAll,
-            Fault::Net(Trouble::Bridge),
-            Fault::Net(Trouble::Flap),
+            Fault::Net(NetworkFault::Bridge),
+            Fault::Net(NetworkFault::Flap),
             Fault::KillNode,
-            Fault::Net(Trouble::Deaf),
-            Fault::Net(Trouble::CutLeaders),
+            Fault::Net(NetworkFault::Deaf),
+            Fault::Net(NetworkFault::CutLeaders),
             Fault::Handover,
-            Fault::Net(Trouble::Delay),
+            Fault::Net(NetworkFault::Delay),
             Fault::SlowDisk,
             Fault::KillMinority,
             Fault::FlipBits,
-            Fault::Disk(Ailment::PowerCutAll),
-            Fault::Disk(Ailment::FailSync),
-            Fault::Disk(Ailment::Full),
-            Fault::Disk(Ailment::PowerCut),
+            Fault::Disk(DiskFault::PowerCutAll),
+            Fault::Disk(DiskFault::FailSync),
+            Fault::Disk(DiskFault::Full),
+            Fault::Disk(DiskFault::PowerCut),
             Fault::LoseDisk,
-            Fault::Disk(Ailment::FullAll),
-            Fault::Disk(Ailment::NoSpace),
-            Fault::Disk(Ailment::FailDisk),
+            Fault::Disk(DiskFault::FullAll),
+            Fault::Disk(DiskFault::NoSpace),
+            Fault::Disk(DiskFault::FailDisk),
             Fault::Members,
             Fault::ClockJump,
             Fault::StaleDisk,
@@ -253,19 +253,19 @@ impl Fault {
 
     pub(crate) const fn needs(self) -> Needs {
         match self {
-            Self::Net(Trouble::Loss | Trouble::Delay) => Needs::Net,
+            Self::Net(NetworkFault::Loss | NetworkFault::Delay) => Needs::Net,
             Self::Disk(_) => Needs::Disks,
             Self::Scale(_) => Needs::Groups,
             Self::ClockJump | Self::ClockStrobe => Needs::Planted,
             Self::Net(
-                Trouble::CutLeader
-                | Trouble::CutNode
-                | Trouble::Bridge
-                | Trouble::Ring
-                | Trouble::CutLeaders
-                | Trouble::Mute
-                | Trouble::Deaf
-                | Trouble::Flap,
+                NetworkFault::CutLeader
+                | NetworkFault::CutNode
+                | NetworkFault::Bridge
+                | NetworkFault::Ring
+                | NetworkFault::CutLeaders
+                | NetworkFault::Mute
+                | NetworkFault::Deaf
+                | NetworkFault::Flap,
             )
             | Self::KillNode
             | Self::KillLeader
@@ -334,7 +334,7 @@ pub(crate) fn families() -> impl Iterator<Item = &'static str> {
 
 /// A fault's targets, whether it took effect, and the evidence.
 #[derive(Clone, Debug, Default)]
-struct Bite {
+struct FaultEffect {
     targets: Vec<String>,
     bit: bool,
     evidence: Vec<String>,
@@ -357,7 +357,7 @@ impl<'a> Nemesis<'a> {
 
     /// Injects the faults in turn, with quiet periods between, until the time `until`. Each is
     /// healed before the next.
-    pub(crate) async fn torment(&mut self, faults: &[Fault], until: u64) -> anyhow::Result<()> {
+    pub(crate) async fn run_faults(&mut self, faults: &[Fault], until: u64) -> anyhow::Result<()> {
         let mut took_ms = 0_u64;
         for fault in faults.iter().cycle() {
             let quiet = self.rng.random_range(QUIET_MS).max(took_ms / 3);
@@ -386,7 +386,7 @@ impl<'a> Nemesis<'a> {
             Fault::KillAll => self.kill(self.cluster.roles(), stays).await,
             Fault::KillGateway => self.kill_gateway(stays).await,
             Fault::PauseLeader => self.pause_leader(stays).await,
-            Fault::Net(trouble) => self.trouble_the_net(trouble, stays).await,
+            Fault::Net(trouble) => self.inject_network_fault(trouble, stays).await,
             Fault::ClockJump => self.skew(None, stays).await,
             Fault::ClockStrobe => self.skew(Some(Duration::from_millis(200)), stays).await,
             Fault::Members => self.change_members().await,
@@ -398,13 +398,13 @@ impl<'a> Nemesis<'a> {
             Fault::Disk(ailment) => self.ail(ailment, stays).await,
             Fault::Scale(disturbance) => self.scale(disturbance, stays).await,
         };
-        let Bite { targets, bit, evidence } = match bite {
+        let FaultEffect { targets, bit, evidence } = match bite {
             Ok(bite) => bite,
-            Err(why) if why.is::<BedFailed>() => return Err(why),
+            Err(why) if why.is::<TestBedFailed>() => return Err(why),
             // A fault that could not be injected is recorded as having had no effect.
             Err(why) => {
-                self.heal().context(BedFailed)?;
-                Bite { evidence: vec![format!("{why:#}")], ..Bite::default() }
+                self.heal().context(TestBedFailed)?;
+                FaultEffect { evidence: vec![format!("{why:#}")], ..FaultEffect::default() }
             }
         };
         let (name, ended) = (fault.name().to_owned(), self.recorder.now());
@@ -443,7 +443,7 @@ impl<'a> Nemesis<'a> {
     async fn until_stopped(&self, role: Role, within: Duration) -> anyhow::Result<Option<String>> {
         let began = Instant::now();
         loop {
-            let how = self.cluster.process(role, Process::forgive)?;
+            let how = self.cluster.process(role, Process::take_exits)?;
             if !how.is_empty() {
                 return Ok(Some(
                     how.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "),

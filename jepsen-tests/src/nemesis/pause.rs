@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use super::{Bite, Nemesis};
+use super::{FaultEffect, Nemesis};
 use crate::hosts::Role;
 
 /// The minimum pause. Followers wait up to two seconds before they start an election.
 const PAUSE_MIN: Duration = Duration::from_millis(4_000);
 
 impl Nemesis<'_> {
-    pub(super) async fn pause_leader(&mut self, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn pause_leader(&mut self, stays: Duration) -> anyhow::Result<FaultEffect> {
         let shard = self.any_shard();
         let old = self.cluster.leader(shard).await?;
         let role = Role::Node(old);
@@ -27,7 +27,7 @@ impl Nemesis<'_> {
             format!("shard {shard}: led by n{old} before, and by n{new} after the pause"),
         ];
         let bit = state == Some('T') && new != old;
-        Ok(Bite { targets: vec![role.to_string()], bit, evidence })
+        Ok(FaultEffect { targets: vec![role.to_string()], bit, evidence })
     }
 }
 

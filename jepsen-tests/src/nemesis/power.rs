@@ -8,10 +8,10 @@ use std::time::Duration;
 use anyhow::Context;
 use launcher::Process;
 
-use super::{Ailment, Bite, Nemesis};
+use super::{DiskFault, FaultEffect, Nemesis};
 use crate::checkers::DIED;
 use crate::hosts::disks::{Disks, NEARLY_FULL_BYTES};
-use crate::hosts::{BedFailed, Role};
+use crate::hosts::{TestBedFailed, Role};
 
 /// A node stays down for the fault's duration divided by this, so that it has to catch up under
 /// load.
@@ -24,7 +24,7 @@ pub(super) const NOTICE_MAX: Duration = Duration::from_secs(30);
 const STOPPED: &str = "exit status: 70";
 
 /// The start of the log message with which a node stops.
-const LAST_WORDS: &str = "the node stops";
+const STOP_MESSAGE: &str = "the node stops";
 
 /// The operating system's errors for a failed disk. The second occurs if the file system noticed
 /// the failure before the node did.
@@ -33,32 +33,32 @@ const FAILED: &[&str] = &["Input/output error", "Read-only file system"];
 impl Nemesis<'_> {
     /// Injects a disk fault. A disk that cannot be restored afterwards is a failure of the test
     /// bed.
-    pub(super) async fn ail(&mut self, ailment: Ailment, stays: Duration) -> anyhow::Result<Bite> {
+    pub(super) async fn ail(&mut self, ailment: DiskFault, stays: Duration) -> anyhow::Result<FaultEffect> {
         match ailment {
-            Ailment::PowerCut => {
+            DiskFault::PowerCut => {
                 let node = self.any_node();
-                self.cut_power(&[node], stays).await.context(BedFailed)
+                self.cut_power(&[node], stays).await.context(TestBedFailed)
             }
-            Ailment::PowerCutAll => {
-                self.cut_power(&self.cluster.nodes(), stays).await.context(BedFailed)
+            DiskFault::PowerCutAll => {
+                self.cut_power(&self.cluster.nodes(), stays).await.context(TestBedFailed)
             }
-            Ailment::FailSync => self.fail(Disks::fail_syncs, stays).await.context(BedFailed),
-            Ailment::FailDisk => {
+            DiskFault::FailSync => self.fail(Disks::fail_syncs, stays).await.context(TestBedFailed),
+            DiskFault::FailDisk => {
                 let fail = |disks: &Disks, node| disks.cut_power(&[node]).map(drop);
-                self.fail(fail, stays).await.context(BedFailed)
+                self.fail(fail, stays).await.context(TestBedFailed)
             }
-            Ailment::Full => {
+            DiskFault::Full => {
                 let shard = self.any_shard();
                 let leader = self.cluster.leader(shard).await?;
                 self.fill(&[leader], NEARLY_FULL_BYTES, stays).await
             }
-            Ailment::FullAll => self.fill(&self.cluster.nodes(), NEARLY_FULL_BYTES, stays).await,
-            Ailment::NoSpace => self.no_space(stays).await,
+            DiskFault::FullAll => self.fill(&self.cluster.nodes(), NEARLY_FULL_BYTES, stays).await,
+            DiskFault::NoSpace => self.no_space(stays).await,
         }
     }
 
     /// Cuts the power of these nodes' disks, and kills their processes.
-    async fn cut_power(&self, nodes: &[u64], stays: Duration) -> anyhow::Result<Bite> {
+    async fn cut_power(&self, nodes: &[u64], stays: Duration) -> anyhow::Result<FaultEffect> {
         let disks = self.cluster.disks()?;
         let mut before = Vec::new();
         for node in nodes {
@@ -68,10 +68,10 @@ impl Nemesis<'_> {
         for node in nodes {
             self.cluster.process(Role::Node(*node), Process::kill)??;
             // A node may have noticed and stopped before it was killed, which is not a crash.
-            self.cluster.process(Role::Node(*node), Process::forgive)?;
+            self.cluster.process(Role::Node(*node), Process::take_exits)?;
         }
         tokio::time::sleep(stays.checked_div(DARK_PART).unwrap_or(stays)).await;
-        let mut bite = Bite { bit: !nodes.is_empty(), ..Bite::default() };
+        let mut bite = FaultEffect { bit: !nodes.is_empty(), ..FaultEffect::default() };
         for (node, pid) in nodes.iter().zip(before) {
             let left = disks.come_back(*node)?;
             let now = self.cluster.process(Role::Node(*node), Process::start)??;
@@ -91,7 +91,7 @@ impl Nemesis<'_> {
         &mut self,
         fail: impl FnOnce(&Disks, u64) -> anyhow::Result<()>,
         stays: Duration,
-    ) -> anyhow::Result<Bite> {
+    ) -> anyhow::Result<FaultEffect> {
         let node = self.any_node();
         let disks = self.cluster.disks()?;
         let said = self.cluster.process(Role::Node(node), |process| process.log_len())?;
@@ -109,12 +109,12 @@ impl Nemesis<'_> {
     }
 
     /// Records a violation for a node that kept running on a failed disk, and kills it.
-    fn went_on(&self, node: u64) -> anyhow::Result<Bite> {
+    fn went_on(&self, node: u64) -> anyhow::Result<FaultEffect> {
         let role = Role::Node(node);
         let what = format!("{role} kept running for {NOTICE_MAX:?} on a failed disk");
         self.recorder.phase(&format!("{DIED}{what}"))?;
         self.cluster.process(role, Process::kill)??;
-        Ok(Bite { targets: vec![role.to_string()], bit: true, evidence: vec![what] })
+        Ok(FaultEffect { targets: vec![role.to_string()], bit: true, evidence: vec![what] })
     }
 
     /// Waits for a node to stop, and checks that it logged one of `errors` after the offset `said`.
@@ -123,15 +123,15 @@ impl Nemesis<'_> {
         &self,
         node: u64,
         (said, errors): (usize, &[&str]),
-    ) -> anyhow::Result<Option<Bite>> {
+    ) -> anyhow::Result<Option<FaultEffect>> {
         let role = Role::Node(node);
         let Some(how) = self.until_stopped(role, NOTICE_MAX).await? else { return Ok(None) };
         let said = self.cluster.process(role, |process| process.log_since(said))?;
         let is_named = |line: &&str| errors.iter().any(|error| line.contains(error));
-        let reason = said.lines().rfind(|line| line.contains(LAST_WORDS) && is_named(line));
+        let reason = said.lines().rfind(|line| line.contains(STOP_MESSAGE) && is_named(line));
         let words = reason.unwrap_or("no reason").trim();
         let evidence = vec![format!("{role}: it stopped, {how}: {words}")];
         let bit = how == STOPPED && reason.is_some();
-        Ok(Some(Bite { targets: vec![role.to_string()], bit, evidence }))
+        Ok(Some(FaultEffect { targets: vec![role.to_string()], bit, evidence }))
     }
 }

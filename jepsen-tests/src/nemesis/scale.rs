@@ -8,7 +8,7 @@ use rand::RngExt as _;
 use rand::seq::IteratorRandom as _;
 use tokio::time::Instant;
 
-use super::{Bite, Disturbance, Nemesis, Trouble};
+use super::{FaultEffect, Disturbance, Nemesis, NetworkFault};
 use crate::checkers::DIED;
 
 /// The delay between the command's plan and the disturbance, so that it hits the first steps.
@@ -27,7 +27,7 @@ impl Nemesis<'_> {
         &mut self,
         disturbance: Option<Disturbance>,
         stays: Duration,
-    ) -> anyhow::Result<Bite> {
+    ) -> anyhow::Result<FaultEffect> {
         let before = self.cluster.group_count().await?;
         let others = (1..=self.cluster.plan().shards).filter(|groups| *groups != before);
         let groups = others.choose(&mut self.rng).context("a single shard cannot be regrouped")?;
@@ -35,7 +35,7 @@ impl Nemesis<'_> {
         let words = ["scale", "--groups", &number, "--yes"];
         let mut bite = match disturbance {
             Some(disturbance) => self.disturb(&words, disturbance, stays).await?,
-            None => Bite { bit: true, ..Bite::default() },
+            None => FaultEffect { bit: true, ..FaultEffect::default() },
         };
         let began = Instant::now();
         while let Err(why) = self.reach(&words, groups).await {
@@ -63,7 +63,7 @@ impl Nemesis<'_> {
         words: &[&str],
         disturbance: Disturbance,
         stays: Duration,
-    ) -> anyhow::Result<Bite> {
+    ) -> anyhow::Result<FaultEffect> {
         let mut command = self.cluster.background_command(words);
         let logged = command.log_len();
         command.start()?;
@@ -73,10 +73,10 @@ impl Nemesis<'_> {
         tokio::time::sleep(Duration::from_millis(self.rng.random_range(DISTURB_AFTER_MS))).await;
         let state = if command.deaths().is_empty() { "was running" } else { "had ended" };
         let mut bite = match disturbance {
-            Disturbance::Interrupt => Bite { bit: true, ..Bite::default() },
+            Disturbance::Interrupt => FaultEffect { bit: true, ..FaultEffect::default() },
             Disturbance::KillNode => self.kill_nodes(1, stays).await?,
             Disturbance::KillAll => self.kill(self.cluster.roles(), stays).await?,
-            Disturbance::CutNode => self.trouble_the_net(Trouble::CutNode, stays).await?,
+            Disturbance::CutNode => self.inject_network_fault(NetworkFault::CutNode, stays).await?,
         };
         command.kill()?;
         bite.evidence.push(format!("the command {state}: {}", command.log_since(logged).trim()));

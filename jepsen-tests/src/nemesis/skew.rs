@@ -7,7 +7,7 @@ use anyhow::Context;
 use rand::RngExt as _;
 use tokio::time::Instant;
 
-use super::{Bite, Nemesis};
+use super::{FaultEffect, Nemesis};
 use crate::hosts::Role;
 
 /// The injected offset.
@@ -23,7 +23,7 @@ impl Nemesis<'_> {
         &mut self,
         strobe: Option<Duration>,
         stays: Duration,
-    ) -> anyhow::Result<Bite> {
+    ) -> anyhow::Result<FaultEffect> {
         let node = self.any_node();
         let off = if self.rng.random() { OFF_MS } else { OFF_MS.saturating_neg() };
         let file = self.cluster.clock_file(Role::Node(node));
@@ -44,7 +44,7 @@ impl Nemesis<'_> {
         }
         let evidence = format!("n{node} reported that its clock is {off_ms} ms off; {jumps} jumps");
         let targets = vec![format!("n{node}")];
-        Ok(Bite { targets, bit: off_ms >= SEEN_MS, evidence: vec![evidence] })
+        Ok(FaultEffect { targets, bit: off_ms >= SEEN_MS, evidence: vec![evidence] })
     }
 
     /// The clock offset that a node reports, in milliseconds.

@@ -41,9 +41,9 @@ pub(crate) struct FaultProfile {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Fault {
     /// The request is dropped before the bank acts.
-    pub(super) is_unheard: bool,
+    pub(super) drops_request: bool,
     /// The bank acts, and the response is dropped.
-    pub(super) is_untold: bool,
+    pub(super) drops_response: bool,
     /// The delay of the response.
     pub(super) delay: Duration,
 }
@@ -76,15 +76,15 @@ impl FaultSource {
 
     pub(super) fn fault(&mut self) -> Fault {
         let is_dropped = self.happens(self.fault_profile.drop);
-        let is_unheard = is_dropped && self.happens(50);
+        let drops_request = is_dropped && self.happens(50);
         let slow_ms = u64::try_from(SLOW.as_millis()).unwrap_or(u64::MAX);
         let delay_ms = if self.happens(self.fault_profile.slow) {
             self.rng.random_range(1..=slow_ms)
         } else {
             0
         };
-        let is_untold = is_dropped && !is_unheard;
-        Fault { is_unheard, is_untold, delay: Duration::from_millis(delay_ms) }
+        let drops_response = is_dropped && !drops_request;
+        Fault { drops_request, drops_response, delay: Duration::from_millis(delay_ms) }
     }
 
     pub(super) fn calls_back(&mut self) -> bool {

@@ -12,7 +12,7 @@ use crate::protocol::Answer;
 use crate::signature::{Secret, request_target};
 
 /// Time-out of a notification. It may delay the response to a payment.
-const HEARD_WITHIN: Duration = Duration::from_secs(2);
+const NOTIFY_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Notifier(Option<Client>);
@@ -48,7 +48,7 @@ impl Notifier {
         let body = serde_json::to_vec(answer)?;
         let (shown, _) = secret.authorize(("POST", &target), &body);
         let Some(client) = &self.0 else { anyhow::bail!("the HTTP client could not be created") };
-        let call = client.post(url).timeout(HEARD_WITHIN).header(AUTHORIZATION, shown);
+        let call = client.post(url).timeout(NOTIFY_TIMEOUT).header(AUTHORIZATION, shown);
         let answer = call.header(CONTENT_TYPE, "application/json").body(body).send().await?;
         answer.error_for_status()?;
         Ok(())

@@ -128,7 +128,7 @@ impl Bank {
             ));
         };
         let fault = lock(&self.faults).fault();
-        if fault.is_unheard {
+        if fault.drops_request {
             return Err(HungUp);
         }
         let now_ms = self.now_ms().await?;
@@ -139,7 +139,7 @@ impl Bank {
         if !fault.delay.is_zero() {
             tokio::time::sleep(fault.delay).await;
         }
-        if fault.is_untold { Err(HungUp) } else { Ok(self.sign(answer, &nonce).await) }
+        if fault.drops_response { Err(HungUp) } else { Ok(self.sign(answer, &nonce).await) }
     }
 
     fn act(&self, method: &Method, path: &str, body: &Bytes, now_ms: u64) -> Said {

@@ -87,7 +87,7 @@ pub(crate) fn check(dir: &Path, manifest: &Manifest) -> Result<Proof, Failure> {
     if !is_whole {
         found.problem("manifest.json", "it does not list every Raft group exactly once");
     }
-    found.strangers(manifest);
+    found.check_unlisted_files(manifest);
     for named in &manifest.groups {
         let before = found.problems.len();
         named.files.iter().for_each(|file| found.file(file));
@@ -180,7 +180,7 @@ impl<'a> Found<'a> {
     }
 
     /// Reports files that the manifest does not list.
-    fn strangers(&mut self, manifest: &Manifest) {
+    fn check_unlisted_files(&mut self, manifest: &Manifest) {
         let files = manifest.groups.iter().flat_map(|group| &group.files);
         let mut named: BTreeSet<PathBuf> = files.map(|file| self.dir.join(&file.name)).collect();
         named.insert(self.dir.join("manifest.json"));

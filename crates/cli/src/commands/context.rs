@@ -230,7 +230,7 @@ impl<'a> CliContext<'a> {
 }
 
 /// How to remove something that blocks closing an account.
-const fn way_out(blocker: Blocker) -> &'static str {
+const fn remedy_for(blocker: Blocker) -> &'static str {
     match blocker {
         Blocker::Balance => {
             "pay out the balance (`paycore transfer`), or sweep it (`paycore closure sweep`)"
@@ -280,7 +280,7 @@ pub(super) fn told(error: client::Error, currency: Option<Currency>) -> Failure 
     }
     if let Some(Rejection::AccountInUse { blockers }) = rejection {
         let newer = NEWER_WAYS_OUT.into_iter().filter(|(blocker, _)| blockers.contains(*blocker));
-        let ways: Vec<_> = blockers.iter().map(way_out).chain(newer.map(|(_, way)| way)).collect();
+        let ways: Vec<_> = blockers.iter().map(remedy_for).chain(newer.map(|(_, way)| way)).collect();
         return failure.with_hint(ways.join("; "));
     }
     let Some(currency) = currency else { return failure };
@@ -366,6 +366,6 @@ mod tests {
         };
         let failure = told(refused, None);
         let ways: Vec<_> = failure.hint().unwrap().split("; ").collect();
-        assert_eq!(ways, Blocker::ALL.map(way_out));
+        assert_eq!(ways, Blocker::ALL.map(remedy_for));
     }
 }

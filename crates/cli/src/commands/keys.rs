@@ -73,7 +73,6 @@ struct New {
     burst: Option<u32>,
 }
 
-/// Runs the command.
 pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
     match &args.command {
         Command::New(args) => new(args, invocation),

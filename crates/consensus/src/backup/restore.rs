@@ -230,7 +230,7 @@ impl Beginning<'_> {
             group.shards().zip(std::iter::repeat(Placement { index, voters, learners }))
         };
         let placements = self.groups().flat_map(placement);
-        ledger.settle_in(&nodes.collect(), &placements.collect());
+        ledger.replace_nodes(&nodes.collect(), &placements.collect());
         for _ in 0..2 {
             image::write(checkpoints, ledger.freeze(), LogIndex(meta.index()), meta.encode())?;
         }

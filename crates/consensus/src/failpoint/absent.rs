@@ -38,9 +38,9 @@ impl Operation {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Crew {}
+pub(crate) struct MembershipTracker {}
 
-impl Crew {
+impl MembershipTracker {
     #[inline]
     pub(crate) const fn next(&mut self, _membership: &Membership) -> Shift {
         Shift {}
@@ -72,4 +72,4 @@ pub const fn loses_payment() -> bool {
 // These types must cost nothing in production. Test builds have failpoints, so this is checked at
 // compile time.
 const _: () =
-    assert!(size_of::<Traffic>() == 0 && size_of::<Crew>() == 0 && size_of::<Shift>() == 0);
+    assert!(size_of::<Traffic>() == 0 && size_of::<MembershipTracker>() == 0 && size_of::<Shift>() == 0);

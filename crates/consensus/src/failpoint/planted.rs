@@ -80,12 +80,12 @@ impl Operation {
 
 /// A group's latest membership, as far as failpoints need it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Crew {
+pub(crate) struct MembershipTracker {
     learners: BTreeSet<u64>,
     is_joint: bool,
 }
 
-impl Crew {
+impl MembershipTracker {
     /// Records an entry's membership, and returns the kind of change.
     pub(crate) fn next(&mut self, membership: &Membership) -> Shift {
         let after = Self {

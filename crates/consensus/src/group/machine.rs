@@ -10,7 +10,7 @@ use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 
-use crate::failpoint::{Crew, Moment, Operation, Traffic};
+use crate::failpoint::{MembershipTracker, Moment, Operation, Traffic};
 use crate::group::apply::{Applier, Output};
 use crate::group::checkpoint::{Builder, Meta};
 use crate::group::memory::GroupMemory;
@@ -32,7 +32,7 @@ pub(crate) struct Machine {
     applied: Option<LogId>,
     membership: StoredMembership,
     /// The membership, for failpoints.
-    crew: Crew,
+    crew: MembershipTracker,
     /// Whether a checkpoint was begun since the group was opened.
     has_frozen: bool,
 }

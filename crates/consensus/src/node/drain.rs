@@ -99,7 +99,7 @@ impl Site {
         // Skip the check if the node is already drained, so that a retry succeeds.
         if drains
             && !*self.responder.is_drained.borrow()
-            && let Some(shard) = self.without_heir()
+            && let Some(shard) = self.shard_without_successor()
         {
             return Err(DrainError::NoHeir(shard));
         }
@@ -131,7 +131,7 @@ impl Site {
     }
 
     /// A shard that this node leads and that no other node may lead.
-    fn without_heir(&self) -> Option<u16> {
+    fn shard_without_successor(&self) -> Option<u16> {
         let hosts = self.responder.hosts();
         let alone = hosts.iter().find(|host| {
             let metrics = host.raft.metrics();

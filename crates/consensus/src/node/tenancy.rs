@@ -78,7 +78,7 @@ impl Site {
         let opened =
             self.offload.run(move || folders.open(group, &log).map(|state| (log, state))).await;
         let (log, state) =
-            opened.map_err(|error| self.refuse(opened_badly(group.first(), error)))?;
+            opened.map_err(|error| self.refuse(open_failure(group.first(), error)))?;
         tracing::info!(node = self.config.node_id, %group, "joins a group");
         Operation::JoinOpened.reached();
         let rebuild = Rebuild::of(&log, &state).map_err(|error| self.raft_failed(group, &error))?;
@@ -202,7 +202,7 @@ async fn cover(replica: &Group) -> bool {
 
 /// Converts a failure to open a group. Disk errors keep their kind, so that the operator sees which
 /// file failed.
-fn opened_badly(shard: u16, error: OpenError) -> StopReason {
+fn open_failure(shard: u16, error: OpenError) -> StopReason {
     match error {
         OpenError::Store { shard, error } => StopReason::Store { shard, error: Arc::new(error) },
         OpenError::Roster { error } => StopReason::Roster { error: Arc::new(error) },
@@ -237,7 +237,7 @@ mod tests {
             source: io::Error::other("no"),
         };
         let advice = error.advice();
-        let reason = opened_badly(3, OpenError::Store { shard: 3, error });
+        let reason = open_failure(3, OpenError::Store { shard: 3, error });
         assert!(matches!(reason, StopReason::Store { shard: 3, .. }), "{reason}");
         assert!(reason.to_string().contains("CURRENT.new"), "{reason}");
         assert_eq!(reason.advice(), advice);

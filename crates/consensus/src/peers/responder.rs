@@ -50,7 +50,7 @@ const CALLS_MAX: usize = 128;
 
 /// The peer that sent a request.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Asker {
+pub(crate) struct Requester {
     pub(crate) node: u64,
     pub(crate) disk: DiskId,
 }
@@ -198,7 +198,7 @@ impl Responder {
     /// Answers every kind of request except log entries, which have their own lane.
     pub(crate) async fn answer(
         &self,
-        asker: Asker,
+        asker: Requester,
         group: GroupId,
         kind: Kind,
         (head, bodies): (Bytes, Vec<Bytes>),
@@ -307,7 +307,7 @@ impl Responder {
         Ok(codec::encode(&AppendAnswer::from(answer.into_stream_result(prev, last))))
     }
 
-    async fn vote(&self, asker: Asker, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+    async fn vote(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
         let request: VoteRequest = read(head)?;
         let term = request.vote.leader_id.term;
         let answer = self.running_or_new(group)?.raft.vote(request).await;
@@ -317,7 +317,7 @@ impl Responder {
     }
 
     /// Records the acknowledgements that a leader sent with its entries.
-    pub(crate) fn hear_acked(&self, asker: Asker, group: GroupId, acked: &[u8]) {
+    pub(crate) fn hear_acked(&self, asker: Requester, group: GroupId, acked: &[u8]) {
         let Ok(acked) = read::<Acked>(acked) else { return };
         let Acked { term, by } = acked;
         for (node, last) in by {
@@ -328,7 +328,7 @@ impl Responder {
         }
     }
 
-    fn beat(&self, asker: Asker, head: &[u8]) -> Result<Bytes, Refusal> {
+    fn beat(&self, asker: Requester, head: &[u8]) -> Result<Bytes, Refusal> {
         let beat: NodeHeartbeat = read(head)?;
         self.peers.link(asker.node).unheard.end();
         for (group, node, promise) in &beat.promises {
@@ -398,7 +398,7 @@ impl Responder {
 
     /// Answers a rebuilding replica's request for a checkpoint, and takes a newer one if that would
     /// help.
-    fn want(&self, asker: Asker, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+    fn want(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
         let from: u64 = read(head)?;
         if self.rebuilds.get(group).is_some() {
             return Ok(codec::encode(&Wanting::Lost));
@@ -413,7 +413,7 @@ impl Responder {
         Ok(codec::encode(if has_it { &Wanting::Coming } else { &Wanting::Later }))
     }
 
-    fn recall(&self, asker: Asker) -> Recalled {
+    fn recall(&self, asker: Requester) -> Recalled {
         Recalled {
             promises: self.witness.of(asker.node, asker.disk),
             disk: self.roster.disk,
@@ -421,7 +421,7 @@ impl Responder {
         }
     }
 
-    async fn install(&self, asker: Asker, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
+    async fn install(&self, asker: Requester, group: GroupId, head: &[u8]) -> Result<Bytes, Refusal> {
         let request @ InstallRequest { vote, offer } = read(head)?;
         let host = takes_snapshots(self.running(group)?)?;
         let mut receiver = host.receiver.lock().await;

@@ -15,7 +15,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend};
 use tokio::sync::oneshot;
 
-use crate::failpoint::{Crew, Moment, Plant, Shift, Traffic};
+use crate::failpoint::{MembershipTracker, Moment, Plant, Shift, Traffic};
 use crate::offload::Offload;
 use crate::raft::codec;
 use crate::raft::{Entry, LogId, Types, Vote};
@@ -57,12 +57,12 @@ pub(crate) struct LogStore {
     offload: Offload,
     flushed: Flushed,
     /// The membership, for failpoints.
-    crew: Crew,
+    crew: MembershipTracker,
 }
 
 impl LogStore {
     pub(crate) fn new(log: GroupLog, offload: Offload) -> Self {
-        Self { log, offload, flushed: Flushed::default(), crew: Crew::default() }
+        Self { log, offload, flushed: Flushed::default(), crew: MembershipTracker::default() }
     }
 
     /// The last entry that became durable since the group was opened.

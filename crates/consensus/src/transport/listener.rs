@@ -11,7 +11,7 @@ use tokio::sync::{Semaphore, mpsc, watch};
 
 use super::lanes::Sessions;
 use super::{Kind, Lane, Message, Refusal};
-use crate::peers::responder::{Asker, Responder};
+use crate::peers::responder::{Requester, Responder};
 use crate::runtime;
 
 /// The maximum number of concurrent requests per lane. Beyond it the lane is not read, and the
@@ -22,7 +22,7 @@ const CONCURRENT_MAX: usize = 512;
 /// The listening end of one lane.
 pub(super) struct Listener {
     responder: Arc<Responder>,
-    asker: Asker,
+    asker: Requester,
     lane: Lane,
     sessions: Sessions,
     room: Arc<Semaphore>,
@@ -43,7 +43,7 @@ impl Listener {
     /// listener is dropped and all its requests have finished.
     pub(super) fn new(
         responder: Arc<Responder>,
-        (asker, lane): (Asker, Lane),
+        (asker, lane): (Requester, Lane),
         answers: mpsc::Sender<Message>,
     ) -> Self {
         let (sessions, room) = (Sessions::default(), Arc::new(Semaphore::new(CONCURRENT_MAX)));
@@ -56,14 +56,14 @@ impl Listener {
     }
 
     /// Waits until the reply channel is closed.
-    pub(super) async fn deserted(&self) {
+    pub(super) async fn answers_closed(&self) {
         self.answers.closed().await;
     }
 
     /// Starts handling requests, waiting only for the concurrency limit. Returns `false` if the
     /// lane must be closed.
     pub(super) async fn hear(&mut self, questions: Vec<Message>) -> bool {
-        let Asker { node, disk } = self.asker;
+        let Requester { node, disk } = self.asker;
         if !self.responder.roster.is_welcome(node, disk) {
             tracing::error!(node, "a node's data directory is not the one recorded");
             return false;
@@ -96,7 +96,7 @@ impl Listener {
 
 async fn answer(
     responder: &Responder,
-    asker: Asker,
+    asker: Requester,
     question: Message,
     answers: &mpsc::Sender<Message>,
 ) {

@@ -17,7 +17,7 @@ use super::{
     FRAME_BYTES, Lane, PARCEL_READ_BYTES_MAX, PROBE_SELDOM, Parcel, QUEUE_MESSAGES_MAX,
     WINDOW_BYTES, parcels,
 };
-use crate::peers::responder::{Asker, Responder};
+use crate::peers::responder::{Requester, Responder};
 use crate::peers::roster::TurnedAway;
 use crate::runtime;
 
@@ -96,7 +96,7 @@ impl Peer for PeerService {
             .ok_or_else(|| Status::invalid_argument("no such lane"))?;
 
         let (answers, outbound) = mpsc::channel(QUEUE_MESSAGES_MAX);
-        let asker = Asker { node: greeting.node, disk };
+        let asker = Requester { node: greeting.node, disk };
         let listener = Listener::new(Arc::clone(&self.responder), (asker, lane), answers);
         runtime::spawn(read(listener, inbound));
 
@@ -126,7 +126,7 @@ async fn read(mut listener: Listener, mut inbound: Streaming<Parcel>) {
     loop {
         let parcel = tokio::select! {
             biased;
-            () = listener.deserted() => break,
+            () = listener.answers_closed() => break,
             _ = going_down.changed() => break,
             parcel = inbound.message() => parcel,
         };

@@ -1,5 +1,5 @@
 //! An in-memory network for the simulator. Lanes open and break, and messages are delayed, lost,
-//! duplicated or reordered, as the fault profile ([`Weather`]) decides.
+//! duplicated or reordered, as the fault profile ([`FaultProfile`]) decides.
 //!
 //! Both ends are the production code: [`Link`] and [`Listener`]. Every request and reply between
 //! them passes the fault profile. A lane stays up until one of its nodes dies or a fault breaks it.
@@ -19,7 +19,7 @@ use super::listener::Listener;
 use super::proto::Greeting;
 use super::roads::{Network, Roads};
 use super::{Lane, Link, Message, QUEUE_MESSAGES_MAX};
-use crate::peers::responder::{Asker, Responder};
+use crate::peers::responder::{Requester, Responder};
 use crate::peers::roster::{Roster, TurnedAway};
 use crate::runtime;
 
@@ -43,7 +43,7 @@ pub struct Passage {
 }
 
 /// The network's fault profile. It is consulted for each message, in sending order.
-pub trait Weather: Send + Sync {
+pub trait FaultProfile: Send + Sync {
     /// Whether a lane from one node to another can be opened now.
     fn is_open(&self, from: u64, to: u64) -> bool;
 
@@ -59,7 +59,7 @@ pub trait Weather: Send + Sync {
 pub struct SimNetwork(Arc<Shared>);
 
 struct Shared {
-    weather: Arc<dyn Weather>,
+    faults: Arc<dyn FaultProfile>,
     /// The accept queue of each running node.
     nodes: Mutex<BTreeMap<u64, mpsc::Sender<Call>>>,
     /// The dead nodes whose machines still run, and so refuse connections.
@@ -84,9 +84,9 @@ impl std::fmt::Debug for SimNetwork {
 
 impl SimNetwork {
     #[must_use]
-    pub fn new(weather: Arc<dyn Weather>) -> Self {
+    pub fn new(faults: Arc<dyn FaultProfile>) -> Self {
         let (nodes, lanes) = (Mutex::default(), Mutex::default());
-        Self(Arc::new(Shared { weather, nodes, refusing: Mutex::default(), lanes }))
+        Self(Arc::new(Shared { faults, nodes, refusing: Mutex::default(), lanes }))
     }
 
     /// The [`Roads`] for a node on this network.
@@ -117,9 +117,9 @@ impl SimNetwork {
     /// Runs one lane from its greeting until it breaks.
     async fn keep(&self, link: &Link, lane: Lane, roster: &Roster) {
         let (from, to) = (roster.node, link.peer);
-        let weather = &self.0.weather;
+        let faults = &self.0.faults;
         let place = lock(&self.0.nodes).get(&to).cloned();
-        if !weather.is_open(from, to) || !weather.is_open(to, from) || !weather.accepts(to) {
+        if !faults.is_open(from, to) || !faults.is_open(to, from) || !faults.accepts(to) {
             return;
         }
         let Some(place) = place else {
@@ -168,7 +168,7 @@ impl SimNetwork {
     async fn carry(&self, (from, to): (u64, u64), mut queue: mpsc::Receiver<Message>, way: Way) {
         let mut last = elapsed();
         while let Some(message) = queue.recv().await {
-            let Passage { copies, overtakes } = self.0.weather.passage(from, to);
+            let Passage { copies, overtakes } = self.0.faults.passage(from, to);
             for copy in copies {
                 let mut arrives = elapsed().saturating_add(copy);
                 if !overtakes {
@@ -248,7 +248,7 @@ async fn take_calls(responder: Arc<Responder>, mut calls: mpsc::Receiver<Call>) 
             let _gone = admitted.err().map(|away| greeted.send(Err(away)));
             continue;
         };
-        let asker = Asker { node: greeting.node, disk };
+        let asker = Requester { node: greeting.node, disk };
         let mut listener = Listener::new(Arc::clone(&responder), (asker, lane), answers);
         let _gone = greeted.send(Ok(responder.roster.greeting(greeting.node, greeting.lane)));
         runtime::spawn(async move {
@@ -256,7 +256,7 @@ async fn take_calls(responder: Arc<Responder>, mut calls: mpsc::Receiver<Call>) 
             loop {
                 let question = tokio::select! {
                     biased;
-                    () = listener.deserted() => break,
+                    () = listener.answers_closed() => break,
                     _ = going_down.changed() => break,
                     question = questions.recv() => question,
                 };

@@ -288,10 +288,10 @@ async fn nodes_that_share_no_group_write_to_each_other() {
         cluster.nodes[&node].node.handle_batches(mailbox);
     }
     for (from, to, shard) in [(1, 4, 1), (4, 1, 0)] {
-        let mail = cluster.nodes[&from].node.shard_lane();
+        let lane = cluster.nodes[&from].node.shard_lane();
         holds("a batch is answered", async || {
             let letter = Bytes::from_static(b"letter");
-            mail.send(to, shard, letter.clone(), Duration::from_secs(1)).await == Ok(letter)
+            lane.send(to, shard, letter.clone(), Duration::from_secs(1)).await == Ok(letter)
         })
         .await;
     }

@@ -119,7 +119,7 @@ impl Driver {
             tracing::info!(shard, shards = %group, node, "the group's leader is found");
             self.group = group;
             self.routes.publish(group, Some(node));
-            match self.ride(stream).await {
+            match self.run_stream(stream).await {
                 Leave::Broken => {
                     tracing::warn!(shard, node, "the stream to the leader broke");
                     self.routes.publish(group, None);
@@ -185,7 +185,7 @@ impl Driver {
     }
 
     /// Sends frames and receives replies until the stream must be closed.
-    async fn ride(&mut self, mut stream: Wire) -> Leave {
+    async fn run_stream(&mut self, mut stream: Wire) -> Leave {
         self.queue(|queue| queue.suspicion = None);
         let mut doubt = Fuse::terminated();
         loop {
@@ -202,7 +202,7 @@ impl Driver {
                 biased;
                 answer = stream.answers.next() => match answer {
                     Some(Ok(answer)) => {
-                        if self.land(&answer).is_none() {
+                        if self.handle_answer(&answer).is_none() {
                             return Leave::Broken;
                         }
                     }
@@ -298,7 +298,7 @@ impl Driver {
     }
 
     /// Handles a full or partial reply. `None` if it is invalid, which breaks the stream.
-    fn land(&mut self, answer: &FrameAnswer) -> Option<()> {
+    fn handle_answer(&mut self, answer: &FrameAnswer) -> Option<()> {
         let is_its = |(id, _): &(u64, Frame)| *id == answer.id || Plant::AnswerInTurn.is_on();
         let at = self.in_flight.iter().position(is_its)?;
         let (_, frame) = self.in_flight.get_mut(at)?;

@@ -49,7 +49,7 @@ pub(super) struct Entry {
 impl Entry {
     /// The failure to report when giving up: `OUTCOME_UNKNOWN` if it may have been proposed, else
     /// the last failure, or `otherwise` if it was never sent.
-    fn last_word(&self, otherwise: Failure) -> Failure {
+    fn final_failure(&self, otherwise: Failure) -> Failure {
         if self.perhaps_proposed || otherwise.is_unknown() {
             return Failure::OutcomeUnknown;
         }
@@ -67,15 +67,15 @@ impl Entry {
         } else {
             self.failure = Some(failure);
         }
-        if again && is_passing(failure) {
+        if again && is_transient(failure) {
             return None;
         }
-        Some(Reply::Failure(self.last_word(failure)))
+        Some(Reply::Failure(self.final_failure(failure)))
     }
 }
 
 /// Whether a prompt retry with the same key may succeed.
-const fn is_passing(failure: Failure) -> bool {
+const fn is_transient(failure: Failure) -> bool {
     match failure {
         Failure::NoLeader | Failure::Overloaded | Failure::Draining | Failure::OutcomeUnknown => {
             true
@@ -326,7 +326,7 @@ impl Frame {
             }
             call.reply(waiting.map(|entry| {
                 entry.settled = true;
-                (entry.place, Reply::Failure(entry.last_word(otherwise)))
+                (entry.place, Reply::Failure(entry.final_failure(otherwise)))
             }));
         }
         self.earliest = earliest;

@@ -30,7 +30,7 @@ impl Reads {
     ) -> Result<v1::ListPostingsResponse, Status> {
         let mut page = self.postings(context, asked, deadline).await?;
         let options = ReadOptions { stale_ok: asked.stale_ok, deadline };
-        self.tell_apart(context, &asked.parent, &mut page.postings, options).await?;
+        self.fill_repayment_kinds(context, &asked.parent, &mut page.postings, options).await?;
         if asked.repayment_kind() != v1::RepaymentKind::Unspecified {
             page.postings.retain(|posting| posting.repayment_kind == asked.repayment_kind);
         }
@@ -40,7 +40,7 @@ impl Reads {
     }
 
     /// Fills in the repayment kind of an account's postings.
-    pub(crate) async fn tell_apart(
+    pub(crate) async fn fill_repayment_kinds(
         &self,
         context: TenantContext<'_>,
         account: &str,

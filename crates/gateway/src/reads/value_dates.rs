@@ -43,7 +43,7 @@ impl Reads {
         let mut shown =
             show(&read(Page::read(&sent, account))?, &sent, &annotations, &next, position)?;
         let options = ReadOptions::fresh(deadline);
-        self.tell_apart(context, &asked.parent, &mut shown.postings, options).await?;
+        self.fill_repayment_kinds(context, &asked.parent, &mut shown.postings, options).await?;
         self.name_counterparties(context.tenant, account, &mut shown.postings, options).await?;
         Ok(shown)
     }

@@ -22,7 +22,7 @@ use wire::proto::cluster::{
 use wire::proto::v1;
 use wire::proto::v1::cluster_server::Cluster;
 use wire::status::{self, Said};
-use wire::{Failure, Obstacle};
+use wire::{Failure, AdminError};
 
 use crate::api::{Api, refused};
 use crate::auth::Grant;
@@ -120,7 +120,7 @@ impl ClusterApi {
     ) -> Result<Response<v1::ClusterChange>, Status> {
         self.check_known(node)?;
         if !self.statuses(deadline).await.contains_key(&node) {
-            return Err(status::obstacle(Obstacle::NodeUnreachable { node }));
+            return Err(status::admin_error(AdminError::NodeUnreachable { node }));
         }
         let request = attributed(SetDrainedRequest { is_drained, for_restart: false }, &grant)?;
         let mut client = self.client(node)?;
@@ -139,7 +139,7 @@ impl ClusterApi {
 
     fn client(&self, node: u64) -> Result<ClusterClient<Channel>, Status> {
         let client = self.nodes.channel(node).map(ClusterClient::new);
-        client.ok_or_else(|| status::obstacle(Obstacle::NodeUnreachable { node }))
+        client.ok_or_else(|| status::admin_error(AdminError::NodeUnreachable { node }))
     }
 }
 
@@ -169,7 +169,7 @@ async fn changed(
         Ok(reply) => Ok(Response::new(v1::ClusterChange { is_new: reply.get_ref().is_new })),
         Err(status) => Err(match Said::read(&status) {
             Said::Coded { .. } => status,
-            Said::NotConnected { .. } => status::obstacle(Obstacle::NodeUnreachable { node }),
+            Said::NotConnected { .. } => status::admin_error(AdminError::NodeUnreachable { node }),
             Said::Foreign { .. } => unknown(),
         }),
     }

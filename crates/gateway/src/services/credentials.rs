@@ -43,7 +43,7 @@ impl Api {
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
         self.reads.require(Feature::Sessions, caller.deadline).await?;
-        self.know_payer(grant, key, change.account, &caller).await?;
+        self.ensure_customer(grant, key, change.account, &caller).await?;
         self.carry_out(Ok(grant.attribute(change.intent())), caller).await
     }
 

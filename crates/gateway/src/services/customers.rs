@@ -53,7 +53,7 @@ pub(super) fn fingerprint(
 }
 
 /// Treats an existing customer record as success.
-fn be_known(made: Result<v1::Posted, Status>) -> Result<(), Status> {
+fn ignore_existing(made: Result<v1::Posted, Status>) -> Result<(), Status> {
     let exists = Rejection::OrderExists.code();
     let is_known = |status: &Status| matches!(Said::read(status), Said::Coded { entry, .. } if entry.code == exists);
     match made {
@@ -78,7 +78,7 @@ impl Api {
         let fingerprint = secret.map(|secret| fingerprint(secret, new.tenant, &new.number));
         let BoundCard { make, bind } =
             new.bound(known_card(token, "number")?, fingerprint, currency);
-        be_known(self.carry_out(Ok(make), caller.deadline).await)?;
+        ignore_existing(self.carry_out(Ok(make), caller.deadline).await)?;
         self.carry_out(Ok(bind), caller).await
     }
 
@@ -124,7 +124,7 @@ impl Api {
         let key = convert::key(key).map_err(refused)?;
         let id = named_account("account", account, grant.context()).map_err(refused)?;
         let make = customer_intent((key, grant.context().tenant), id, currency);
-        be_known(self.carry_out(Ok(make), caller.deadline).await)
+        ignore_existing(self.carry_out(Ok(make), caller.deadline).await)
     }
 
     pub(super) async fn currency_of(

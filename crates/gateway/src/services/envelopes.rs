@@ -26,7 +26,7 @@ impl Api {
         drawn.map_err(|_| status::failure(Failure::Overloaded, None))?;
         let new = new_envelope(asked, grant.context(), seed).map_err(refused)?;
         if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
-            self.know_payer(grant, &asked.idempotency_key, payer, &caller).await?;
+            self.ensure_customer(grant, &asked.idempotency_key, payer, &caller).await?;
         }
         self.make_and_pay(new, caller).await
     }

@@ -19,7 +19,7 @@ impl Api {
     ) -> Result<v1::Posted, Status> {
         let new = new_offer(asked, grant.context()).map_err(refused)?;
         if let Some(payer) = new.pay.payer.filter(|_| asked.is_within_limits) {
-            self.know_payer(grant, &asked.idempotency_key, payer, &caller).await?;
+            self.ensure_customer(grant, &asked.idempotency_key, payer, &caller).await?;
         }
         self.make_and_pay(new, caller).await
     }

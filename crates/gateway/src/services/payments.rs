@@ -105,7 +105,7 @@ impl Api {
         new: NewPayment,
         caller: Caller,
     ) -> Result<v1::Posted, Status> {
-        self.know_payer(grant, key, new.payer, &caller).await?;
+        self.ensure_customer(grant, key, new.payer, &caller).await?;
         let (paid, close) = self.charge_and_pay("payee", new.order, caller).await?;
         let code = is_rejected(&paid);
         // With a reused key, the charge belongs to an earlier request. If closing fails, the charge
@@ -162,7 +162,7 @@ impl Api {
             let make = new.order.make.as_ref();
             self.link_payee(grant, new.payer, new.payee(), make, caller.deadline).await?;
         }
-        self.know_payer(grant, &asked.idempotency_key, new.payer, &caller).await?;
+        self.ensure_customer(grant, &asked.idempotency_key, new.payer, &caller).await?;
         let (paid, close) = self.charge_and_pay("merchant_account", new.order, caller).await?;
         let code = is_rejected(&paid);
         if code.is_some() && !Plant::LeaveChargeOpen.is_on() {
@@ -182,7 +182,7 @@ impl Api {
     }
 
     /// Creates the payer's customer record, unless it exists.
-    pub(crate) async fn know_payer(
+    pub(crate) async fn ensure_customer(
         &self,
         grant: &Grant,
         key: &str,

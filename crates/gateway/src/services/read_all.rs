@@ -21,7 +21,7 @@ use wire::limits::CUT_PAGE_MAX;
 use wire::proto::cluster::{CutPageQuestion, CutRows};
 use wire::proto::v1::ReadAllResponse;
 use wire::proto::v1::read_all_response::Piece;
-use wire::{Failure, Obstacle, status};
+use wire::{Failure, AdminError, status};
 
 use crate::api::refused;
 use crate::reads::{Reads, read, sixteen};
@@ -166,7 +166,7 @@ impl Walk {
         };
         let slot = self.shards.first_slot(shard);
         let page = self.reads.cut_page(slot, question, self.deadline).await?;
-        let gone = || status::obstacle(Obstacle::CutGone { shard: shard.into() });
+        let gone = || status::admin_error(AdminError::CutGone { shard: shard.into() });
         page.map(|page| (page.rows, page.more)).ok_or_else(gone)
     }
 

@@ -58,7 +58,7 @@ impl Bank {
     }
 
     /// Keeps the ledger, and replaces the fault script.
-    pub(super) fn with_mood(self, mood: impl Fn(usize) -> Mood + 'static) -> Self {
+    pub(super) fn with_faults(self, mood: impl Fn(usize) -> Mood + 'static) -> Self {
         Self { mood: Box::new(mood), calls: Cell::new(0), ..self }
     }
 

@@ -300,11 +300,11 @@ async fn an_idle_link_learns_of_a_new_leader_from_a_read() {
 #[tokio::test]
 async fn under_random_faults_every_key_has_one_effect() {
     for seed in 0..6 {
-        foul_weather(seed).await;
+        run_with_faults(seed).await;
     }
 }
 
-async fn foul_weather(seed: u64) {
+async fn run_with_faults(seed: u64) {
     let mut random = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     let mut next = move |below: u64| {
         random ^= random << 13;

@@ -8,7 +8,7 @@ use crate::model::id::{HoldId, TenantId};
 use crate::protocol::rejection::Rejection;
 
 /// With [`Feature::NextRelease`], a hold that must last longer than 30 days has to be extended.
-pub const HOLD_MS_AT_ONCE_MAX: u64 = 30 * 86_400_000;
+pub const HOLD_TIMEOUT_MS_MAX: u64 = 30 * 86_400_000;
 
 impl Ledger {
     /// Sets an active hold's deadline to `timeout_ms` from now. The held amount does not change.
@@ -23,7 +23,7 @@ impl Ledger {
             let level = Feature::NextRelease.level().into();
             return Err(Rejection::LevelNotReady { level, node: 0 });
         }
-        if !(1..=HOLD_MS_AT_ONCE_MAX).contains(&timeout_ms) {
+        if !(1..=HOLD_TIMEOUT_MS_MAX).contains(&timeout_ms) {
             return Err(Rejection::InvalidCommand);
         }
         let hold = self.active_hold(tenant, &id, fetched)?;

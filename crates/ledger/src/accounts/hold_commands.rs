@@ -149,7 +149,7 @@ impl Ledger {
     fn hold_ms_max(&self) -> u64 {
         #[cfg(next_level)]
         if self.has(crate::feature::Feature::NextRelease) {
-            return super::extend::HOLD_MS_AT_ONCE_MAX;
+            return super::extend::HOLD_TIMEOUT_MS_MAX;
         }
         HOLD_MS_MAX
     }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::directory::{Directory, Heard, NodeRecord, Placement, TABLE_NOTICE_MS, TELL_EVERY_MS};
+use crate::directory::{Directory, Heard, NodeRecord, Placement, TABLE_NOTICE_MS, HEARTBEAT_EVERY_MS};
 use crate::feature::{self, Feature};
 use crate::history::fetched::Fetched;
 use crate::ledger::Ledger;
@@ -27,7 +27,7 @@ impl Ledger {
     pub(crate) fn next_heartbeat(&self) -> Option<Time> {
         self.is_meta().then(|| match self.directory.told() {
             Time(0) => Time(0),
-            told => told.plus_ms(TELL_EVERY_MS),
+            told => told.plus_ms(HEARTBEAT_EVERY_MS),
         })
     }
 
@@ -145,7 +145,7 @@ impl Ledger {
 
     /// Replaces the nodes and placements of a cluster that was restored from a backup. Nodes that
     /// are not in `nodes` are retired. The changes are sent to every shard, and no money moves.
-    pub fn settle_in(
+    pub fn replace_nodes(
         &mut self,
         nodes: &BTreeMap<u64, NodeRecord>,
         placements: &BTreeMap<u16, Placement>,
@@ -221,7 +221,7 @@ impl Ledger {
 
     /// Sends the meta group one acknowledgement for all of its messages in this batch.
     pub(crate) fn answer_meta(&mut self) {
-        if std::mem::take(&mut self.output.heard_meta) {
+        if std::mem::take(&mut self.output.owes_meta_ack) {
             let (at, version) = (self.directory.told(), self.directory.version());
             self.channels.send(self.books.shards.meta(), Message::Heard { at, version });
         }
@@ -246,11 +246,11 @@ impl Ledger {
                 Arc::make_mut(&mut self.directory).take(name.clone(), *version, record.clone());
                 self.begin_features(level_before);
                 self.note_level(record);
-                self.output.heard_meta = true;
+                self.output.owes_meta_ack = true;
             }
             (Message::Told(at), true) => {
                 Arc::make_mut(&mut self.directory).record_heartbeat(*at);
-                self.output.heard_meta = true;
+                self.output.owes_meta_ack = true;
             }
             (Message::Heard { at, version }, false) if self.is_meta() => {
                 let heard = Heard { at: *at, version: *version };

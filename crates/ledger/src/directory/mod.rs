@@ -36,6 +36,6 @@ pub use crate::protocol::directory::{
 pub use level::LevelUnknown;
 pub use state::{
     ALIASES_MAX, ALIASES_OF_TENANT_MAX, Directory, Heard, RECORDS_MAX, TABLE_NOTICE_MS,
-    TABLES_AGE_MS_MAX, TELL_EVERY_MS,
+    TABLES_AGE_MS_MAX, HEARTBEAT_EVERY_MS,
 };
 pub(crate) use state::{Head, Row};

@@ -27,7 +27,7 @@ pub const TABLE_NOTICE_MS: u64 = 60 * 60 * 1_000;
 pub const TABLES_AGE_MS_MAX: u64 = TABLE_NOTICE_MS;
 
 /// The meta group's heartbeat interval. It allows several heartbeats to be missed.
-pub const TELL_EVERY_MS: u64 = 10 * 60 * 1_000;
+pub const HEARTBEAT_EVERY_MS: u64 = 10 * 60 * 1_000;
 
 /// The cluster's metadata: all of it in the meta group, and the relevant part in a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

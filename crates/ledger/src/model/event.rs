@@ -113,8 +113,8 @@ impl Numbering {
     /// The number of the next report.
     pub(crate) fn take(&mut self) -> u32 {
         let [high, low, gap, _] = self.next.to_be_bytes();
-        let is_a_lines = gap == 0 && [high, low] != [0, 0];
-        let number = if is_a_lines { self.next | LINES } else { self.next };
+        let is_line_number = gap == 0 && [high, low] != [0, 0];
+        let number = if is_line_number { self.next | LINES } else { self.next };
         self.next = number.checked_add(1).expect("an entry has fewer steps");
         number
     }

@@ -57,7 +57,7 @@ pub struct LimitRaise {
 }
 
 impl LimitRaise {
-    /// What it takes of the cap.
+    /// The part of the cap that it needs.
     pub(crate) const fn minor(&self) -> u64 {
         self.to.saturating_sub(self.from)
     }

@@ -208,7 +208,7 @@ pub(crate) enum Marked {
 pub(crate) struct Cuts {
     by_number: BTreeMap<u64, Cut>,
     /// The greatest number of an expired or evicted cut.
-    let_go: u64,
+    expired_through: u64,
 }
 
 impl Cuts {
@@ -218,19 +218,19 @@ impl Cuts {
 
     /// Whether a cut of this number may still begin.
     pub(crate) fn is_new(&self, number: u64) -> bool {
-        number > self.let_go && !self.by_number.contains_key(&number)
+        number > self.expired_through && !self.by_number.contains_key(&number)
     }
 
     /// Whether there has never been a cut.
     pub(crate) fn is_empty(&self) -> bool {
-        self.by_number.is_empty() && self.let_go == 0
+        self.by_number.is_empty() && self.expired_through == 0
     }
 
     pub(crate) fn begin(&mut self, number: u64, cut: Cut) {
         self.by_number.insert(number, cut);
         while self.by_number.len() > CUTS_MAX {
             if let Some((oldest, _)) = self.by_number.pop_first() {
-                self.let_go = self.let_go.max(oldest);
+                self.expired_through = self.expired_through.max(oldest);
             }
         }
     }
@@ -239,7 +239,7 @@ impl Cuts {
     pub(crate) fn marked(&mut self, number: u64, peer: u16) -> Marked {
         match self.by_number.get_mut(&number) {
             Some(cut) => cut.waits_for.retain(|waited| *waited != peer),
-            None if number > self.let_go => return Marked::Begins,
+            None if number > self.expired_through => return Marked::Begins,
             None => {}
         }
         Marked::Noted
@@ -265,7 +265,7 @@ impl Cuts {
         let is_old = |cut: &Cut| cut.at.plus_ms(CUT_MS_MAX) <= now;
         let old = self.by_number.iter().filter(|(_, cut)| is_old(cut)).map(|(number, _)| *number);
         if let Some(newest_old) = old.max() {
-            self.let_go = self.let_go.max(newest_old);
+            self.expired_through = self.expired_through.max(newest_old);
             self.by_number.retain(|number, cut| *number > newest_old && !is_old(cut));
         }
     }

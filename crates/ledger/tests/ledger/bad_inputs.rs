@@ -51,7 +51,7 @@ fn batches_and_what_clients_ask_in_them() {
     let whole = Batch::new(world::START, requests().collect()).unwrap().encode().unwrap();
     let single = |request| Batch::new(world::START, vec![request]).unwrap().encode().unwrap();
     let mut mutants = Mutants::of(requests().map(single).chain([whole]));
-    let mut world = lived_in();
+    let mut world = populated_world();
     let mut applied = 0_usize;
     for _ in 0..INPUTS {
         let Ok(batch) = Batch::decode(&mutants.next()) else { continue };
@@ -72,7 +72,7 @@ fn batches_and_what_clients_ask_in_them() {
 
 #[test]
 fn pages_of_checkpoints() {
-    let mut world = lived_in();
+    let mut world = populated_world();
     let image = world.ledger.freeze();
     let pages: Vec<_> = image.pages().collect();
     let mut mutants = Mutants::of(pages.iter().map(|(_, value)| value.clone()));
@@ -96,7 +96,7 @@ fn pages_of_checkpoints() {
 
 #[test]
 fn names_and_values_of_volumes() {
-    let mut world = lived_in();
+    let mut world = populated_world();
     let image = world.ledger.freeze();
     let filed: Vec<_> = image.history().records().collect();
     let mut keys = Mutants::of(filed.iter().map(|record| record.key.clone()));
@@ -110,7 +110,7 @@ fn names_and_values_of_volumes() {
 }
 
 /// A ledger that has applied a sample of every client command.
-fn lived_in() -> World {
+fn populated_world() -> World {
     let mut world = World::new();
     let open = |number| Command::Open {
         account: account(number),

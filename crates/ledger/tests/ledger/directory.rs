@@ -11,7 +11,7 @@
 use crate::world::{START, World};
 use ledger::directory::{
     ALIASES_MAX, ALIASES_OF_TENANT_MAX, ApiKeyRecord, LEVEL_2, LEVEL_3, LEVEL_FIRST, Name,
-    NodeRecord, Placement, RECORDS_MAX, Record, TABLE_BYTES_MAX, TABLE_NOTICE_MS, TELL_EVERY_MS,
+    NodeRecord, Placement, RECORDS_MAX, Record, TABLE_BYTES_MAX, TABLE_NOTICE_MS, HEARTBEAT_EVERY_MS,
     TenantRecord,
 };
 use ledger::{
@@ -479,16 +479,16 @@ fn shards_acknowledge_a_heartbeat_every_ten_minutes() {
     let heard = cluster.meta().ledger.directory().heard().clone();
     let heard: Vec<_> = heard.into_iter().map(|(shard, heard)| (shard, heard.at)).collect();
     assert_eq!(heard, [(0, START), (1, START)]);
-    assert_eq!(cluster.meta().ledger.next_timer(), Some(START.plus_ms(TELL_EVERY_MS)));
+    assert_eq!(cluster.meta().ledger.next_timer(), Some(START.plus_ms(HEARTBEAT_EVERY_MS)));
     for _ in 0..50 {
-        cluster.pass(TELL_EVERY_MS);
+        cluster.pass(HEARTBEAT_EVERY_MS);
         cluster.settle();
         for shard in 0..SHARDS {
             let unread = cluster.meta().ledger.outbox(shard, 0).count();
             assert!(unread <= 1, "acknowledged messages are dropped, but {unread} remain");
         }
     }
-    let told = START.plus_ms(50 * TELL_EVERY_MS);
+    let told = START.plus_ms(50 * HEARTBEAT_EVERY_MS);
     assert_eq!(cluster.groups[1].ledger.directory().told(), told);
 }
 
@@ -587,7 +587,7 @@ proptest! {
                 }
             }
         }
-        cluster.pass(TELL_EVERY_MS);
+        cluster.pass(HEARTBEAT_EVERY_MS);
         cluster.settle();
         let decided = cluster.for_shards(META);
         for shard in 0..SHARDS {

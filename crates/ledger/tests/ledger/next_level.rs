@@ -10,7 +10,7 @@
 use ledger::batch::put_record;
 use ledger::directory::{LEVEL_NEXT, Name, Record};
 use ledger::{
-    AccountId, AccountKind, Amount, Batch, Books, Command, Currency, HOLD_MS_AT_ONCE_MAX, HoldId,
+    AccountId, AccountKind, Amount, Batch, Books, Command, Currency, HOLD_TIMEOUT_MS_MAX, HoldId,
     HoldState, Key, LEVEL_MAX, Ledger, Message, NoProducts, Outcome, Rejection, Request, Restore,
     Shards, Slot, TenantId, Time,
 };
@@ -102,9 +102,9 @@ fn the_next_level_extends_holds_and_shortens_their_maximum_timeout() {
     let mut shard = Shard::new();
     shard.hold(1, 60 * DAY_MS).unwrap();
     shard.raise();
-    assert_eq!(shard.hold(2, HOLD_MS_AT_ONCE_MAX + 1), Err(Rejection::InvalidCommand));
-    shard.hold(2, HOLD_MS_AT_ONCE_MAX).unwrap();
-    for wrong in [0, HOLD_MS_AT_ONCE_MAX + 1] {
+    assert_eq!(shard.hold(2, HOLD_TIMEOUT_MS_MAX + 1), Err(Rejection::InvalidCommand));
+    shard.hold(2, HOLD_TIMEOUT_MS_MAX).unwrap();
+    for wrong in [0, HOLD_TIMEOUT_MS_MAX + 1] {
         assert_eq!(shard.extend(1, wrong), Err(Rejection::InvalidCommand));
     }
     assert_eq!(shard.extend(3, DAY_MS), Err(Rejection::HoldNotFound));

@@ -165,7 +165,7 @@ fn arrive(ledgers: BTreeMap<u16, Ledger>) {
 struct Run {
     worlds: Vec<World>,
     /// The batches in flight, each with its receiver.
-    letters: Vec<(u16, Vec<Request>)>,
+    deliveries: Vec<(u16, Vec<Request>)>,
     images: BTreeMap<u64, BTreeMap<u16, Kept>>,
     cuts: u64,
     keys: u64,
@@ -176,8 +176,8 @@ impl Run {
     fn new(acked: Acked) -> Self {
         let shards = Shards::new(META).unwrap();
         let worlds = (0..GROUPS).map(|shard| World::of(Books { shard, shards })).collect();
-        let (letters, images) = (Vec::new(), BTreeMap::new());
-        let mut run = Self { worlds, letters, images, cuts: 0, keys: 0, acked };
+        let (deliveries, images) = (Vec::new(), BTreeMap::new());
+        let mut run = Self { worlds, deliveries, images, cuts: 0, keys: 0, acked };
         for shard in 0..META {
             for number in 0..ACCOUNTS {
                 let (account, kind) = (id(shard, number), AccountKind::Wallet);
@@ -198,14 +198,14 @@ impl Run {
                 );
             }
             Step::Write(from, to, count) => {
-                let letter = self.write(*from, *to, *count);
-                self.letters.extend((!letter.is_empty()).then_some((*to, letter)));
+                let delivery = self.write(*from, *to, *count);
+                self.deliveries.extend((!delivery.is_empty()).then_some((*to, delivery)));
             }
-            Step::Arrive(which, again) if !self.letters.is_empty() => {
-                let which = which % self.letters.len();
-                let (to, letter) =
-                    if *again { self.letters[which].clone() } else { self.letters.remove(which) };
-                self.decide(to, letter);
+            Step::Arrive(which, again) if !self.deliveries.is_empty() => {
+                let which = which % self.deliveries.len();
+                let (to, delivery) =
+                    if *again { self.deliveries[which].clone() } else { self.deliveries.remove(which) };
+                self.decide(to, delivery);
             }
             Step::Arrive(..) => {}
             Step::Cut(shard) => {
@@ -259,9 +259,9 @@ impl Run {
         for _ in 0..12 {
             for from in 0..GROUPS {
                 for to in 0..GROUPS {
-                    let letter = self.write(from, to, usize::MAX);
-                    if !letter.is_empty() {
-                        self.decide(to, letter);
+                    let delivery = self.write(from, to, usize::MAX);
+                    if !delivery.is_empty() {
+                        self.decide(to, delivery);
                     }
                 }
             }

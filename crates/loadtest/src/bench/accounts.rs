@@ -9,7 +9,7 @@ use prost::Message;
 use wire::limits::BATCH_REQUESTS_MAX;
 use wire::proto::v1;
 
-use super::answers::{BatchAnswer, Heard};
+use super::answers::{BatchAnswer, AttemptResult};
 use super::args::KeyOrder;
 use super::grpc::{MethodHead, encoded};
 use super::intents::{Intents, OPENING};
@@ -82,10 +82,10 @@ impl Opener<'_> {
         ensure!(answer.outcomes.len() == accounts.len(), "the batch has the wrong number of outcomes");
         let mut again = Vec::new();
         for (account, outcome) in accounts.into_iter().zip(answer.outcomes) {
-            match Heard::from(outcome) {
-                Heard::Posted { .. } => {}
-                Heard::Failed { retryable: true, .. } => again.push(account),
-                Heard::Rejected { code, .. } | Heard::Failed { code, .. } => {
+            match AttemptResult::from(outcome) {
+                AttemptResult::Posted { .. } => {}
+                AttemptResult::Failed { retryable: true, .. } => again.push(account),
+                AttemptResult::Rejected { code, .. } | AttemptResult::Failed { code, .. } => {
                     bail!("account {account} cannot be opened: {code}")
                 }
             }

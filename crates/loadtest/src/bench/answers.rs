@@ -18,7 +18,7 @@ use crate::verify::TransferNumber;
 pub(super) struct FrameAnswer {
     #[prost(uint64, tag = "1")]
     pub(super) id: u64,
-    /// One for each request, for [`Heard::outcome`].
+    /// One for each request, for [`AttemptResult::outcome`].
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub(super) outcomes: Vec<Bytes>,
 }
@@ -80,7 +80,7 @@ struct FailedAnswer {
 
 /// The result of one attempt, as the caller sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Heard {
+pub(super) enum AttemptResult {
     /// The ledger posted the request.
     Posted {
         transfer: TransferNumber,
@@ -116,7 +116,7 @@ const NOT_CONNECTED: &str = "NOT_CONNECTED";
 /// The code for a status that is not in the error catalogue.
 const FOREIGN_STATUS: &str = "FOREIGN_STATUS";
 
-impl Heard {
+impl AttemptResult {
     /// No response arrived, so the outcome is unknown.
     pub(super) fn nothing() -> Self {
         Self::Failed { code: CONNECTION_LOST.to_owned(), unknown: true, retryable: true }
@@ -185,13 +185,13 @@ impl Heard {
     }
 }
 
-impl From<PostedAnswer> for Heard {
+impl From<PostedAnswer> for AttemptResult {
     fn from(PostedAnswer { transfer, replayed, share_minor }: PostedAnswer) -> Self {
         Self::posted(&transfer, replayed, share_minor)
     }
 }
 
-impl From<OutcomeAnswer> for Heard {
+impl From<OutcomeAnswer> for AttemptResult {
     fn from(answer: OutcomeAnswer) -> Self {
         match answer.said {
             Some(Said::Posted(posted)) => posted.into(),
@@ -219,9 +219,9 @@ mod tests {
 
     use super::*;
 
-    fn heard(reply: &Reply) -> Heard {
+    fn heard(reply: &Reply) -> AttemptResult {
         let bytes = wire::convert::outcome(reply, None).encode_to_vec();
-        Heard::outcome(&bytes)
+        AttemptResult::outcome(&bytes)
     }
 
     #[test]
@@ -233,35 +233,35 @@ mod tests {
             let transfer = TransferNumber::pack(transfer).unwrap();
             assert_eq!(
                 heard(&Reply::Answer(answer)),
-                Heard::Posted { transfer, replayed, share: 0 }
+                AttemptResult::Posted { transfer, replayed, share: 0 }
             );
 
             let rejection = Rejection::Insufficient { available: 1, requested: 2 };
             let outcome = Err(rejection);
             let code = "INSUFFICIENT".to_owned();
-            let rejected = Heard::Rejected { code, replayed };
+            let rejected = AttemptResult::Rejected { code, replayed };
             assert_eq!(heard(&Reply::Answer(Answer { outcome, replayed })), rejected);
             let status = wire::status::rejection(&rejection, replayed);
-            assert_eq!(Heard::status(&status), rejected);
+            assert_eq!(AttemptResult::status(&status), rejected);
         }
         for failure in Failure::ALL {
-            let expected = Heard::Failed {
+            let expected = AttemptResult::Failed {
                 code: failure.code().to_owned(),
                 unknown: failure.is_unknown(),
                 retryable: failure.entry().retryable,
             };
             assert_eq!(heard(&Reply::Failure(failure)), expected);
-            assert_eq!(Heard::status(&wire::status::failure(failure, None)), expected);
+            assert_eq!(AttemptResult::status(&wire::status::failure(failure, None)), expected);
         }
     }
 
     #[test]
     fn a_malformed_response_is_an_unknown_outcome() {
-        let nothing: Heard = OutcomeAnswer::default().into();
-        let nameless: Heard = PostedAnswer::default().into();
-        let foreign = Heard::status(&Status::internal("a proxy's"));
-        for heard in [nothing, nameless, foreign, Heard::nothing()] {
-            assert!(matches!(heard, Heard::Failed { unknown: true, .. }), "{heard:?}");
+        let nothing: AttemptResult = OutcomeAnswer::default().into();
+        let nameless: AttemptResult = PostedAnswer::default().into();
+        let foreign = AttemptResult::status(&Status::internal("a proxy's"));
+        for heard in [nothing, nameless, foreign, AttemptResult::nothing()] {
+            assert!(matches!(heard, AttemptResult::Failed { unknown: true, .. }), "{heard:?}");
         }
     }
 }

@@ -163,14 +163,14 @@ pub(super) async fn strike(
     let clock = load.borrow().clock;
     let mut rng = StdRng::seed_from_u64(plan.seed);
     let mut struck = Vec::new();
-    let mut blows = plan.chaos.iter().copied();
-    let mut next = blows.next();
+    let mut fault_events = plan.chaos.iter().copied();
+    let mut next = fault_events.next();
     loop {
         let fault = tokio::select! {
             biased;
             () = over.notified() => break,
             fault = due(next, cluster, clock) => {
-                next = blows.next();
+                next = fault_events.next();
                 fault
             }
             () = asked.notified() => {
@@ -193,7 +193,7 @@ pub(super) async fn strike(
         for role in &roles {
             if let Some(pid) = cluster.kill(*role)? {
                 killed.push(Victim { process: role.to_string(), pid, new_pid: None });
-                seen.borrow_mut().blows.push((clock.now_ms(), format!("kill {role}")));
+                seen.borrow_mut().fault_events.push((clock.now_ms(), format!("kill {role}")));
             }
         }
         let at_ms = clock.now_ms();
@@ -208,7 +208,7 @@ pub(super) async fn strike(
         tokio::time::sleep(DEAD_FOR).await;
         for role in &roles {
             let pid = cluster.start(*role)?;
-            seen.borrow_mut().blows.push((clock.now_ms(), format!("{role} back")));
+            seen.borrow_mut().fault_events.push((clock.now_ms(), format!("{role} back")));
             let name = role.to_string();
             for victim in blow.victims.iter_mut().filter(|victim| victim.process == name) {
                 victim.new_pid = Some(pid);
@@ -229,7 +229,7 @@ async fn scale(
 ) -> InjectedFault {
     let clock = load.borrow().clock;
     let (fault, at_ms) = (Fault::Scale(groups), clock.now_ms());
-    seen.borrow_mut().blows.push((at_ms, fault.to_string()));
+    seen.borrow_mut().fault_events.push((at_ms, fault.to_string()));
     load.borrow_mut().trouble(true);
     let error = Box::pin(scaling::scale(cluster, groups)).await.err().map(|why| format!("{why:#}"));
     load.borrow_mut().trouble(false);

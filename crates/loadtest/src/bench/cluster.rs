@@ -326,7 +326,6 @@ impl Cluster {
         &self.http
     }
 
-    /// Its topology file.
     pub(super) fn topology(&self) -> &Path {
         self.processes.topology()
     }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::answers::Heard;
+use super::answers::AttemptResult;
 use super::lane::ANSWER_TIMEOUT;
 use super::template::{CURRENCY, Transfer};
 use super::unary::Caller;
@@ -62,7 +62,7 @@ impl HttpCaller {
         Ok(tcp)
     }
 
-    async fn ask(&mut self, tcp: &mut TcpStream, transfer: &Transfer) -> anyhow::Result<Heard> {
+    async fn ask(&mut self, tcp: &mut TcpStream, transfer: &Transfer) -> anyhow::Result<AttemptResult> {
         let Self { address, bytes, body, .. } = self;
         let Transfer { key, debit, credit, amount } = transfer;
         body.clear();
@@ -92,12 +92,12 @@ impl HttpCaller {
 }
 
 impl Caller for HttpCaller {
-    async fn call(&mut self, transfer: &Transfer) -> Heard {
+    async fn call(&mut self, transfer: &Transfer) -> AttemptResult {
         let mut tcp = match self.connection.take() {
             Some(tcp) => tcp,
             None => match self.connect().await {
                 Ok(tcp) => tcp,
-                Err(_) => return Heard::not_connected(),
+                Err(_) => return AttemptResult::not_connected(),
             },
         };
         match tokio::time::timeout(ANSWER_TIMEOUT, self.ask(&mut tcp, transfer)).await {
@@ -105,13 +105,13 @@ impl Caller for HttpCaller {
                 self.connection = Some(tcp);
                 heard
             }
-            Ok(Err(_)) | Err(_) => Heard::nothing(),
+            Ok(Err(_)) | Err(_) => AttemptResult::nothing(),
         }
     }
 }
 
 /// Parses a response. `None` if it is incomplete.
-fn read(bytes: &[u8]) -> anyhow::Result<Option<Heard>> {
+fn read(bytes: &[u8]) -> anyhow::Result<Option<AttemptResult>> {
     let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
     let mut answer = httparse::Response::new(&mut headers);
     let httparse::Status::Complete(head) = answer.parse(bytes)? else { return Ok(None) };
@@ -124,17 +124,17 @@ fn read(bytes: &[u8]) -> anyhow::Result<Option<Heard>> {
     Ok((body.len() == length).then(|| heard(status, header(REPLAYED).is_some(), body)))
 }
 
-fn heard(status: StatusCode, is_repeated: bool, body: &[u8]) -> Heard {
+fn heard(status: StatusCode, is_repeated: bool, body: &[u8]) -> AttemptResult {
     if status == StatusCode::OK {
         let posted = serde_json::from_slice(body);
         return posted.map_or_else(
-            |_| Heard::nonsense(),
-            |Posted { transfer, replayed }| Heard::posted(&transfer, replayed, 0),
+            |_| AttemptResult::nonsense(),
+            |Posted { transfer, replayed }| AttemptResult::posted(&transfer, replayed, 0),
         );
     }
     let problem = serde_json::from_slice(body).ok();
     let entry = problem.and_then(|Problem { code }| wire::catalogue::find(&code));
-    entry.map_or_else(Heard::nonsense, |entry| Heard::of(entry, is_repeated))
+    entry.map_or_else(AttemptResult::nonsense, |entry| AttemptResult::of(entry, is_repeated))
 }
 
 #[cfg(test)]
@@ -147,7 +147,7 @@ mod tests {
             b"HTTP/1.1 409 Conflict\r\nContent-Length: 23\r\nidempotent-replayed: true\r\n\r\n\
                        {\"code\":\"INSUFFICIENT\"}";
         assert!((0..answer.len()).all(|end| read(&answer[..end]).unwrap().is_none()));
-        let refused = Heard::Rejected { code: "INSUFFICIENT".to_owned(), replayed: true };
+        let refused = AttemptResult::Rejected { code: "INSUFFICIENT".to_owned(), replayed: true };
         assert_eq!(read(answer).unwrap(), Some(refused));
         assert!(read(&answer.repeat(2)).is_err());
         assert!(read(b"HTTP/1.1 200 OK\r\n\r\n").is_err());
@@ -158,20 +158,20 @@ mod tests {
         let posted = br#"{"transfer":"transfers/tr_3-1042-7","replayed":true}"#;
         assert!(matches!(
             heard(StatusCode::OK, true, posted),
-            Heard::Posted { replayed: true, .. }
+            AttemptResult::Posted { replayed: true, .. }
         ));
         let refused = br#"{"code":"INSUFFICIENT","status":409}"#;
         let code = "INSUFFICIENT".to_owned();
-        let expected = Heard::Rejected { code, replayed: false };
+        let expected = AttemptResult::Rejected { code, replayed: false };
         assert_eq!(heard(StatusCode::CONFLICT, false, refused), expected);
         for (code, may_be_done) in [("NO_LEADER", false), ("OUTCOME_UNKNOWN", true)] {
             let body = format!(r#"{{"code":"{code}"}}"#);
             let heard = heard(StatusCode::SERVICE_UNAVAILABLE, false, body.as_bytes());
             assert!(
-                matches!(heard, Heard::Failed { unknown, retryable: true, .. } if unknown == may_be_done)
+                matches!(heard, AttemptResult::Failed { unknown, retryable: true, .. } if unknown == may_be_done)
             );
         }
         let proxy = heard(StatusCode::BAD_GATEWAY, false, b"<html>");
-        assert!(matches!(proxy, Heard::Failed { unknown: true, .. }));
+        assert!(matches!(proxy, AttemptResult::Failed { unknown: true, .. }));
     }
 }

@@ -138,7 +138,7 @@ fn raft(seen: &Seen) -> String {
 /// The most recent faults and leader changes.
 fn faults(seen: &Seen) -> String {
     let reigns = seen.leaders.iter().skip(1).map(|it| (it.at_ms, format!("n{} leads", it.node)));
-    let mut events: Vec<(u64, String)> = seen.blows.iter().cloned().chain(reigns).collect();
+    let mut events: Vec<(u64, String)> = seen.fault_events.iter().cloned().chain(reigns).collect();
     if events.is_empty() {
         return "none so far".to_owned();
     }
@@ -187,7 +187,7 @@ mod tests {
         assert_eq!([raft(&seen), faults(&seen)], ["not seen", "none so far"]);
         seen.leaders.push(Leader { at_ms: 0, node: 1, term: 1, group: GroupId::single(0) });
         seen.leaders.push(Leader { at_ms: 16_000, node: 2, term: 3, group: GroupId::single(0) });
-        seen.blows.extend([(15_000, "kill n1".to_owned()), (17_000, "n1 back".to_owned())]);
+        seen.fault_events.extend([(15_000, "kill n1".to_owned()), (17_000, "n1 back".to_owned())]);
         let at = |committed, applied| Some(Progress { committed, applied });
         seen.replicas.extend([(1, None), (2, at(90, 90)), (3, at(89, 88))]);
         assert_eq!(raft(&seen), "leader n2 (term 3)  commit 90  lag n1 down · n2 0 · n3 2");

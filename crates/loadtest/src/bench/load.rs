@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use wire::convert::EnvelopeId;
 use wire::proto::v1;
 
-use super::answers::Heard;
+use super::answers::AttemptResult;
 use super::codes::Codes;
 use super::failover::Failovers;
 use super::flood::{Queues, Traffic};
@@ -28,7 +28,7 @@ use super::intents::Intents;
 use super::keys::Keys;
 use super::pauses::Pauses;
 use super::plan::Until;
-use super::rhythm::{Part, Rhythm};
+use super::rhythm::{Part, RateSchedule};
 use super::rush::{Envelopes, Rush};
 use super::steering::{Press, Steering};
 use super::tally::{Slow, Tally, Took};
@@ -117,7 +117,7 @@ pub(super) enum Turn {
 pub(super) struct Pace {
     pub(super) until: Until,
     /// The start times in an open loop. `None` for a closed loop.
-    pub(super) rhythm: Option<Rhythm>,
+    pub(super) rhythm: Option<RateSchedule>,
     /// Whether to retry requests that certainly had no effect.
     pub(super) retries: bool,
 }
@@ -333,22 +333,22 @@ impl Load {
     }
 
     /// Records the result of an attempt.
-    pub(super) fn answered(&mut self, item: Item, heard: &Heard, now: u64) {
+    pub(super) fn answered(&mut self, item: Item, heard: &AttemptResult, now: u64) {
         self.tally.attempts = self.tally.attempts.saturating_add(1);
         match heard {
-            Heard::Posted { transfer, share, .. } => {
+            AttemptResult::Posted { transfer, share, .. } => {
                 self.envelopes.told(item.n, *share);
                 self.tally.shared = self.tally.shared.saturating_add((*share).into());
                 self.tally.posted = self.tally.posted.saturating_add(1);
                 self.failovers.posted(item.home, item.start, now);
                 self.end(item, Ending::Posted(*transfer), now);
             }
-            Heard::Rejected { code, .. } => {
+            AttemptResult::Rejected { code, .. } => {
                 self.tally.count_rejected(code);
                 let code = self.codes.number(code);
                 self.end(item, Ending::Rejected(code), now);
             }
-            Heard::Failed { code, unknown, retryable } => {
+            AttemptResult::Failed { code, unknown, retryable } => {
                 self.tally.count_failed(code);
                 let item = Item { may_be_done: item.may_be_done || *unknown, ..item };
                 let code = self.codes.number(code);
@@ -559,18 +559,18 @@ mod tests {
         Load::new(
             (intents, Envelopes::none()),
             keys,
-            Pace { until, rhythm: rate.map(Rhythm::steady), retries: true },
+            Pace { until, rhythm: rate.map(RateSchedule::steady), retries: true },
             Calls::up_to(0),
             Clock::start(),
         )
     }
 
-    fn posted(n: u64) -> Heard {
-        Heard::Posted { transfer: TransferNumber::from_u64(n), replayed: false, share: 0 }
+    fn posted(n: u64) -> AttemptResult {
+        AttemptResult::Posted { transfer: TransferNumber::from_u64(n), replayed: false, share: 0 }
     }
 
-    fn failed(unknown: bool) -> Heard {
-        Heard::Failed { code: "NO_LEADER".to_owned(), unknown, retryable: true }
+    fn failed(unknown: bool) -> AttemptResult {
+        AttemptResult::Failed { code: "NO_LEADER".to_owned(), unknown, retryable: true }
     }
 
     #[test]
@@ -601,7 +601,7 @@ mod tests {
     fn an_unsent_flood_neither_delays_the_others_nor_counts_in_their_latency() {
         let length = Duration::from_secs(1_000);
         let mut load = load(Until::Time(length), None);
-        load.pace.rhythm = Some(Rhythm::flood(1, length));
+        load.pace.rhythm = Some(RateSchedule::flood(1, length));
         load.tally = Tally::new(3);
         load.intents.flood_from = Some(500);
         assert_eq!(load.take_for(Traffic::Flood), Err(Turn::Wait(500 * NS_PER_S)));

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use prost::Message;
 use wire::proto::v1;
 
-use super::answers::{Heard, PostedAnswer};
+use super::answers::{AttemptResult, PostedAnswer};
 use super::grpc::{MethodHead, encoded};
 use super::intents::{Intents, MERCHANT};
 use super::lane::Lane;
@@ -49,7 +49,7 @@ impl Buyer {
 }
 
 impl Caller for Buyer {
-    async fn call(&mut self, transfer: &Transfer) -> Heard {
+    async fn call(&mut self, transfer: &Transfer) -> AttemptResult {
         buy((&self.lane, &self.method), self.intents, transfer).await
     }
 }
@@ -59,7 +59,7 @@ pub(super) async fn buy(
     (lane, method): (&Lane, &MethodHead),
     intents: Intents,
     transfer: &Transfer,
-) -> Heard {
+) -> AttemptResult {
     let [debit, credit] = [transfer.debit, transfer.credit]
         .map(|id| intents.number(id).expect("it is an account of the run"));
     let buyer = transfer.debit.to_string();
@@ -77,7 +77,7 @@ pub(super) async fn buy(
         ..Default::default()
     };
     match lane.call(method, encoded(&request)).await {
-        Ok(answer) => PostedAnswer::decode(answer).map_or_else(|_| Heard::nothing(), Heard::from),
-        Err(why) => Heard::no_answer(&why),
+        Ok(answer) => PostedAnswer::decode(answer).map_or_else(|_| AttemptResult::nothing(), AttemptResult::from),
+        Err(why) => AttemptResult::no_answer(&why),
     }
 }

@@ -9,7 +9,7 @@ use super::gate::GatewayAddress;
 use super::history::CALLS_MAX;
 use super::marketplace;
 use super::mass::{MassKind, MassPlan};
-use super::rhythm::Rhythm;
+use super::rhythm::RateSchedule;
 use super::rush::{self, Rush};
 use super::threads::Threads;
 use app::config::settings::Client;
@@ -189,17 +189,17 @@ impl Plan {
     }
 
     /// The schedule of an open loop. `None` for a closed loop.
-    pub(super) fn rhythm(&self) -> Option<Rhythm> {
+    pub(super) fn rhythm(&self) -> Option<RateSchedule> {
         let rate = self.rate?;
         if let (Some(surge), Until::Time(length)) = (self.surge, self.until) {
-            return Some(Rhythm::surge(rate, surge, length));
+            return Some(RateSchedule::surge(rate, surge, length));
         }
         Some(match self.until {
-            Until::Time(length) if self.is_festival() => Rhythm::festival(rate, length),
-            Until::Time(length) if self.is_flood() => Rhythm::flood(rate, length),
-            Until::Time(_) if self.due.is_some() => Rhythm::midnight(rate),
-            Until::Time(_) if self.mass.is_some() => Rhythm::beginning_with("before", rate),
-            Until::Time(_) | Until::Count(_) => Rhythm::steady(rate),
+            Until::Time(length) if self.is_festival() => RateSchedule::festival(rate, length),
+            Until::Time(length) if self.is_flood() => RateSchedule::flood(rate, length),
+            Until::Time(_) if self.due.is_some() => RateSchedule::midnight(rate),
+            Until::Time(_) if self.mass.is_some() => RateSchedule::beginning_with("before", rate),
+            Until::Time(_) | Until::Count(_) => RateSchedule::steady(rate),
         })
     }
 
@@ -298,7 +298,7 @@ fn chaos(
     }
     if chaos.is_empty() && args.cluster.is_none() {
         let festival = (args.workload == Workload::SpringFestival)
-            .then(|| Rhythm::festival(FESTIVAL_RATE, length).worst_moment());
+            .then(|| RateSchedule::festival(FESTIVAL_RATE, length).worst_moment());
         let update = mass.filter(|it| it.kind == MassKind::Scoring).map(|it| it.worst_moment());
         let kill = |at| ScheduledFault { fault: Fault::LeaderKill, at, awaits_recovery: false };
         chaos.extend(festival.or(update).map(kill));

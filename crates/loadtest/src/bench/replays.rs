@@ -13,7 +13,7 @@ use wire::convert::envelope_name;
 use wire::proto::v1;
 
 use super::accounts::BATCH_PATH;
-use super::answers::{BatchAnswer, Heard};
+use super::answers::{BatchAnswer, AttemptResult};
 use super::codes::Codes;
 use super::grpc::{MethodHead, encoded};
 use super::lane::{Lane, RECONNECT_AFTER};
@@ -72,21 +72,21 @@ enum Under {
 /// A request's outcome, and the envelope share that it returned.
 type Told = (Ending, u16);
 
-fn is_same((told, got): Told, heard: &Heard, codes: &Codes, under: Under) -> bool {
+fn is_same((told, got): Told, heard: &AttemptResult, codes: &Codes, under: Under) -> bool {
     let is_repeated = under == Under::SameKey;
     match (told, heard) {
-        (Ending::Posted(before), Heard::Posted { transfer, replayed, share }) => {
+        (Ending::Posted(before), AttemptResult::Posted { transfer, replayed, share }) => {
             let is_named_alike = before == *transfer || !is_repeated;
             is_named_alike && *replayed == is_repeated && got == *share
         }
-        (Ending::Rejected(before), Heard::Rejected { code, replayed }) => {
+        (Ending::Rejected(before), AttemptResult::Rejected { code, replayed }) => {
             // A claim that came too late is rejected afresh each time, not replayed.
             let is_late = code.starts_with("ENVELOPE_");
             codes.text(before) == code && (*replayed == is_repeated || is_late)
         }
         (
             Ending::Posted(_) | Ending::Rejected(_) | Ending::NotDone(_) | Ending::Unknown,
-            Heard::Posted { .. } | Heard::Rejected { .. } | Heard::Failed { .. },
+            AttemptResult::Posted { .. } | AttemptResult::Rejected { .. } | AttemptResult::Failed { .. },
         ) => false,
     }
 }
@@ -98,7 +98,7 @@ struct Asker<'a> {
     under: Under,
 }
 
-type Answer = (u64, Ending, Option<Heard>);
+type Answer = (u64, Ending, Option<AttemptResult>);
 
 impl Asker<'_> {
     /// Repeats the sample, and compares the outcomes.
@@ -139,8 +139,8 @@ impl Asker<'_> {
             let mut again = Vec::new();
             for ((n, told), heard) in open.into_iter().zip(heard) {
                 match heard {
-                    Heard::Failed { .. } => again.push((n, told)),
-                    Heard::Posted { .. } | Heard::Rejected { .. } => {
+                    AttemptResult::Failed { .. } => again.push((n, told)),
+                    AttemptResult::Posted { .. } | AttemptResult::Rejected { .. } => {
                         answers.push((n, told, Some(heard)));
                     }
                 }
@@ -151,7 +151,7 @@ impl Asker<'_> {
         answers
     }
 
-    async fn attempt(&self, open: &[(u64, Ending)]) -> Option<Vec<Heard>> {
+    async fn attempt(&self, open: &[(u64, Ending)]) -> Option<Vec<AttemptResult>> {
         // A batch cannot carry transactions.
         if self.load.intents.is_marketplace {
             let calls = open.iter().map(|(n, _)| async {
@@ -164,7 +164,7 @@ impl Asker<'_> {
         let batch = encoded(&v1::SubmitBatchRequest { requests });
         let answer = self.lane.call(&self.method, batch).await.ok()?;
         let answer = BatchAnswer::decode(answer).ok()?;
-        let heard = answer.outcomes.into_iter().map(Heard::from).collect::<Vec<_>>();
+        let heard = answer.outcomes.into_iter().map(AttemptResult::from).collect::<Vec<_>>();
         (heard.len() == open.len()).then_some(heard)
     }
 

@@ -35,9 +35,9 @@ pub(super) struct Part {
 
 /// Gives the start time of each request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Rhythm(Vec<Part>);
+pub(super) struct RateSchedule(Vec<Part>);
 
-impl Rhythm {
+impl RateSchedule {
     /// A constant rate, of at least 1 per second.
     pub(super) fn steady(rate: u64) -> Self {
         Self::beginning_with("", rate)
@@ -165,7 +165,7 @@ mod tests {
 
     #[test]
     fn a_surge_fills_the_middle_of_a_run() {
-        let rhythm = Rhythm::surge(10, 100, Duration::from_secs(8));
+        let rhythm = RateSchedule::surge(10, 100, Duration::from_secs(8));
         assert_eq!(
             [10, 110, 610, 620].map(|n| rhythm.start(n) / 1_000_000),
             [1_000, 2_000, 7_000, 8_000]
@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn a_steady_rhythm_is_one_rate() {
-        let rhythm = Rhythm::steady(4);
+        let rhythm = RateSchedule::steady(4);
         let starts: Vec<_> = (0..3).map(|n| rhythm.start(n)).collect();
         assert_eq!(starts, [0, 250_000_000, 500_000_000]);
         assert_eq!(rhythm.part_at(u64::MAX), 0);
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn the_festival_follows_its_phases() {
         assert_eq!(FESTIVAL.map(|(_, share, _)| share).iter().sum::<u32>(), 100);
-        let rhythm = Rhythm::festival(1_000, Duration::from_secs(100));
+        let rhythm = RateSchedule::festival(1_000, Duration::from_secs(100));
         let mut counts = [0_u64; FESTIVAL.len()];
         let (mut n, mut last) = (0, 0);
         while last < 100_000_000_000 {

@@ -9,7 +9,7 @@ use std::num::NonZeroU64;
 use h2::SendStream;
 use prost::Message;
 
-use super::answers::{FrameAnswer, Heard};
+use super::answers::{FrameAnswer, AttemptResult};
 use super::gate::GatewayAddress;
 use super::grpc::{Answers, CallError, Channel, MethodHead, put_message};
 use super::lane::{ANSWER_TIMEOUT, RECONNECT_AFTER};
@@ -177,7 +177,7 @@ impl<'a> Session<'a> {
         // outcomes are decoded once.
         let mut items = items.into_iter();
         for same in outcomes.chunk_by(PartialEq::eq) {
-            let heard = same.first().map_or_else(Heard::nonsense, |first| Heard::outcome(first));
+            let heard = same.first().map_or_else(AttemptResult::nonsense, |first| AttemptResult::outcome(first));
             items.by_ref().take(same.len()).for_each(|item| load.answered(item, &heard, now));
         }
         Ok(())
@@ -209,7 +209,7 @@ impl<'a> Session<'a> {
         let mut load = self.load.borrow_mut();
         let now = load.clock.now();
         for item in self.open.drain().flat_map(|(_, items)| items) {
-            load.answered(item, &Heard::nothing(), now);
+            load.answered(item, &AttemptResult::nothing(), now);
         }
     }
 }

@@ -113,7 +113,7 @@ pub(super) enum Keep {
 
 /// The ledger to verify.
 #[derive(Clone, Copy)]
-pub(super) struct Whose<'a> {
+pub(super) struct LedgerAccess<'a> {
     pub(super) reader: &'a Reader,
     /// The balances of the shards' system accounts before the run. `None` if the cluster may have
     /// other traffic.
@@ -122,7 +122,7 @@ pub(super) struct Whose<'a> {
 
 /// Reads all statements, and adds the findings to the verdict. Returns the filled `keep`.
 pub(super) async fn check(
-    Whose { reader, before }: Whose<'_>,
+    LedgerAccess { reader, before }: LedgerAccess<'_>,
     kept: &Kept,
     keep: Keep,
     screen: Screen,

@@ -7,7 +7,7 @@
 
 use serde::Serialize;
 
-use super::rhythm::Rhythm;
+use super::rhythm::RateSchedule;
 
 /// The rate's step and bounds, in percent of the planned rate.
 const STEP: u64 = 25;
@@ -48,7 +48,7 @@ pub(super) struct Steering {
     percent: u64,
     is_paused: bool,
     /// Overrides the planned schedule.
-    rhythm: Option<Rhythm>,
+    rhythm: Option<RateSchedule>,
     steered: Vec<Steered>,
 }
 
@@ -58,7 +58,7 @@ impl Steering {
     }
 
     /// Applies a key press. `next` is the number of the next request.
-    pub(super) fn take(&mut self, press: Press, planned: &Rhythm, next: u64, now: u64) {
+    pub(super) fn take(&mut self, press: Press, planned: &RateSchedule, next: u64, now: u64) {
         let before = self.rate_percent();
         match press {
             Press::Fault => {}
@@ -76,7 +76,7 @@ impl Steering {
     }
 
     /// The start time of request `n`. During a pause, the time to poll again.
-    pub(super) fn start(&self, planned: &Rhythm, n: u64, now: u64) -> u64 {
+    pub(super) fn start(&self, planned: &RateSchedule, n: u64, now: u64) -> u64 {
         if self.is_paused {
             return now.saturating_add(LOOK_AFTER_NS);
         }

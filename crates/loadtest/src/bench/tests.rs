@@ -5,7 +5,7 @@ mod fake_gateway;
 
 use std::path::Path;
 
-use fake_gateway::{FakeGateway, Lie};
+use fake_gateway::{FakeGateway, PlantedBug};
 use tokio::task::LocalSet;
 
 use super::args::{Api, KeyOrder, Workload};
@@ -48,7 +48,7 @@ fn plan(address: &str) -> Plan {
 /// Runs a plan against a gateway with one planted bug. Returns the summary, its JSON and the run
 /// directory.
 fn run(
-    lie: Lie,
+    lie: PlantedBug,
     change: impl FnOnce(&mut Plan),
 ) -> (Summary, serde_json::Value, tempfile::TempDir) {
     let dir = tempfile::tempdir().unwrap();
@@ -66,7 +66,7 @@ fn run(
     (summary, json, dir)
 }
 
-fn verdict_of(lie: Lie) -> serde_json::Value {
+fn verdict_of(lie: PlantedBug) -> serde_json::Value {
     let (summary, json, _dir) = run(lie, |_| {});
     assert!(!summary.verdict.ok, "{:#?}", summary.verdict.lines());
     json["verdict"].clone()
@@ -79,7 +79,7 @@ fn an_honest_gateway_passes_by_every_way_in() {
         (Api::Session, 1, KeyOrder::Random, 80),
         (Api::Unary, 1, KeyOrder::Ordered, 0),
     ] {
-        let (summary, json, dir) = run(Lie::None, |plan| {
+        let (summary, json, dir) = run(PlantedBug::None, |plan| {
             (plan.api, plan.batch, plan.keys, plan.hot) = (api, batch, keys, hot);
             plan.inflight = 20;
         });
@@ -102,7 +102,7 @@ fn an_honest_gateway_passes_by_every_way_in() {
 
 #[test]
 fn what_a_run_keeps_is_checked_again_offline() {
-    let (_, _, dir) = run(Lie::None, |_| {});
+    let (_, _, dir) = run(PlantedBug::None, |_| {});
     let files = Files::open(dir.path()).unwrap();
     let verdict = crate::verify::check(&files).unwrap();
     assert!(verdict.ok, "{:#?}", verdict.lines());
@@ -117,7 +117,7 @@ fn what_a_run_keeps_is_checked_again_offline() {
 
 #[test]
 fn a_run_too_long_for_a_history_is_checked_again_offline() {
-    let (summary, _, dir) = run(Lie::None, |plan| plan.calls_max = 4_999);
+    let (summary, _, dir) = run(PlantedBug::None, |plan| plan.calls_max = 4_999);
     assert!(summary.verdict.ok, "{:#?}", summary.verdict.lines());
     let files = Files::open(dir.path()).unwrap();
     assert!(!files.history().exists());
@@ -138,7 +138,7 @@ fn a_run_too_long_for_a_history_is_checked_again_offline() {
 
 #[test]
 fn an_open_loop_keeps_its_rate() {
-    let (summary, json, _dir) = run(Lie::None, |plan| {
+    let (summary, json, _dir) = run(PlantedBug::None, |plan| {
         plan.until = Until::Count(3_000);
         plan.rate = Some(2_000);
     });
@@ -153,7 +153,7 @@ fn an_open_loop_keeps_its_rate() {
 #[test]
 fn failures_and_broken_connections_are_sent_again_until_known() {
     for (api, broken) in [(Api::Session, "CONNECTION_LOST"), (Api::Unary, "FOREIGN_STATUS")] {
-        let (summary, json, _dir) = run(Lie::Flaky, |plan| {
+        let (summary, json, _dir) = run(PlantedBug::Flaky, |plan| {
             plan.api = api;
             plan.batch = if api == Api::Unary { 1 } else { 100 };
             plan.until = Until::Count(2_000);
@@ -174,47 +174,47 @@ fn failures_and_broken_connections_are_sent_again_until_known() {
 
 #[test]
 fn an_acknowledged_transfer_that_was_not_made_is_lost() {
-    assert_eq!(verdict_of(Lie::Lose)["lost"], 1);
+    assert_eq!(verdict_of(PlantedBug::Lose)["lost"], 1);
 }
 
 #[test]
 fn a_transfer_that_was_made_twice_is_doubled() {
-    let verdict = verdict_of(Lie::Double);
+    let verdict = verdict_of(PlantedBug::Double);
     assert_eq!((&verdict["doubled"], &verdict["lost"]), (&1.into(), &0.into()));
 }
 
 #[test]
 fn a_refusal_that_moved_money_is_seen() {
-    assert_eq!(verdict_of(Lie::RefuseAndApply)["refused_applied"], 1);
+    assert_eq!(verdict_of(PlantedBug::RefuseAndApply)["refused_applied"], 1);
 }
 
 #[test]
 fn another_amount_than_asked_is_seen() {
-    assert_eq!(verdict_of(Lie::WrongAmount)["wrong"], 2, "on both sides");
+    assert_eq!(verdict_of(PlantedBug::WrongAmount)["wrong"], 2, "on both sides");
 }
 
 #[test]
 fn a_line_missing_from_a_statement_is_seen() {
-    let verdict = verdict_of(Lie::HideLine);
+    let verdict = verdict_of(PlantedBug::HideLine);
     assert!(verdict["lost"].as_u64().unwrap() >= 1);
     assert!(verdict["broken_books"].as_u64().unwrap() >= 1);
 }
 
 #[test]
 fn a_balance_that_no_statement_explains_is_seen() {
-    assert!(verdict_of(Lie::WrongBalance)["broken_books"].as_u64().unwrap() >= 1);
+    assert!(verdict_of(PlantedBug::WrongBalance)["broken_books"].as_u64().unwrap() >= 1);
 }
 
 #[test]
 fn a_repeated_request_that_is_answered_anew_is_seen() {
-    let verdict = verdict_of(Lie::ForgetKeys);
+    let verdict = verdict_of(PlantedBug::ForgetKeys);
     assert!(verdict["wrong"].as_u64().unwrap() >= 1_000, "answered otherwise");
     assert!(verdict["doubled"].as_u64().unwrap() >= 1_000, "and done again");
 }
 
 #[test]
 fn an_account_that_is_gone_is_seen_and_its_lines_are_not_called_lost() {
-    let verdict = verdict_of(Lie::HideAccounts);
+    let verdict = verdict_of(PlantedBug::HideAccounts);
     assert!(verdict["broken_books"].as_u64().unwrap() >= 6, "accounts 3, 11, 19, …");
     assert!(verdict["undecided"].as_u64().unwrap() > 0);
     assert_eq!(verdict["lost"], 0);
@@ -222,5 +222,5 @@ fn an_account_that_is_gone_is_seen_and_its_lines_are_not_called_lost() {
 
 #[test]
 fn books_that_do_not_add_up_by_their_own_audit_are_seen() {
-    assert_eq!(verdict_of(Lie::BadBooks)["broken_books"], 1);
+    assert_eq!(verdict_of(PlantedBug::BadBooks)["broken_books"], 1);
 }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use prost::Message;
 
-use super::answers::{Heard, PostedAnswer};
+use super::answers::{AttemptResult, PostedAnswer};
 use super::flood::Traffic;
 use super::grpc::{MethodHead, put_message};
 use super::lane::{Lane, RECONNECT_AFTER};
@@ -20,7 +20,7 @@ pub(super) const MESSAGE_BYTES: usize = 192;
 /// Makes one call at a time.
 pub(super) trait Caller {
     /// Makes one attempt at a transfer.
-    async fn call(&mut self, transfer: &Transfer) -> Heard;
+    async fn call(&mut self, transfer: &Transfer) -> AttemptResult;
 }
 
 /// Makes calls until the run ends.
@@ -33,7 +33,7 @@ pub(super) async fn run(load: SharedLoad, traffic: Traffic, mut caller: impl Cal
                 clock.sleep_until_later(item.start).await;
                 let transfer = load.borrow().transfer(item.n);
                 let heard = caller.call(&transfer).await;
-                let failed = matches!(heard, Heard::Failed { .. });
+                let failed = matches!(heard, AttemptResult::Failed { .. });
                 load.borrow_mut().answered(item, &heard, clock.now());
                 if failed {
                     // Back off from a gateway that refuses or is down.
@@ -68,14 +68,14 @@ impl GrpcCaller {
 }
 
 impl Caller for GrpcCaller {
-    async fn call(&mut self, transfer: &Transfer) -> Heard {
+    async fn call(&mut self, transfer: &Transfer) -> AttemptResult {
         let mut message = Vec::with_capacity(MESSAGE_BYTES);
         put_message(&mut message, |to| self.template.put(transfer, to));
         match self.lane.call(&self.method, message.into()).await {
             Ok(answer) => {
-                PostedAnswer::decode(answer).map_or_else(|_| Heard::nothing(), Heard::from)
+                PostedAnswer::decode(answer).map_or_else(|_| AttemptResult::nothing(), AttemptResult::from)
             }
-            Err(why) => Heard::no_answer(&why),
+            Err(why) => AttemptResult::no_answer(&why),
         }
     }
 }

@@ -25,7 +25,7 @@ impl Usage {
         Self::of(std::process::id())
     }
 
-    /// Two lives of one process.
+    /// Combines the usage of two incarnations of a process.
     pub(super) fn and(self, other: Self) -> Self {
         Self {
             cpu_ms: self.cpu_ms.saturating_add(other.cpu_ms),

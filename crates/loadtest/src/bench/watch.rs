@@ -35,7 +35,7 @@ pub(super) struct Seen {
     /// The replicas of shard 0 at the last sample, by node. `None` for one that did not respond.
     pub(super) replicas: BTreeMap<u64, Option<Progress>>,
     /// Kills and restarts, with their times in milliseconds after the start.
-    pub(super) blows: Vec<(u64, String)>,
+    pub(super) fault_events: Vec<(u64, String)>,
     /// The results of the audits during the run, if there were any.
     pub(super) audits: Option<Check>,
     /// The metrics of the nodes and the gateway.

@@ -120,7 +120,7 @@ impl Scene {
         std::fs::write(&plot.order, "").unwrap();
         if case.operation == Operation::Start {
             self.cluster.start_node(plot.node);
-            self.somebody_dies(number, &plot);
+            self.await_crash(number, &plot);
         } else {
             let mut command = self.spawn(&plot.words);
             while case.needs_snapshot() && self.is_passed_by(&plot, &mut command) {
@@ -131,7 +131,7 @@ impl Scene {
                 command = self.spawn(&plot.words);
             }
             if !case.is_commands() {
-                self.somebody_dies(number, &plot);
+                self.await_crash(number, &plot);
             }
             // The command may fail after a node has died. It is run again below.
             self.cluster.supervise(|| command.try_wait().unwrap().is_none());
@@ -182,7 +182,7 @@ impl Scene {
 
     /// Waits for a node to die at the step, and restarts it. In odd cases, it does not wait for an
     /// election first.
-    fn somebody_dies(&mut self, number: usize, plot: &Plot) {
+    fn await_crash(&mut self, number: usize, plot: &Plot) {
         let (dead, status) = until("the step is reached", || self.cluster.ended());
         assert_eq!(status.signal(), Some(Signal::KILL.as_raw()), "node {dead}: {status}");
         assert!(!plot.order.exists(), "node {dead} died of something else");
@@ -280,7 +280,7 @@ impl Scene {
         match (operation, self.guest) {
             (Operation::Add | Operation::Start, Some(guest)) => {
                 self.finish(&format!("remove-node {guest}"));
-                self.see_off(guest);
+                self.retire_guest(guest);
             }
             (Operation::Remove | Operation::Replace, None) => {
                 self.guests += 1;
@@ -307,7 +307,7 @@ impl Scene {
     }
 
     /// Waits until a removed node has no replicas, and stops it permanently.
-    fn see_off(&mut self, guest: u64) {
+    fn retire_guest(&mut self, guest: u64) {
         self.keeps(guest, &[]);
         let status = self.cluster.retire_node(guest);
         assert!(status.success(), "{status}: {}", self.cluster.log_of(&format!("n{guest}")));
@@ -371,7 +371,7 @@ impl Scene {
                 assert!(placement.values().all(|on| !on.contains(&plot.node)), "{placement:?}");
                 self.keeps(plot.node, &[]);
                 self.left_once(case, plot);
-                self.see_off(plot.node);
+                self.retire_guest(plot.node);
             }
             // A busy machine may cause another election at any time, so repeat the command if
             // needed.

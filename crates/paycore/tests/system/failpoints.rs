@@ -87,7 +87,7 @@ impl Scene {
         let (home, away) = self.two_shards(number);
         let mut stage = Stage { bank: &mut self.bank, home, away };
         let plan = stage.plan(operation);
-        self.hush(home, away);
+        self.flush_channels(home, away);
         let first = self.ask_while_one_dies(number, step, (home, away), &plan.request);
         let again = self.bank.ask(&plan.request);
         assert_eq!(said(&first), said(&again), "one outcome");
@@ -120,7 +120,7 @@ impl Scene {
 
     /// Flushes both channels between two shards. A transfer and its reply follow whatever the
     /// leaders resent after their election.
-    fn hush(&mut self, home: u16, away: u16) {
+    fn flush_channels(&mut self, home: u16, away: u16) {
         let [payer, payee] = [home, away].map(usize::from);
         let money = Money::minor(1, Currency::CNY).unwrap();
         self.bank.done(&Request::transfer(self.tills[payer].0, self.tills[payee].0, money));

@@ -111,7 +111,7 @@ impl Product for PurchaseRefunds {
     fn made_again(
         &self,
         order: &Order,
-        (_, terms): (Currency, &[u8]),
+        _: Currency, terms: &[u8],
         _: Present<'_>,
     ) -> Result<(), Rejection> {
         let is_same = decode::<Body>(&order.body)?.terms == decode(terms)?;

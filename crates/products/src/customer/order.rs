@@ -232,7 +232,7 @@ impl Product for Customers {
             Trigger::Spent { note, refused } => {
                 Ok(ended(Body::of(order), note, refused.is_none(), now))
             }
-            Trigger::Due => Ok(go_on(Body::of(order), order, present)),
+            Trigger::Due => Ok(on_deadline(Body::of(order), order, present)),
             Trigger::Refused(_) => {
                 let mut body = Body::of(order);
                 let event = body.not_paid(now);
@@ -469,7 +469,7 @@ fn ended(mut body: Body, note: &[u8], has_moved: bool, now: Time) -> Step {
 }
 
 /// Runs a due autopay, planned repayment or reminder: requests the bill, or repays.
-fn go_on(mut body: Body, order: &Order, present: Present<'_>) -> Step {
+fn on_deadline(mut body: Body, order: &Order, present: Present<'_>) -> Step {
     let (now, account) = (present.now, body.account);
     let Some(autopay) = body.due(now) else {
         if let Some(step) = body.run_plan(order, present) {

@@ -65,7 +65,7 @@ impl Product for Charges {
             | Trigger::Undelivered { .. }
             | Trigger::Refused(_)
             | Trigger::Spent { .. } => Err(Rejection::InvalidCommand),
-            Trigger::Due => go_on(order, present),
+            Trigger::Due => on_deadline(order, present),
         }?;
         let moves_money = matches!(trigger, Trigger::Paid { .. }) || step.posts();
         Ok(if moves_money { with_transfer(step, order, present) } else { step })
@@ -135,7 +135,7 @@ impl Product for Charges {
     fn made_again(
         &self,
         order: &Order,
-        (currency, terms): (Currency, &[u8]),
+        currency: Currency, terms: &[u8],
         present: Present<'_>,
     ) -> Result<(), Rejection> {
         let (body, asked) = (Body::of(order), read_terms(order.tenant, terms, present)?);
@@ -299,9 +299,9 @@ fn share(
     if shares.len() > RECEIVERS_MAX {
         return Err(Rejection::TooManyShares);
     }
-    let is_nobody =
+    let is_not_account =
         |receiver| AccountKind::reserves(receiver) || OrderId::of_payee(receiver).is_some();
-    if shares.iter().any(|(receiver, _)| is_nobody(*receiver)) {
+    if shares.iter().any(|(receiver, _)| is_not_account(*receiver)) {
         return Err(Rejection::AccountNotFound);
     }
     let amounts: Vec<Amount> = shares.iter().map(|(_, amount)| *amount).collect();
@@ -354,7 +354,7 @@ fn over(payment: &Payment) -> Time {
 }
 
 /// The step at a deadline. A step has one journal, so a second payout waits for the next millisecond.
-fn go_on(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
+fn on_deadline(order: &Order, present: Present<'_>) -> Result<Step, Rejection> {
     let (body, now) = (Body::upgraded(order, present), present.now);
     let Some((payer, payment)) = body.paid else { return Ok(close(&body, now)) };
     let next = if payment.is_finished() { now } else { settlement(&payment) };

@@ -17,7 +17,7 @@ pub use course::{Bank, Course, Move, State};
 pub(crate) use order::Repayments;
 pub use order::{
     Action, BankCall, BankCard, Body, CARD_BYTES_MAX, Ended, Kind, LATE_MS, PAY_MS, Terms,
-    WINDOW_MS_MAX, errand, is_ignored, late,
+    WINDOW_MS_MAX, bank_call, is_ignored, late,
 };
 pub use settlement::{SETTLE_DAYS_MAX, settlement};
 pub use suspense::{clearing, correction};

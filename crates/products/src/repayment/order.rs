@@ -247,7 +247,7 @@ fn encode(content: &impl Encode) -> Vec<u8> {
 
 /// The bank call for an order, if it is a repayment with a requested bank payment.
 #[must_use]
-pub fn errand(order: &Order) -> Option<BankCall> {
+pub fn bank_call(order: &Order) -> Option<BankCall> {
     if order.kind() != AccountKind::Repayment {
         return None;
     }
@@ -339,7 +339,7 @@ impl Product for Repayments {
     fn made_again(
         &self,
         order: &Order,
-        (currency, terms): (Currency, &[u8]),
+        currency: Currency, terms: &[u8],
         _: Present<'_>,
     ) -> Result<(), Rejection> {
         if settlement::is_settled_as(order, currency, terms) {
@@ -380,7 +380,7 @@ fn go(order: &Order, trigger: Trigger<'_>, present: Present<'_>) -> Result<Step,
                 }
             }
         }
-        Trigger::Due => Ok(go_on(order, now)),
+        Trigger::Due => Ok(on_deadline(order, now)),
         Trigger::Spent { note: _, refused } => Ok(paid(Body::of(order), refused.is_none(), now)),
         Trigger::Refused(_) => {
             let body = Body::of(order);
@@ -476,7 +476,7 @@ fn unasked(terms: Terms, now: Time) -> Result<Step, Rejection> {
 
 /// Books an unrequested bank payment. A payout becomes a receivable. A debit goes to the payee if
 /// one is known, and otherwise to suspense.
-fn written_down(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
+fn book_unrequested(Terms { from, to, amount, payee, .. }: &Terms) -> Step {
     let bank = |card: &Option<BankCard>| card.as_ref().map(|card| card.bank);
     let (debit, credit) = match (bank(from), bank(to)) {
         (Some(bank), _) => (AccountKind::BankIn(bank), AccountKind::Suspense),
@@ -615,7 +615,7 @@ fn paid(body: Body, has_it: bool, due: Time) -> Step {
 
 /// The steps of a card payment after its money has reached the account: pay the payee, await the
 /// result and any refunds, then end.
-fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
+fn continue_card_payment(body: &Body, course: Course, now: Time) -> Option<Step> {
     let Terms { account: payer, amount, payee, .. } = body.terms;
     if let Some(paying) = course.paying() {
         let agreed_at = Some(course.made_at());
@@ -624,7 +624,7 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
         return Some(paying.step(now.plus_ms(DAY_MS)).with(Effect::Spend(spending)));
     }
     if course.state() == State::Done
-        && let Some(step) = refunds::go_on(body.clone(), now)
+        && let Some(step) = refunds::on_deadline(body.clone(), now)
     {
         return Some(step);
     }
@@ -639,7 +639,7 @@ fn pay_on(body: &Body, course: Course, now: Time) -> Option<Step> {
 }
 
 /// The step at a deadline: ends the order, or calls a bank.
-fn go_on(order: &Order, now: Time) -> Step {
+fn on_deadline(order: &Order, now: Time) -> Step {
     let body = Body::of(order);
     let Some(course) = body.course else {
         if body.terms.kind == Kind::Clearing {
@@ -652,7 +652,7 @@ fn go_on(order: &Order, now: Time) -> Step {
             return settlement::settled(&body.terms);
         }
         if body.terms.kind == Kind::Unasked {
-            return written_down(&body.terms);
+            return book_unrequested(&body.terms);
         }
         let Terms { kind, account, amount, .. } = body.terms;
         let event = EventKind::Repayment { kind, state: State::NotFunded, amount }.to(account);
@@ -664,7 +664,7 @@ fn go_on(order: &Order, now: Time) -> Step {
         let refunded = Body { course: Some(course.paid(false)), ..body };
         return refunds::return_to_card(Draw { payer: order.id.payee(), amount }, &refunded, now);
     }
-    if let Some(step) = pay_on(&body, course, now) {
+    if let Some(step) = continue_card_payment(&body, course, now) {
         return step;
     }
     let side = course.asked();

@@ -66,7 +66,7 @@ pub(super) fn arrived(mut body: Body, said: &[u8], now: Time) -> Result<Step, Re
 }
 
 /// The step of a completed payment at its deadline. `None` if its payee never refunds.
-pub(super) fn go_on(mut body: Body, now: Time) -> Option<Step> {
+pub(super) fn on_deadline(mut body: Body, now: Time) -> Option<Step> {
     let (_, for_ms) = refunder(&body.terms)?;
     let Refunds { is_told, arrived, handled } = body.refunds;
     let owed = Amount::from_minor(arrived.saturating_sub(handled)).ok();

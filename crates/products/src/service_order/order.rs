@@ -93,7 +93,7 @@ impl Product for ServiceOrders {
     fn made_again(
         &self,
         order: &Order,
-        (currency, terms): (Currency, &[u8]),
+        currency: Currency, terms: &[u8],
         _: Present<'_>,
     ) -> Ruling {
         let body = Body::read(order).ok_or(Rejection::InvalidCommand)?;

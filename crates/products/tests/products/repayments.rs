@@ -17,7 +17,7 @@ use products::Business;
 use products::bank::Word;
 use products::repayment::{
     Action, Bank, BankCard, Body, Kind, LATE_MS, ORDER_MAX_OWN, PAY_MS, State, Terms,
-    WINDOW_MS_MAX, errand,
+    WINDOW_MS_MAX, bank_call,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -248,7 +248,7 @@ fn a_bank_is_queried_until_its_result_is_certain() {
         (true, vec![id]),
         "called in the entry that paid it"
     );
-    let asked = errand(run.world.ledger.order(&id).unwrap()).unwrap();
+    let asked = bank_call(run.world.ledger.order(&id).unwrap()).unwrap();
     assert_eq!((asked.bank, asked.reference, asked.card.as_str()), (BANK, id, "tok_1"));
 
     let begun = run.now();

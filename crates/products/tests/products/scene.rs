@@ -171,7 +171,7 @@ impl Scene {
     pub(super) fn bank_says(&mut self, word: Word) {
         for order in std::mem::take(&mut self.bank_calls) {
             let found = &self.home(order.payee()).order(&order).unwrap();
-            let (tenant, side) = (found.tenant, repayment::errand(found).unwrap().side);
+            let (tenant, side) = (found.tenant, repayment::bank_call(found).unwrap().side);
             let action = repayment::Action::Hear(side, word).encode();
             self.ask(tenant, Command::Act { order, action }).unwrap();
         }

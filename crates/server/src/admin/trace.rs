@@ -24,7 +24,7 @@ use app::exit::Failure;
 const DELIVERY_MAX: Duration = Duration::from_secs(5);
 
 /// The timeout of the final flush at shutdown.
-const GOODBYE_MAX: Duration = Duration::from_secs(2);
+const FLUSH_MAX: Duration = Duration::from_secs(2);
 
 /// The tracer provider, if tracing is on.
 pub(super) struct Traces(Option<SdkTracerProvider>);
@@ -59,7 +59,7 @@ impl Traces {
     /// Flushes the remaining spans. Must not run on the admin thread, which drives the connection.
     pub(super) fn end(&mut self) {
         if let Some(provider) = self.0.take()
-            && let Err(why) = provider.shutdown_with_timeout(GOODBYE_MAX)
+            && let Err(why) = provider.shutdown_with_timeout(FLUSH_MAX)
         {
             tracing::warn!(%why, "the last spans were not sent");
         }

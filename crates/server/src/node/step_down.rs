@@ -9,7 +9,7 @@ use shard::{Drain, Shards};
 const HAND_OVER_MAX: Duration = Duration::from_secs(5);
 
 /// The wait for one successor. A healthy one needs a round trip and a sync.
-const HEIR_MAX: Duration = Duration::from_secs(1);
+const SUCCESSOR_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Drains the node and transfers its leaderships, so that no client has to wait for an election
 /// timeout.
@@ -41,7 +41,7 @@ async fn transfer_lead(group: &Group) {
     for (heir, _) in matched.into_iter().filter(|(node, _)| Some(*node) != own) {
         group.transfer_leadership(heir).await;
         let over = leadership.wait_for(|leadership| !leadership.leads);
-        if tokio::time::timeout(HEIR_MAX, over).await.is_ok() {
+        if tokio::time::timeout(SUCCESSOR_WAIT_MAX, over).await.is_ok() {
             return;
         }
     }

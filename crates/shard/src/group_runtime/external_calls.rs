@@ -47,7 +47,7 @@ const PATIENCE_MS: u64 = 10_000;
 const LOST_MS: u64 = 60_000;
 
 /// A session id that no stream has, because no caller waits for these answers.
-const NOBODY: SessionId = SessionId(u64::MAX);
+const NO_SESSION: SessionId = SessionId(u64::MAX);
 
 /// Runs external calls.
 pub trait ExternalCalls: Debug + Send + Sync {
@@ -244,7 +244,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             self.shards.with_ledger(shard, |ledger| (ledger.directory().level(), ledger.now()));
         // Whatever the ledger has found due is due, even if this node's clock is behind.
         let due_by = now.max(applied_at);
-        let payment = repayment::errand(&order).map(|external_call| external_call.payment);
+        let payment = repayment::bank_call(&order).map(|external_call| external_call.payment);
         if payment.and_then(|payment| payment.manual_since(now)).is_some() {
             self.meter.inquired_after_manual();
         }
@@ -360,7 +360,7 @@ impl<A: AccountActor> GroupRuntime<A> {
             }
         }
         let frame = FrameIn {
-            session: NOBODY,
+            session: NO_SESSION,
             id: 0,
             count,
             records: records.into(),

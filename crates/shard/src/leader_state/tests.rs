@@ -668,7 +668,7 @@ impl Standing for Full {
         Some(of_shard(1, 1))
     }
 
-    fn refusal_for_ever(&self, _: &Request) -> Option<ledger::Rejection> {
+    fn permanent_refusal(&self, _: &Request) -> Option<ledger::Rejection> {
         None
     }
 
@@ -734,7 +734,7 @@ impl Standing for Young {
         None
     }
 
-    fn refusal_for_ever(&self, _: &Request) -> Option<ledger::Rejection> {
+    fn permanent_refusal(&self, _: &Request) -> Option<ledger::Rejection> {
         None
     }
 

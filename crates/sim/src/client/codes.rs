@@ -148,7 +148,7 @@ async fn check_charge(session: &mut Session, name: String, is_paid: bool) {
             let answer = if is_paid { "posted" } else { "rejected" };
             session
                 .oracle
-                .accuses(format!("I12: the payment was {answer}, but {name} is {state:?}"));
+                .report_violation(format!("I12: the payment was {answer}, but {name} is {state:?}"));
         }
     }
 }

@@ -43,7 +43,7 @@ impl Client {
         }
         let declined = self.bank().declined();
         let Some((id, flow, minor)) = self.session.rng.pick(&declined) else {
-            return self.give_cause().await;
+            return self.start_card_payment().await;
         };
         let Some((order, now)) = self.read_order(id).await else { return };
         let (side, body) = (flow.side(), Body::of(&order));
@@ -74,7 +74,7 @@ impl Client {
     }
 
     /// Starts a card payment, which the bank may decline.
-    async fn give_cause(&mut self) {
+    async fn start_card_payment(&mut self) {
         if self.session.rng.happens(500) {
             self.repayment().await;
         } else {
@@ -83,7 +83,7 @@ impl Client {
     }
 
     /// Lists a payment in a file that was never requested.
-    pub(super) async fn pay_unasked(&mut self) {
+    pub(super) async fn pay_unrequested(&mut self) {
         if self.session.is_sdk() {
             return;
         }
@@ -143,7 +143,7 @@ impl Client {
         }
         let flow = self.flow();
         let Some((number, minor)) = self.bank().end_day(flow) else {
-            return self.give_cause().await;
+            return self.start_card_payment().await;
         };
         let now = Time(self.draw.calendar().honest_ms());
         let date = BusinessDate::at(now.minus_ms(number.saturating_mul(DAY_MS)));

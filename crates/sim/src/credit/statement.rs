@@ -80,7 +80,7 @@ impl Statement {
         [found, expected]: [T; 2],
     ) {
         if found != expected {
-            oracle.accuses(format!(
+            oracle.report_violation(format!(
                 "credit: {what} of {}: {found:?}, not {expected:?}",
                 self.order.id
             ));

@@ -13,7 +13,7 @@ const SLACK_MS: u64 = 1_500;
 pub(crate) fn is_ahead(cluster: &Cluster, at: Time) -> bool {
     let calendar = cluster.plan.calendar;
     let latest_ms =
-        if calendar.skips { calendar.honest_ms() } else { cluster.watchmaker.latest_ms() };
+        if calendar.skips { calendar.honest_ms() } else { cluster.clock_registry.latest_ms() };
     at > Time(latest_ms).plus_ms(SLACK_MS)
 }
 

@@ -65,23 +65,23 @@ impl Nemesis {
         // The operator may have removed the node meanwhile.
         let is_there = self.cluster.host(id).is_some_and(|now| Arc::ptr_eq(&now, &host));
         if stopped.is_none() && is_there && awaits == Some(false) {
-            self.oracle.accuses(format!("node {id} keeps running although its disk has failed"));
+            self.oracle.report_violation(format!("node {id} keeps running although its disk has failed"));
         }
         if let Some(reason) = &stopped {
             self.note(format_args!("node {id} stops: {reason}"));
             if !matches!(reason, StopReason::Log(_)) {
                 self.oracle
-                    .accuses(format!("node {id} stopped, but not for a log error: {reason}"));
+                    .report_violation(format!("node {id} stopped, but not for a log error: {reason}"));
             }
             let before = operations(self);
             simulated::sleep(Duration::from_millis(300)).await;
             if operations(self) != before {
-                self.oracle.accuses(format!("node {id} kept writing to a log that had failed"));
+                self.oracle.report_violation(format!("node {id} kept writing to a log that had failed"));
             }
             self.bites.bit(fault);
         }
         if host.life.has_panicked() {
-            self.oracle.accuses(format!("node {id} panicked"));
+            self.oracle.report_violation(format!("node {id} panicked"));
         }
         self.cluster.crash(id, false);
         self.come_back(&[id]).await;
@@ -107,7 +107,7 @@ impl Nemesis {
             }
             Some(reason) => {
                 let what = format!("node {id} stopped, but not for a checkpoint error: {reason}");
-                self.oracle.accuses(what);
+                self.oracle.report_violation(what);
             }
             // The failure was harmless or was not reached. The crash below clears it.
             None => {}
@@ -139,7 +139,7 @@ impl Nemesis {
     /// Flips a bit of the log. The node must refuse its log and name the file. If the damage looks
     /// like a torn tail, its peers must detect any lost promise instead.
     pub(super) async fn flip(&mut self) {
-        let Some((id, _peace)) = self.peaceful_victim().await else { return };
+        let Some((id, _peace)) = self.pick_disk_victim().await else { return };
         self.crash(id, false);
         let kept = self.cluster.with_machine(id, |machine| machine.frames_kept(LOG)).flatten();
         let flipped = self.cluster.with_machine(id, Machine::flip_log).flatten();
@@ -149,7 +149,7 @@ impl Nemesis {
             Fate::Refused(OpenError::Log(error)) => {
                 self.note(format_args!("node {id} refuses its log: {error}"));
                 if !error.to_string().contains(&file) {
-                    self.oracle.accuses(format!("node {id} does not name {file}: {error}"));
+                    self.oracle.report_violation(format!("node {id} does not name {file}: {error}"));
                 }
             }
             Fate::Stopped(reason @ StopReason::Forgot { .. }) => {
@@ -161,12 +161,12 @@ impl Nemesis {
                 let was_cut = self.cluster.with_machine(id, |machine| machine.was_cut);
                 if was_cut != Some(true) {
                     self.oracle
-                        .accuses(format!("node {id} did not detect a flipped bit in {file}"));
+                        .report_violation(format!("node {id} did not detect a flipped bit in {file}"));
                 }
                 // The truncated part, or the recreated empty log, contained no promise.
                 return;
             }
-            fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => self.wonder(id, &fate),
+            fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => self.report_unexpected(id, &fate),
         }
         self.bites.bit(Fault::Flip);
         self.replace_dead(id);
@@ -177,14 +177,14 @@ impl Nemesis {
         let frames = self.cluster.with_machine(id, |machine| machine.frames).unwrap_or_default();
         let lost = kept.unwrap_or_default().saturating_sub(frames);
         if lost > 1 {
-            self.oracle.accuses(format!("node {id} has cut {lost} frames for one bad bit"));
+            self.oracle.report_violation(format!("node {id} has cut {lost} frames for one bad bit"));
         }
     }
 
     /// Flips a bit of a checkpoint. The node must fall back to the previous checkpoint or refuse to
     /// start. The operator replaces it in either case.
     pub(super) async fn rot_checkpoint(&mut self) {
-        let Some((id, peace)) = self.peaceful_victim().await else { return };
+        let Some((id, peace)) = self.pick_disk_victim().await else { return };
         drop(peace);
         self.crash(id, false);
         let Some(file) = self.cluster.with_machine(id, Machine::flip_checkpoint).flatten() else {
@@ -200,7 +200,7 @@ impl Nemesis {
                 let long = self.rng.time(200, 1_500);
                 simulated::sleep(long).await;
             }
-            fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => self.wonder(id, &fate),
+            fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::Hangs) => self.report_unexpected(id, &fate),
         }
         self.bites.bit(Fault::RottenCheckpoint);
         self.replace_dead(id);
@@ -208,13 +208,13 @@ impl Nemesis {
 
     /// Rolls a disk back to an earlier state. The node must be refused for its lost promises.
     pub(super) async fn take_back_disk(&mut self) {
-        let Some((id, _peace)) = self.peaceful_victim().await else { return };
+        let Some((id, _peace)) = self.pick_disk_victim().await else { return };
         let Some(copy) = self.cluster.with_machine(id, Machine::copy) else { return };
         let before = match copy.last_entries(LOG) {
             Ok(before) => before,
             Err(error) => {
                 let what = format!("a copy of the log of node {id} does not open: {error}");
-                return self.oracle.accuses(what);
+                return self.oracle.report_violation(what);
             }
         };
         let long = self.rng.time(300, 1_200);
@@ -237,7 +237,7 @@ impl Nemesis {
             }
             Fate::TakesPart if self.have_ended(&after) => {}
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::TakesPart | Fate::Hangs) => {
-                self.wonder(id, &fate);
+                self.report_unexpected(id, &fate);
             }
         }
         self.bites.bit(Fault::StaleDisk);
@@ -246,14 +246,14 @@ impl Nemesis {
 
     /// Replaces a disk with an empty one. The node must be refused under its old id.
     pub(super) async fn lose_disk(&mut self) {
-        let Some((id, _peace)) = self.peaceful_victim().await else { return };
+        let Some((id, _peace)) = self.pick_disk_victim().await else { return };
         self.crash(id, false);
         self.cluster.with_machine(id, Machine::lose_disks);
         self.note(format_args!("the disk of node {id} is lost"));
         match self.try_start(id, true).await {
             Fate::Stopped(StopReason::DiskReplaced) => {}
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::TakesPart | Fate::Hangs) => {
-                self.wonder(id, &fate);
+                self.report_unexpected(id, &fate);
             }
         }
         self.bites.bit(Fault::LostDisk);
@@ -266,20 +266,20 @@ impl Nemesis {
         !groups.keys().any(|group| self.cluster.owners.is_current(GroupId::from_bits(*group)))
     }
 
-    pub(super) fn wonder(&self, id: u64, fate: &Fate) {
+    pub(super) fn report_unexpected(&self, id: u64, fate: &Fate) {
         let what = match fate {
             Fate::Refused(error) => format!("does not open: {error}"),
             Fate::Stopped(reason) => format!("stopped: {reason}"),
             Fate::TakesPart => "takes part".to_owned(),
             Fate::Hangs => "neither takes part nor stops".to_owned(),
         };
-        self.oracle.accuses(format!("node {id}, whose disk was damaged, {what}"));
+        self.oracle.report_violation(format!("node {id}, whose disk was damaged, {what}"));
     }
 
     /// Picks a node once the cluster has been healthy for a moment. The guard blocks network faults
     /// until it is dropped.
-    async fn peaceful_victim(&mut self) -> Option<(u64, OwnedMutexGuard<()>)> {
-        let peace = self.peace_comes().await?;
+    async fn pick_disk_victim(&mut self) -> Option<(u64, OwnedMutexGuard<()>)> {
+        let peace = self.wait_until_healthy().await?;
         // A node without replicas has promised nothing, and no peer knows its disk id.
         let keepers: BTreeSet<u64> = self.operator.keepers().into_values().flatten().collect();
         let keepers: Vec<u64> = keepers.into_iter().collect();
@@ -289,7 +289,7 @@ impl Nemesis {
 
     /// Waits until the cluster has been healthy for a moment. The guard blocks network faults until
     /// it is dropped.
-    pub(super) async fn peace_comes(&mut self) -> Option<OwnedMutexGuard<()>> {
+    pub(super) async fn wait_until_healthy(&mut self) -> Option<OwnedMutexGuard<()>> {
         if !self.operator.is_done() {
             return None;
         }
@@ -362,7 +362,7 @@ impl Nemesis {
         let until = simulated::elapsed().saturating_add(FOUND_MAX);
         while simulated::elapsed() < until {
             if host.life.has_panicked() {
-                self.oracle.accuses(format!("node {id}, whose disk was damaged, panicked"));
+                self.oracle.report_violation(format!("node {id}, whose disk was damaged, panicked"));
             }
             if let Some(reason) = host.stopped() {
                 return Fate::Stopped(reason);

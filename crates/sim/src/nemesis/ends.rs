@@ -49,7 +49,7 @@ impl Nemesis {
     /// Kills a leader just after a commit, and drops what it had synced for that commit. It
     /// restarts at once, and its peers must refuse it.
     pub(super) async fn lose_end(&mut self) {
-        let Some(_peace) = self.peace_comes().await else { return };
+        let Some(_peace) = self.wait_until_healthy().await else { return };
         let shards: Vec<u16> = self.cluster.plan.shards.groups().collect();
         let shard = self.rng.pick(&shards).unwrap_or(0);
         let Some(id) = self.cluster.leader(shard).map(|(host, _)| host.node.id()) else { return };
@@ -58,7 +58,7 @@ impl Nemesis {
             Ok(before) => before,
             Err(error) => {
                 let what = format!("a copy of the log of node {id} does not open: {error}");
-                return self.oracle.accuses(what);
+                return self.oracle.report_violation(what);
             }
         };
         let Some(told) = self.told_and_quiet(id, &before).await else { return };
@@ -73,7 +73,7 @@ impl Nemesis {
             }
             Fate::TakesPart if self.have_ended(&told) => {}
             fate @ (Fate::Refused(_) | Fate::Stopped(_) | Fate::TakesPart | Fate::Hangs) => {
-                self.wonder(id, &fate);
+                self.report_unexpected(id, &fate);
             }
         }
         self.bites.bit(Fault::LostEnd);

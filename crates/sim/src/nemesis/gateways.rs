@@ -102,7 +102,7 @@ impl Nemesis {
 
     fn look_at_gateway(&self, id: u64) {
         if self.gateways.has_panicked(id) {
-            self.oracle.accuses(format!("gateway {id} panicked"));
+            self.oracle.report_violation(format!("gateway {id} panicked"));
         }
     }
 }

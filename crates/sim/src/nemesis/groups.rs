@@ -88,7 +88,7 @@ impl Nemesis {
         let (group, oracle) = (Arc::clone(replica.group()), self.oracle.clone());
         host.life.spawn(async move {
             if group.read_index().await.is_ok() {
-                oracle.accuses(format!("I17: group {id} confirms a read after its seal"));
+                oracle.report_violation(format!("I17: group {id} confirms a read after its seal"));
             }
         });
         true

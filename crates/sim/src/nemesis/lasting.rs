@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use consensus::simulated::Weather;
+use consensus::simulated::FaultProfile;
 use runtime::simulated;
 
 use super::Nemesis;

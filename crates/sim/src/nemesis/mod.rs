@@ -27,7 +27,7 @@ use tokio::sync::Mutex;
 
 use crate::cluster::Cluster;
 use crate::draw::Draw;
-use crate::faults::{Bites, Fault};
+use crate::faults::{FaultCounts, Fault};
 use crate::gateways::Gateways;
 use crate::operator::Operator;
 use crate::oracle::Oracle;
@@ -41,7 +41,7 @@ pub(crate) struct Nemesis {
     gateways: Gateways,
     oracle: Oracle,
     operator: Operator,
-    bites: Bites,
+    bites: FaultCounts,
     /// Held during a network fault. Disk faults take it to exclude those.
     peace: Arc<Mutex<()>>,
     trap: Arc<std::sync::Mutex<Option<traps::Trap>>>,
@@ -52,14 +52,14 @@ impl Nemesis {
         seed: u64,
         (cluster, gateways, oracle): (Cluster, Gateways, Oracle),
         operator: Operator,
-        bites: Bites,
+        bites: FaultCounts,
     ) -> Self {
         let (rng, peace) = (Rng::of(seed, "nemesis"), Arc::default());
         Self { rng, cluster, gateways, oracle, operator, bites, peace, trap: Arc::default() }
     }
 
     /// Injects faults until `until`, and then heals them.
-    pub(crate) async fn rage(mut self, draw: &Draw, until: Duration) {
+    pub(crate) async fn inject_faults(mut self, draw: &Draw, until: Duration) {
         let (of_network, mut of_nodes): (Vec<Fault>, Vec<Fault>) =
             draw.faults.iter().copied().partition(|fault| fault.is_of_the_network());
         of_nodes.retain(|fault| !matches!(fault, Fault::Regroup | Fault::RegroupRace));
@@ -164,7 +164,7 @@ impl Nemesis {
     /// Starts a node whose disk is undamaged.
     async fn start(&mut self, id: u64) {
         if let Err(error) = self.cluster.start(id).await {
-            self.oracle.accuses(format!("node {id} does not open: {error}"));
+            self.oracle.report_violation(format!("node {id} does not open: {error}"));
         }
     }
 
@@ -179,16 +179,16 @@ impl Nemesis {
     fn look_at(&self, id: u64, may_have_stopped: bool) {
         let Some(host) = self.cluster.host(id) else { return };
         if host.life.has_panicked() {
-            self.oracle.accuses(format!("node {id} panicked"));
+            self.oracle.report_violation(format!("node {id} panicked"));
         }
         if let Some(reason) = host.stopped().filter(|_| !may_have_stopped) {
-            self.oracle.accuses(format!("node {id} stopped by itself: {reason}"));
+            self.oracle.report_violation(format!("node {id} stopped by itself: {reason}"));
         }
     }
 
     /// Replaces a node whose disk cannot be trusted with a new one, under a new id.
     fn replace_dead(&mut self, id: u64) {
-        self.cluster.bury(id);
+        self.cluster.remove_for_good(id);
         let new = self.cluster.grow();
         self.note(format_args!("node {new} is to replace node {id}"));
         self.start_soon(new);
@@ -204,7 +204,7 @@ impl Nemesis {
         let (cluster, oracle) = (self.cluster.clone(), self.oracle.clone());
         simulated::spawn(async move {
             if let Err(error) = cluster.start(id).await {
-                oracle.accuses(format!("node {id} does not open its new disk: {error}"));
+                oracle.report_violation(format!("node {id} does not open its new disk: {error}"));
             }
         });
     }

@@ -7,7 +7,7 @@ use runtime::simulated;
 
 use super::Nemesis;
 use crate::faults::Fault;
-use crate::weather::Season;
+use crate::network_faults::Season;
 
 /// The pause between two reads at a leader behind slow links, and the timeout of each.
 const READ_EVERY: Duration = Duration::from_millis(20);
@@ -105,7 +105,7 @@ impl Nemesis {
         let is_confirmed = replica.group().read_index().await.is_ok();
         let shown = replica.with_ledger(Ledger::index);
         if is_confirmed && shown < newest {
-            self.oracle.accuses(format!(
+            self.oracle.report_violation(format!(
                 "stale read: node {id} confirmed step {shown} after step {newest} was applied"
             ));
         }

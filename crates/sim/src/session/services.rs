@@ -35,7 +35,7 @@ impl Session {
                         Some(failure) => self.take(failure),
                         None => self
                             .oracle
-                            .accuses(format!("a valid call was refused: {}", status.message())),
+                            .report_violation(format!("a valid call was refused: {}", status.message())),
                     },
                 },
                 None => {}

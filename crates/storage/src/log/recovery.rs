@@ -21,7 +21,7 @@ use super::{
     },
     housekeeping::SegmentFactory,
     index::Index,
-    replay::{End, Fresh, InLog, Replay, Revived},
+    replay::{End, Fresh, InLog, Replay, ReplayedGroup},
     segment::{Retained, written},
     standing::Standing,
     wal::Active,
@@ -202,7 +202,7 @@ fn finish<D: Disk>(replay: Replay<'_, D>, fresh: Option<Fresh>) -> Result<Restor
     sync_dir(replay.disk)?;
 
     let mut groups = BTreeMap::new();
-    for (group, Revived { standing, places, .. }) in replay.groups {
+    for (group, ReplayedGroup { standing, places, .. }) in replay.groups {
         replay.index.put_entry_cache(group, EntryCache::recovered(standing.clone(), places));
         groups.insert(group, standing);
     }

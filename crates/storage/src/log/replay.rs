@@ -29,7 +29,7 @@ pub(super) struct Fresh {
 
 /// A group's state during the replay.
 #[derive(Default)]
-pub(super) struct Revived {
+pub(super) struct ReplayedGroup {
     pub(super) standing: Standing,
     /// Entries below this index were in segments that no longer exist.
     pub(super) absent: u64,
@@ -61,7 +61,7 @@ pub(super) struct InLog {
 pub(super) struct Replay<'d, D> {
     pub(super) disk: &'d D,
     pub(super) salt: u64,
-    pub(super) groups: BTreeMap<u32, Revived>,
+    pub(super) groups: BTreeMap<u32, ReplayedGroup>,
     pub(super) retained: Retained,
     pub(super) index: Index,
     pub(super) sequence: u64,
@@ -233,7 +233,7 @@ impl<'d, D: Disk> Replay<'d, D> {
 
     /// Checks that all entries before the oldest segment were purged.
     pub(super) fn check_absent(&self, oldest: u32) -> Result<(), LogError> {
-        for (group, Revived { standing, absent, .. }) in &self.groups {
+        for (group, ReplayedGroup { standing, absent, .. }) in &self.groups {
             if *absent > standing.first {
                 let (file, first, last) =
                     (segment_name(oldest), standing.first, absent.saturating_sub(1));
@@ -250,7 +250,7 @@ impl<'d, D: Disk> Replay<'d, D> {
     }
 }
 
-impl Revived {
+impl ReplayedGroup {
     /// Applies a record, and keeps one position for each entry that is on disk.
     fn follow(&mut self, record: &Record<'_>, place: Place) -> bool {
         let held_from = self.standing.first.max(self.absent);

@@ -246,7 +246,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Moves the preparation and removal of segments to a helper thread.
-    pub(crate) fn hire_helper(&mut self) -> Result<(), LogError> {
+    pub(crate) fn start_helper(&mut self) -> Result<(), LogError> {
         let factory = SegmentFactory {
             disk: Arc::clone(&self.disk),
             segment_bytes: self.options.segment_bytes,

@@ -65,7 +65,7 @@ impl LogWriter {
     /// If a thread cannot be spawned.
     #[must_use]
     pub fn start<D: Disk>(mut wal: Wal<D>, options: WriterOptions) -> Log {
-        if let Err(error) = wal.hire_helper() {
+        if let Err(error) = wal.start_helper() {
             wal.failure().set(error);
         }
         let (log, mut core) = assemble(wal, options);

@@ -59,7 +59,7 @@ impl Checkpoints {
     /// Starts or resumes receiving a snapshot. Only one can be in progress.
     pub fn install(&self, offer: Offer) -> Result<Install<'_>, StoreError> {
         let turn = self.turn("install")?;
-        self.let_go_of_earlier();
+        self.drop_earlier_spills();
         let (files, dir) = (&*self.parts.files, self.dir.join(DIR_NAME));
         prepare(files, &dir, &offer)?;
         // Hold the lock, so that no merge replaces these volumes before they are marked as awaited.

@@ -96,7 +96,7 @@ impl Checkpoints {
 
     /// Drops the volumes from before the restart. A snapshot makes them useless, and may need their
     /// space.
-    pub(super) fn let_go_of_earlier(&self) {
+    pub(super) fn drop_earlier_spills(&self) {
         self.left.lock().unwrap_or_else(PoisonError::into_inner).clear();
     }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use super::*;
 use crate::convert::Refusal;
 use crate::failure::Failure;
-use crate::obstacle::Obstacle;
+use crate::admin_error::AdminError;
 use crate::reply::every_rejection;
 use crate::reply::rejections::to_words;
 
@@ -77,8 +77,8 @@ fn every_code_has_an_enum_variant() {
         assert_eq!(entry.kind, Kind::Refusal, "{}", entry.code);
         said.insert(entry.code);
     }
-    for obstacle in Obstacle::every() {
-        let entry = obstacle.entry();
+    for admin_error in AdminError::every() {
+        let entry = admin_error.entry();
         assert!(matches!(entry.kind, Kind::NotProposed | Kind::Refusal), "{}", entry.code);
         said.insert(entry.code);
     }

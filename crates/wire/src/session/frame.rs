@@ -56,7 +56,7 @@ impl ToIntent for Request {
 }
 
 /// The protobuf tags of a plain transfer's fields.
-mod heads {
+mod tags {
     /// `SessionRequest.requests`
     pub(super) const REQUESTS: u32 = 2;
     /// `Request.transfer`
@@ -89,12 +89,12 @@ impl Transfer {
     /// Decodes a `Request` if it is a plain transfer whose fields appear once each and in order, as
     /// encoders write them.
     fn read(request: &[u8]) -> Option<Self> {
-        let transfer = part(request, heads::TRANSFER).and_then(last)?;
-        let (key, rest) = part(transfer, heads::KEY)?;
-        let (debit, rest) = part(rest, heads::DEBIT)?;
-        let (credit, rest) = part(rest, heads::CREDIT)?;
-        let money = part(rest, heads::AMOUNT).and_then(last)?;
-        let mut minor = money.strip_prefix(&heads::YUAN)?;
+        let transfer = part(request, tags::TRANSFER).and_then(last)?;
+        let (key, rest) = part(transfer, tags::KEY)?;
+        let (debit, rest) = part(rest, tags::DEBIT)?;
+        let (credit, rest) = part(rest, tags::CREDIT)?;
+        let money = part(rest, tags::AMOUNT).and_then(last)?;
+        let mut minor = money.strip_prefix(&tags::YUAN)?;
         let amount = decode_varint(&mut minor).ok().filter(|_| minor.is_empty())?;
         Some(Self {
             key: convert::timed_key(key)?,
@@ -140,7 +140,7 @@ impl Message for Frame {
         buffer: &mut impl Buf,
         context: DecodeContext,
     ) -> Result<(), DecodeError> {
-        let is_request = (tag, wire_type) == (heads::REQUESTS, WireType::LengthDelimited);
+        let is_request = (tag, wire_type) == (tags::REQUESTS, WireType::LengthDelimited);
         if is_request && let Some(transfer) = Transfer::take(buffer) {
             self.requests.push(Request::Transfer(transfer));
             return Ok(());

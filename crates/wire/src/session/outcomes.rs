@@ -28,7 +28,7 @@ pub struct Outcomes {
 
 /// The protobuf tags of a `Posted` outcome's fields. Every field is below 128 bytes, so each length
 /// takes one byte.
-mod heads {
+mod tags {
     /// `SessionResponse.outcomes`
     pub(super) const OUTCOMES: u8 = 2 << 3 | 2;
     /// `Outcome.posted`
@@ -84,22 +84,22 @@ impl Outcomes {
         self.name.clear();
         convert::put_transfer_name(posted.transfer, &mut self.name);
         let time = convert::timestamp(posted.at);
-        let replayed = if replayed { heads::REPLAYED.as_slice() } else { &[] };
+        let replayed = if replayed { tags::REPLAYED.as_slice() } else { &[] };
         let (name_bytes, time_bytes) = (short(self.name.len()), short(time.encoded_len()));
         let share = Some(i64::from(share)).filter(|share| *share > 0);
-        let share_bytes = share.map_or(0, |share| int64::encoded_len(heads::SHARE, &share));
+        let share_bytes = share.map_or(0, |share| int64::encoded_len(tags::SHARE, &share));
         let posted_bytes = short(
             [self.name.len(), share_bytes, time.encoded_len(), replayed.len(), 4].iter().sum(),
         );
         let outcome_bytes = posted_bytes.saturating_add(2);
-        self.bytes.extend([heads::OUTCOMES, outcome_bytes, heads::POSTED, posted_bytes]);
-        self.bytes.extend([heads::TRANSFER, name_bytes]);
+        self.bytes.extend([tags::OUTCOMES, outcome_bytes, tags::POSTED, posted_bytes]);
+        self.bytes.extend([tags::TRANSFER, name_bytes]);
         self.bytes.extend_from_slice(self.name.as_bytes());
-        self.bytes.extend([heads::POST_TIME, time_bytes]);
+        self.bytes.extend([tags::POST_TIME, time_bytes]);
         time.encode_raw(&mut self.bytes);
         self.bytes.extend_from_slice(replayed);
         if let Some(share) = share {
-            int64::encode(heads::SHARE, &share, &mut self.bytes);
+            int64::encode(tags::SHARE, &share, &mut self.bytes);
         }
     }
 }

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 use crate::history::{
     AccountSeen, Answer, BankLine, Call, ChargeSeen, Done, EnvelopeSeen, Event, History, HoldSeen,
-    HoldStage, LineKind, Meta, OfferSeen, Picture, Refusal, RepaymentSeen, StatementLine,
+    HoldStage, LineKind, Meta, OfferSeen, ReadAllResult, Refusal, RepaymentSeen, StatementLine,
 };
 
 const OPENING: i64 = 100;
@@ -259,11 +259,11 @@ impl Story {
     }
 
     /// The current result of a `read-all`.
-    pub(super) fn everything(&self) -> Picture {
+    pub(super) fn everything(&self) -> ReadAllResult {
         let holds = self.holds.values().map(|(hold, _)| hold.clone());
         let open = self.envelopes.values().filter(|envelope| !envelope.is_expired);
         let envelopes: i64 = open.map(|envelope| envelope.remaining).sum();
-        Picture {
+        ReadAllResult {
             accounts: ["a", "b"].map(|account| self.seen(account)).into(),
             holds: holds.filter(|hold| hold.stage == HoldStage::Active).collect(),
             suspense: envelopes
@@ -271,7 +271,7 @@ impl Story {
                 .saturating_add(self.kept_for_banks())
                 .saturating_add(self.offered()),
             traders: self.traders(),
-            ..Picture::default()
+            ..ReadAllResult::default()
         }
     }
 
@@ -279,7 +279,7 @@ impl Story {
         self.picture_as(self.everything());
     }
 
-    pub(super) fn picture_as(&mut self, picture: Picture) {
+    pub(super) fn picture_as(&mut self, picture: ReadAllResult) {
         let process = self.begin(Call::ReadAll);
         self.ok(process, Answer::ReadAll(picture));
     }

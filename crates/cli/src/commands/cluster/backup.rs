@@ -73,7 +73,7 @@ impl Operator {
             };
             if failure.code() == Some("NO_LEADER") && leader_waits < LEADER_WAITS_MAX {
                 leader_waits = leader_waits.saturating_add(1);
-            } else if is_passing(&failure) && attempt < ATTEMPTS_MAX {
+            } else if is_transient(&failure) && attempt < ATTEMPTS_MAX {
                 attempt = attempt.saturating_add(1);
             } else {
                 return Err(failure);
@@ -198,7 +198,7 @@ fn off_the_wire(piece: state_piece::Piece) -> Piece {
 }
 
 /// Whether the failure is transient.
-fn is_passing(failure: &Failure) -> bool {
+fn is_transient(failure: &Failure) -> bool {
     matches!(
         failure.code(),
         Some("CUT_GONE" | "NO_LEADER" | "NODE_UNREACHABLE" | "OUTCOME_UNKNOWN" | "OVERLOADED")

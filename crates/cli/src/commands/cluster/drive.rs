@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use consensus::failpoint::Operation;
 use serde::Serialize;
-use wire::Obstacle;
+use wire::AdminError;
 
 use super::admin_client::{AdminClient, Ask};
 use super::confirm::confirm;
@@ -21,19 +21,19 @@ use app::output::{Paint, Screen, Show};
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// Transient errors, which are retried until the command times out.
-const NOT_NOW: [&str; 5] =
+const TRANSIENT: [&str; 5] =
     ["NO_LEADER", "CHANGE_UNDER_WAY", "REPLICA_BEHIND", "OUTCOME_UNKNOWN", "NODE_MUST_NOT_LEAD"];
 
 /// Errors that may be transient or permanent, because connections between busy nodes drop and
 /// recover.
-const PERHAPS_LATER: [&str; 5] =
+const MAYBE_TRANSIENT: [&str; 5] =
     ["NODE_UNREACHABLE", "QUORUM_AT_RISK", "NO_HEIR", "LEVEL_NOT_READY", "LEVEL_TOO_LOW"];
 
-/// How long one step retries the errors in `PERHAPS_LATER`.
+/// How long one step retries the errors in `MAYBE_TRANSIENT`.
 pub(super) const PERHAPS_MAX: Duration = Duration::from_secs(20);
 
 /// How long to wait if no node answers, as just after a start or during a network outage.
-const NOBODY_MAX: Duration = Duration::from_secs(5);
+const SILENCE_MAX: Duration = Duration::from_secs(5);
 
 /// Runs plans against the cluster.
 pub(super) struct Operator {
@@ -71,7 +71,7 @@ impl Operator {
     }
 
     pub(super) async fn status(&self) -> Result<(), Failure> {
-        self.screen.show(&Status::of(&somebody(self.gather().await)?))
+        self.screen.show(&Status::of(&require_answer(self.gather().await)?))
     }
 
     /// Adds a node and moves its share of the replicas to it.
@@ -84,7 +84,7 @@ impl Operator {
         self.meet(node, address).await?;
         let view = self.look().await?;
         if view.is_retired(node) {
-            let retired = Obstacle::NodeRetired { node };
+            let retired = AdminError::NodeRetired { node };
             return Err(Failure::coded(retired.code(), retired.to_string()));
         }
         let mut nodes = view.members();
@@ -270,18 +270,18 @@ impl Operator {
 
     /// Reads the cluster's status, including nodes that only other nodes know.
     pub(super) async fn look(&self) -> Result<View, Failure> {
-        let until = after(NOBODY_MAX.min(self.left()));
+        let until = after(SILENCE_MAX.min(self.left()));
         loop {
-            match somebody(self.gather().await) {
+            match require_answer(self.gather().await) {
                 Err(_) if Instant::now() < until => tokio::time::sleep(LOOK_EVERY).await,
                 looked => return looked,
             }
         }
     }
 
-    /// Reads the cluster's status once `node` is up, or after `NOBODY_MAX` regardless.
+    /// Reads the cluster's status once `node` is up, or after `SILENCE_MAX` regardless.
     async fn once_up(&self, node: u64) -> Result<View, Failure> {
-        let until = after(NOBODY_MAX.min(self.left()));
+        let until = after(SILENCE_MAX.min(self.left()));
         loop {
             let view = self.look().await?;
             if view.is_up(node) || Instant::now() >= until {
@@ -428,10 +428,10 @@ impl Operator {
         perhaps_until: &mut Option<Instant>,
     ) -> Result<(), Failure> {
         let is_one_of = |codes: &[&str]| failure.code().is_some_and(|code| codes.contains(&code));
-        let is_later = is_one_of(&PERHAPS_LATER)
+        let is_later = is_one_of(&MAYBE_TRANSIENT)
             && *perhaps_until.get_or_insert(after(PERHAPS_MAX)) > Instant::now();
         let what = format!("{step}: {}", failure.message());
-        if is_later || is_one_of(&NOT_NOW) {
+        if is_later || is_one_of(&TRANSIENT) {
             return self.pause(&what).await;
         }
         Err(failure.saying(what))
@@ -467,9 +467,9 @@ fn group_of(view: &View, shard: u16) -> Result<&ShardView, Failure> {
 }
 
 /// Fails if no node answered.
-fn somebody(view: View) -> Result<View, Failure> {
+fn require_answer(view: View) -> Result<View, Failure> {
     if view.shards.is_empty() {
-        return Err(view.nobody_answers());
+        return Err(view.no_node_answers());
     }
     Ok(view)
 }

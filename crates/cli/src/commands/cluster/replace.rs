@@ -39,7 +39,7 @@ impl Operator {
             if view.status(node).is_some() {
                 return Err(Failure::coded("NODE_ALIVE", format!("node {node} is still running")));
             }
-            let Some(other) = view.who_hears(node) else { return Ok(view) };
+            let Some(other) = view.peer_that_reaches(node) else { return Ok(view) };
             let what = format!("node {node} does not answer here, but node {other} still reaches it");
             if std::time::Instant::now() >= until {
                 return Err(Failure::coded("NODE_ALIVE", what));

@@ -135,7 +135,7 @@ impl NodeLine {
             zone: zone.map(ToOwned::to_owned),
             up: view.is_up(node),
             unreachable: view.is_up(node)
-                && view.who_hears(node).is_none()
+                && view.peer_that_reaches(node).is_none()
                 && !view.unreachable_from(node).is_empty(),
             warnings: status.map(|status| warnings(view, status)).unwrap_or_default(),
             down_because: view.silent.get(&node).filter(|_| !view.is_retired(node)).cloned(),

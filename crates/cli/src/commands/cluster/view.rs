@@ -88,7 +88,7 @@ impl View {
     }
 
     /// The failure of a command when no node answers.
-    pub(super) fn nobody_answers(&self) -> Failure {
+    pub(super) fn no_node_answers(&self) -> Failure {
         let first = self.silent.values().next().map(|why| format!(" ({why})")).unwrap_or_default();
         Failure::coded("NODE_UNREACHABLE", format!("no node of the topology answers{first}")).with_hint(
             "check that the cluster is running, that --topology is correct, and with TLS that no certificate has expired",
@@ -128,7 +128,7 @@ impl View {
     }
 
     /// Another node that sees `node` as up, although this command may not reach it.
-    pub(super) fn who_hears(&self, node: u64) -> Option<u64> {
+    pub(super) fn peer_that_reaches(&self, node: u64) -> Option<u64> {
         let is_heard = |status: &&NodeStatus| {
             status.node_id != node
                 && status.peers.iter().any(|peer| peer.node_id == node && peer.is_up)

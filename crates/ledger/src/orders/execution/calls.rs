@@ -157,7 +157,7 @@ impl Ledger {
     /// without one. `None` if the order is open, the action succeeds, or the key was used before.
     /// Only memory is searched for the key: the caller must search the volumes.
     #[must_use]
-    pub fn refusal_for_ever(&self, request: &Request) -> Option<Rejection> {
+    pub fn permanent_refusal(&self, request: &Request) -> Option<Rejection> {
         let Command::Act { order, action } = request.command.detached() else { return None };
         let order = self.order(order).filter(|order| order.tenant == request.tenant)?;
         if order.ended_at.is_none() || self.outcome(&request.scoped_key()).is_some() {

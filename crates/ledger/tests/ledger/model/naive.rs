@@ -306,7 +306,7 @@ impl State {
         }
         let (available, holds) = (self.available(debit), self.active_holds(debit));
         let payer = self.owned(tenant, debit)?.clone();
-        let mut payee = self.anybodys(credit)?.clone();
+        let mut payee = self.any_account(credit)?.clone();
         payee.open()?;
         if payer.currency != *currency || payee.currency != *currency {
             return Err(Rejection::CurrencyMismatch);
@@ -368,7 +368,7 @@ impl State {
         for leg in &legs {
             let available = self.available(&leg.debit);
             self.owned(tenant, &leg.debit)?.clone().may_pay(available, leg.amount.minor())?;
-            let payer = self.anybodys(&leg.credit)?.open()?;
+            let payer = self.any_account(&leg.credit)?.open()?;
             if payer.posted + i128::from(leg.amount.minor()) > BALANCE_MAX {
                 return Err(Rejection::BalanceLimit);
             }
@@ -385,7 +385,7 @@ impl State {
         }
         let available = self.available(&leg.debit);
         let payer = self.owned(tenant, &leg.debit)?.clone();
-        let payee = self.anybodys(&leg.credit)?.clone();
+        let payee = self.any_account(&leg.credit)?.clone();
         if payer.currency != currency || payee.currency != currency {
             return Err(Rejection::CurrencyMismatch);
         }
@@ -396,7 +396,7 @@ impl State {
     }
 
     fn may_be_paid(&mut self, leg: &Leg) -> Result<(), Rejection> {
-        let payee = self.anybodys(&leg.credit)?.open()?;
+        let payee = self.any_account(&leg.credit)?.open()?;
         if payee.freezes.values().any(|scope| *scope == FreezeScope::All) {
             return Err(Rejection::AccountFrozen);
         }
@@ -444,11 +444,11 @@ impl State {
     }
 
     fn owned(&mut self, tenant: TenantId, id: &AccountId) -> Result<&mut Account, Rejection> {
-        let account = self.anybodys(id)?;
+        let account = self.any_account(id)?;
         if account.tenant == tenant { Ok(account) } else { Err(Rejection::AccountNotFound) }
     }
 
-    fn anybodys(&mut self, id: &AccountId) -> Result<&mut Account, Rejection> {
+    fn any_account(&mut self, id: &AccountId) -> Result<&mut Account, Rejection> {
         let account = self.accounts.get_mut(id).filter(|_| !AccountKind::reserves(*id));
         account.ok_or(Rejection::AccountNotFound)
     }

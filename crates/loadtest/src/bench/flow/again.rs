@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::stream::{self, StreamExt};
 
-use crate::bench::answers::Heard;
+use crate::bench::answers::AttemptResult;
 use crate::bench::lane::RECONNECT_AFTER;
 use crate::bench::load::{LIVENESS, Load};
 use crate::bench::statements::CONCURRENT;
@@ -22,7 +22,7 @@ pub(super) trait Maker {
 
 /// A request's result, and the order that it created.
 pub(super) struct Made {
-    pub(super) heard: Heard,
+    pub(super) heard: AttemptResult,
     /// `charges/chg_…`, `offers/off_…` or `repayments/rep_…`. Empty if unknown.
     pub(super) name: String,
 }
@@ -43,7 +43,7 @@ pub(super) async fn ask(load: &Load, maker: &impl Maker) -> Vec<Again> {
         let (transfer, began) = (load.transfer(n), Instant::now());
         loop {
             let made = maker.make(&transfer).await;
-            if !matches!(made.heard, Heard::Failed { .. }) {
+            if !matches!(made.heard, AttemptResult::Failed { .. }) {
                 return Again { n, made };
             }
             if began.elapsed() > patience.get() {
@@ -65,19 +65,19 @@ pub(super) fn compare(load: &Load, again: &[Again]) -> (Check, Check) {
         same.looked_at(1);
         let before = ending(load.told(), *n);
         let is_same = match (before, &made.heard) {
-            (_, Heard::Failed { code, .. }) => {
+            (_, AttemptResult::Failed { code, .. }) => {
                 answered.broken(|| format!("request {n}: {code}"));
                 continue;
             }
             (Ending::Unknown | Ending::NotDone(_), _) => true,
-            (Ending::Posted(then), Heard::Posted { transfer, replayed, .. }) => {
+            (Ending::Posted(then), AttemptResult::Posted { transfer, replayed, .. }) => {
                 then == *transfer && *replayed
             }
-            (Ending::Rejected(then), Heard::Rejected { code, replayed }) => {
+            (Ending::Rejected(then), AttemptResult::Rejected { code, replayed }) => {
                 load.codes.text(then) == code && *replayed
             }
-            (Ending::Posted(_), Heard::Rejected { .. })
-            | (Ending::Rejected(_), Heard::Posted { .. }) => false,
+            (Ending::Posted(_), AttemptResult::Rejected { .. })
+            | (Ending::Rejected(_), AttemptResult::Posted { .. }) => false,
         };
         if !is_same {
             let heard = &made.heard;

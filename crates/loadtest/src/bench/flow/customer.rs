@@ -7,7 +7,7 @@ use wire::proto::v1;
 
 use super::again::{Made, Maker};
 use super::{Flow, REFUNDED, card_name};
-use crate::bench::answers::Heard;
+use crate::bench::answers::AttemptResult;
 use crate::bench::grpc::{MethodHead, encoded};
 use crate::bench::intents::Intents;
 use crate::bench::lane::Lane;
@@ -56,7 +56,7 @@ impl Customer {
         Ok(Self { lane: Rc::clone(lane), methods: Rc::new(methods), flow, intents })
     }
 
-    async fn check_out(&self, transfer: &Transfer) -> Result<Made, Heard> {
+    async fn check_out(&self, transfer: &Transfer) -> Result<Made, AttemptResult> {
         let key = key(transfer);
         let charge = v1::CreateChargeRequest {
             idempotency_key: key.clone(),
@@ -76,28 +76,28 @@ impl Customer {
         let paid = self.ask(&self.methods.pay, &pay).await?;
         // Money has moved, so any later error leaves the request's outcome unknown.
         if transfer.amount.is_multiple_of(RETURNS) {
-            let units_minor = i64::try_from(transfer.amount).map_err(|_| Heard::nonsense())?;
+            let units_minor = i64::try_from(transfer.amount).map_err(|_| AttemptResult::nonsense())?;
             let refund = v1::RefundChargeRequest {
                 idempotency_key: key,
                 name: name.clone(),
                 units_minor,
                 ..Default::default()
             };
-            self.ask(&self.methods.refund, &refund).await.map_err(doubtful)?;
-            let heard = Heard::Rejected { code: REFUNDED.to_owned(), replayed: paid.replayed };
+            self.ask(&self.methods.refund, &refund).await.map_err(as_unknown)?;
+            let heard = AttemptResult::Rejected { code: REFUNDED.to_owned(), replayed: paid.replayed };
             return Ok(Made { heard, name });
         }
         let settle = v1::SettleChargeRequest { idempotency_key: key, name: name.clone() };
         match self.ask(&self.methods.settle, &settle).await {
             Ok(_) => {}
             // The charge was already settled automatically at the end of its day.
-            Err(Heard::Rejected { code, .. }) if code == "SHARING_FINISHED" => {}
-            Err(heard) => return Err(doubtful(heard)),
+            Err(AttemptResult::Rejected { code, .. }) if code == "SHARING_FINISHED" => {}
+            Err(heard) => return Err(as_unknown(heard)),
         }
         Ok(Made { heard: heard(&paid), name })
     }
 
-    async fn offer(&self, transfer: &Transfer) -> Result<Made, Heard> {
+    async fn offer(&self, transfer: &Transfer) -> Result<Made, AttemptResult> {
         let (idempotency_key, receiver_account) = (key(transfer), transfer.credit.to_string());
         let offer = v1::CreateOfferRequest {
             idempotency_key: idempotency_key.clone(),
@@ -110,17 +110,17 @@ impl Customer {
         let name = paid.resource.clone();
         let heard = if transfer.amount.is_multiple_of(RETURNS) {
             let give_back = v1::ReturnOfferRequest { idempotency_key, name };
-            self.ask(&self.methods.give_back, &give_back).await.map_err(doubtful)?;
-            Heard::Rejected { code: REFUNDED.to_owned(), replayed: paid.replayed }
+            self.ask(&self.methods.give_back, &give_back).await.map_err(as_unknown)?;
+            AttemptResult::Rejected { code: REFUNDED.to_owned(), replayed: paid.replayed }
         } else {
             let accept = v1::AcceptOfferRequest { idempotency_key, name, receiver_account };
-            self.ask(&self.methods.accept, &accept).await.map_err(doubtful)?;
+            self.ask(&self.methods.accept, &accept).await.map_err(as_unknown)?;
             heard(&paid)
         };
         Ok(Made { heard, name: paid.resource })
     }
 
-    async fn repay(&self, transfer: &Transfer) -> Result<Made, Heard> {
+    async fn repay(&self, transfer: &Transfer) -> Result<Made, AttemptResult> {
         let card = self.intents.number(transfer.credit).map(card_name).unwrap_or_default();
         let repayment = v1::CreateRepaymentRequest {
             from_card: String::new(),
@@ -134,10 +134,10 @@ impl Customer {
         Ok(Made { heard: heard(&paid), name: paid.resource })
     }
 
-    async fn ask(&self, method: &MethodHead, message: &impl Message) -> Result<v1::Posted, Heard> {
+    async fn ask(&self, method: &MethodHead, message: &impl Message) -> Result<v1::Posted, AttemptResult> {
         match self.lane.call(method, encoded(message)).await {
-            Ok(answer) => v1::Posted::decode(answer).map_err(|_| Heard::nonsense()),
-            Err(why) => Err(Heard::no_answer(&why)),
+            Ok(answer) => v1::Posted::decode(answer).map_err(|_| AttemptResult::nonsense()),
+            Err(why) => Err(AttemptResult::no_answer(&why)),
         }
     }
 }
@@ -154,22 +154,22 @@ impl Maker for Customer {
 }
 
 impl Caller for Customer {
-    async fn call(&mut self, transfer: &Transfer) -> Heard {
+    async fn call(&mut self, transfer: &Transfer) -> AttemptResult {
         self.make(transfer).await.heard
     }
 }
 
-pub(super) fn heard(posted: &v1::Posted) -> Heard {
-    Heard::posted(&posted.transfer, posted.replayed, 0)
+pub(super) fn heard(posted: &v1::Posted) -> AttemptResult {
+    AttemptResult::posted(&posted.transfer, posted.replayed, 0)
 }
 
 /// Turns an error after a completed step into an unknown outcome of the whole request.
-pub(super) fn doubtful(heard: Heard) -> Heard {
+pub(super) fn as_unknown(heard: AttemptResult) -> AttemptResult {
     match heard {
-        Heard::Failed { code, .. } | Heard::Rejected { code, .. } => {
-            Heard::Failed { code, unknown: true, retryable: true }
+        AttemptResult::Failed { code, .. } | AttemptResult::Rejected { code, .. } => {
+            AttemptResult::Failed { code, unknown: true, retryable: true }
         }
-        Heard::Posted { .. } => Heard::nonsense(),
+        AttemptResult::Posted { .. } => AttemptResult::nonsense(),
     }
 }
 

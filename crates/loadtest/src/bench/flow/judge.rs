@@ -21,7 +21,7 @@ use super::again::{self, Again};
 use super::customer::Customer;
 use super::refunds::{self, Checkout};
 use super::{Flow, REFUNDED};
-use crate::bench::answers::Heard;
+use crate::bench::answers::AttemptResult;
 use crate::bench::cluster::BANK_DATA;
 use crate::bench::codes::Codes;
 use crate::bench::events::Expected;
@@ -213,7 +213,7 @@ impl Reported {
                     // If the caller got a rejection, the transfer has no matching id, and the
                     // checker reports it.
                     let mut name = TransferNumber::from_u64(*n);
-                    if let Heard::Posted { transfer, .. } = made.heard {
+                    if let AttemptResult::Posted { transfer, .. } = made.heard {
                         name = transfer;
                         let known = tale.known.get_mut(place).context("a request")?;
                         *known = Ending::Posted(transfer).to_u64();

@@ -16,7 +16,7 @@ use crate::bench::load::Load;
 use crate::bench::record::RunRecord;
 use crate::bench::replays;
 use crate::bench::rush::{self, Judge, Rush};
-use crate::bench::statements::{self, Keep, Whose};
+use crate::bench::statements::{self, Keep, LedgerAccess};
 use crate::bench::summary::Summary;
 use crate::verify::{
     Check, Kept, RushRecord, StatementWriter, Verdict, write_envelopes, write_shares,
@@ -78,7 +78,7 @@ impl Stage<'_> {
             RunRecord::new(load.intents, load.keys.clone(), load.codes.clone(), load.count());
         self.files.write_json("run.json", &record)?;
         let kept = Kept::new(load.intents, load.told().to_vec());
-        let whose = Whose { reader: &scene.reader, before: scene.before.as_ref() };
+        let whose = LedgerAccess { reader: &scene.reader, before: scene.before.as_ref() };
         if let Some(rush) = load.intents.rush {
             let again = replays::claim_again(&Lane::to(scene.gate), load).await?;
             verdict.add(again.same, |verdict| &mut verdict.wrong);

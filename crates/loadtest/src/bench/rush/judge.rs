@@ -11,13 +11,13 @@ use wire::proto::v1;
 use super::{Envelopes, Rush};
 use crate::bench::events::Expected;
 use crate::bench::intents::{Intents, OPENING};
-use crate::bench::statements::{self, CONCURRENT, Reader, Whose};
+use crate::bench::statements::{self, CONCURRENT, Reader, LedgerAccess};
 use crate::bench::trial;
 use crate::verify::{Balances, Check, Envelope, Kept, RushRecord, Shares, Verdict};
 
 /// The inputs of the verification.
 pub(in crate::bench) struct Judge<'a> {
-    pub(in crate::bench) whose: Whose<'a>,
+    pub(in crate::bench) whose: LedgerAccess<'a>,
     /// The outcomes that the claims returned.
     pub(in crate::bench) kept: &'a Kept,
     pub(in crate::bench) envelopes: &'a Envelopes,

@@ -20,7 +20,7 @@ use wire::{Failure, Reply, status};
 
 /// The planted bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Lie {
+pub(super) enum PlantedBug {
     None,
     /// Some calls fail or lose their connection, before or after they take effect.
     Flaky,
@@ -45,7 +45,7 @@ pub(super) enum Lie {
 }
 
 /// The number of the transfer that the bug affects.
-const LIED_ABOUT: u64 = 1_234;
+const AFFECTED_TRANSFER: u64 = 1_234;
 
 /// Serves until it is dropped.
 pub(super) struct FakeGateway {
@@ -54,7 +54,7 @@ pub(super) struct FakeGateway {
 }
 
 impl FakeGateway {
-    pub(super) fn open(lie: Lie) -> Self {
+    pub(super) fn open(lie: PlantedBug) -> Self {
         let (shutdown, closing) = tokio::sync::oneshot::channel::<()>();
         let (opened, address) = std::sync::mpsc::channel::<SocketAddr>();
         std::thread::spawn(move || {
@@ -86,7 +86,7 @@ impl FakeGateway {
 
 #[derive(Clone)]
 struct Shop {
-    lie: Lie,
+    lie: PlantedBug,
     books: Arc<Mutex<State>>,
 }
 
@@ -98,22 +98,22 @@ struct State {
 }
 
 impl Shop {
-    fn new(lie: Lie) -> Self {
+    fn new(lie: PlantedBug) -> Self {
         let ledger = Ledger::new(Books { shard: 0, shards: Shards::new(1).unwrap() });
         let state = State { ledger, index: 0, transfers: 0, frames: 0 };
         Self { lie, books: Arc::new(Mutex::new(state)) }
     }
 
     /// The fault to inject into the next frame, if any.
-    fn mood(&self) -> Mood {
+    fn mood(&self) -> CallFault {
         let mut state = self.books.lock().unwrap();
         state.frames += 1;
         match (self.lie, state.frames % 23) {
-            (Lie::Flaky, 7) => Mood::NotProposed,
-            (Lie::Flaky, 11) => Mood::DoneAndUnknown,
-            (Lie::Flaky, 17) => Mood::DoneAndGone,
-            (Lie::Flaky, 19) => Mood::Gone,
-            _ => Mood::Good,
+            (PlantedBug::Flaky, 7) => CallFault::NotProposed,
+            (PlantedBug::Flaky, 11) => CallFault::DoneAndUnknown,
+            (PlantedBug::Flaky, 17) => CallFault::DoneAndGone,
+            (PlantedBug::Flaky, 19) => CallFault::Gone,
+            _ => CallFault::Good,
         }
     }
 
@@ -124,7 +124,7 @@ impl Shop {
 }
 
 impl State {
-    fn one(&mut self, wanted: Wanted, lie: Lie) -> Answer {
+    fn one(&mut self, wanted: Wanted, lie: PlantedBug) -> Answer {
         let Command::Transfer { debit, credit, amount, currency } = wanted.command else {
             return self.apply(wanted);
         };
@@ -142,15 +142,15 @@ impl State {
         self.transfers += u64::from(is_new);
         let (key, other) = (wanted.key.to_u128(), wanted.key.to_u128() ^ 1);
         match lie {
-            Lie::ForgetKeys => {
+            PlantedBug::ForgetKeys => {
                 self.transfers += 1;
                 self.apply(with(
                     key.wrapping_add(u128::from(self.transfers) << 100),
                     amount.minor(),
                 ))
             }
-            _ if self.transfers != LIED_ABOUT || !is_new => self.apply(wanted),
-            Lie::Lose => {
+            _ if self.transfers != AFFECTED_TRANSFER || !is_new => self.apply(wanted),
+            PlantedBug::Lose => {
                 let transfer =
                     ledger::TransferId { shard: 0, index: self.index + 1_000_000, position: 0 };
                 Answer {
@@ -158,22 +158,22 @@ impl State {
                     replayed: false,
                 }
             }
-            Lie::Double => {
+            PlantedBug::Double => {
                 self.apply(with(other, amount.minor()));
                 self.apply(wanted)
             }
-            Lie::RefuseAndApply => {
+            PlantedBug::RefuseAndApply => {
                 self.apply(with(other, amount.minor()));
                 let outcome = Err(Rejection::AccountFrozen);
                 Answer { outcome, replayed: false }
             }
-            Lie::WrongAmount => self.apply(with(key, amount.minor() + 1)),
-            Lie::None
-            | Lie::Flaky
-            | Lie::HideLine
-            | Lie::WrongBalance
-            | Lie::HideAccounts
-            | Lie::BadBooks => self.apply(wanted),
+            PlantedBug::WrongAmount => self.apply(with(key, amount.minor() + 1)),
+            PlantedBug::None
+            | PlantedBug::Flaky
+            | PlantedBug::HideLine
+            | PlantedBug::WrongBalance
+            | PlantedBug::HideAccounts
+            | PlantedBug::BadBooks => self.apply(wanted),
         }
     }
 
@@ -186,7 +186,7 @@ impl State {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mood {
+enum CallFault {
     Good,
     NotProposed,
     DoneAndUnknown,
@@ -211,17 +211,17 @@ impl Shop {
             vec![outcome; frame.requests.len()]
         };
         let outcomes = match self.mood() {
-            Mood::Good => self.batch(&frame.requests),
-            Mood::NotProposed => failed(Failure::NoLeader),
-            Mood::DoneAndUnknown => {
+            CallFault::Good => self.batch(&frame.requests),
+            CallFault::NotProposed => failed(Failure::NoLeader),
+            CallFault::DoneAndUnknown => {
                 self.batch(&frame.requests);
                 failed(Failure::OutcomeUnknown)
             }
-            Mood::DoneAndGone => {
+            CallFault::DoneAndGone => {
                 self.batch(&frame.requests);
                 return None;
             }
-            Mood::Gone => return None,
+            CallFault::Gone => return None,
         };
         Some(v1::SessionResponse { id: frame.id, outcomes })
     }
@@ -264,7 +264,7 @@ impl Admin for Shop {
     ) -> Result<Response<v1::AuditResponse>, Status> {
         let detail = "shard 0: debits and credits differ".to_owned();
         let found = v1::AuditDiscrepancy { detail, ..v1::AuditDiscrepancy::default() };
-        let is_off = self.lie == Lie::BadBooks;
+        let is_off = self.lie == PlantedBug::BadBooks;
         Ok(Response::new(v1::AuditResponse {
             parts: vec![v1::AuditPart::default()],
             discrepancies: is_off.then_some(found).into_iter().collect(),
@@ -294,16 +294,16 @@ impl Payments for Shop {
     ) -> Result<Response<v1::Posted>, Status> {
         let wanted = intent(call.get_ref())?.request;
         let mood = self.mood();
-        if mood == Mood::NotProposed {
+        if mood == CallFault::NotProposed {
             return Err(status::failure(Failure::NoLeader, None));
         }
-        if mood == Mood::Gone {
+        if mood == CallFault::Gone {
             return Err(Status::unavailable("the connection broke"));
         }
         let reply = self.carry_out(vec![wanted]).remove(0);
         match (mood, reply) {
-            (Mood::DoneAndUnknown, _) => Err(status::failure(Failure::OutcomeUnknown, None)),
-            (Mood::DoneAndGone, _) => Err(Status::unavailable("the connection broke")),
+            (CallFault::DoneAndUnknown, _) => Err(status::failure(Failure::OutcomeUnknown, None)),
+            (CallFault::DoneAndGone, _) => Err(Status::unavailable("the connection broke")),
             (
                 _,
                 Reply::Answer(Answer { outcome: Ok(posted), replayed })
@@ -335,7 +335,7 @@ impl Payments for Shop {
             .ledger
             .account(&id)
             .ok_or_else(|| status::rejection(&Rejection::AccountNotFound, false))?;
-        if self.lie == Lie::WrongBalance && account.version % 7 == 0 {
+        if self.lie == PlantedBug::WrongBalance && account.version % 7 == 0 {
             account.posted += 1;
         }
         let position = convert::position(state.index, state.ledger.now());
@@ -350,7 +350,7 @@ impl Payments for Shop {
         let asked = call.into_inner();
         let account = convert::account_id("parent", &asked.parent).map_err(refused)?;
         let limit = convert::page_size(asked.page_size).map_err(refused)?;
-        if self.lie == Lie::HideAccounts && account.to_u128() >> 12 & 7 == 3 {
+        if self.lie == PlantedBug::HideAccounts && account.to_u128() >> 12 & 7 == 3 {
             return Err(status::rejection(&Rejection::AccountNotFound, false));
         }
         // Small pages, so that every statement has several.
@@ -367,7 +367,7 @@ impl Payments for Shop {
         let next_page_token = more.map(|last| format!("{}-{}", last.key.index, last.key.line));
         let currency = ledger::Currency::CNY;
         let shown =
-            lines.iter().filter(|line| self.lie != Lie::HideLine || line.key.index != LIED_ABOUT);
+            lines.iter().filter(|line| self.lie != PlantedBug::HideLine || line.key.index != AFFECTED_TRANSFER);
         let postings = shown.map(|line| convert::posting(line, 0, currency).map_err(refused));
         Ok(Response::new(v1::ListPostingsResponse {
             postings: postings.collect::<Result<_, _>>()?,

@@ -14,7 +14,7 @@ impl Borrower {
     pub(super) fn bank_says(&mut self, word: Word) {
         for (_, order) in self.body().pending().filter_map(|activity| activity.bank) {
             let found = self.scene.groups[0].order(&order).unwrap();
-            let side = products::repayment::errand(&found).unwrap().side;
+            let side = products::repayment::bank_call(&found).unwrap().side;
             let action = products::repayment::Action::Hear(side, word).encode();
             self.scene.ask(found.tenant, ledger::Command::Act { order, action }).unwrap();
         }

@@ -77,7 +77,7 @@ impl Nodes {
     /// Reads every node's status, connects to the leaders, and returns the shard count.
     pub(super) fn look(&mut self) -> Result<u16, Failure> {
         self.view = self.runtime.block_on(View::gather(&self.known, &self.admin));
-        let shards = self.view.meta.ok_or_else(|| self.view.nobody_answers())?;
+        let shards = self.view.meta.ok_or_else(|| self.view.no_node_answers())?;
         for (node, seen) in &self.view.nodes {
             self.known.entry(*node).or_insert_with(|| seen.address.clone());
         }

@@ -10,9 +10,9 @@ use wire::proto::v1;
 
 use super::operation::{Kind, Operation};
 use super::{Cards, Wallets};
-use crate::bench::answers::{BatchAnswer, Heard};
+use crate::bench::answers::{BatchAnswer, AttemptResult};
 use crate::bench::flow::again::{Made, Maker};
-use crate::bench::flow::customer::{doubtful, heard, key, money};
+use crate::bench::flow::customer::{as_unknown, heard, key, money};
 use crate::bench::grpc::{MethodHead, encoded};
 use crate::bench::intents::Intents;
 use crate::bench::lane::Lane;
@@ -67,8 +67,8 @@ impl Holder {
         Ok(Self { lane: Rc::clone(lane), methods, wallets: Rc::clone(wallets), intents })
     }
 
-    async fn act(&self, transfer: &Transfer) -> Result<Made, Heard> {
-        let number = |id| self.intents.number(id).ok_or_else(Heard::nonsense);
+    async fn act(&self, transfer: &Transfer) -> Result<Made, AttemptResult> {
+        let number = |id| self.intents.number(id).ok_or_else(AttemptResult::nonsense);
         let (debit, credit) = (number(transfer.debit)?, number(transfer.credit)?);
         let operation =
             Operation::of(Wanted { debit, credit, amount: transfer.amount }, self.intents.accounts);
@@ -81,7 +81,7 @@ impl Holder {
             return Ok(Made { heard: heard(&paid), name: paid.resource });
         }
         let (paid, name) = self.pay_merchant(&operation, &key).await?;
-        self.settle(&operation, (&key, &name)).await.map_err(doubtful)?;
+        self.settle(&operation, (&key, &name)).await.map_err(as_unknown)?;
         Ok(Made { heard: heard(&paid), name })
     }
 
@@ -89,9 +89,9 @@ impl Holder {
         &self,
         operation: &Operation,
         idempotency_key: String,
-    ) -> Result<v1::Posted, Heard> {
+    ) -> Result<v1::Posted, AttemptResult> {
         let cards = usize::try_from(operation.payer).ok().and_then(|at| self.wallets.cards.get(at));
-        let Cards { debit, credit } = cards.ok_or_else(Heard::nonsense)?;
+        let Cards { debit, credit } = cards.ok_or_else(AttemptResult::nonsense)?;
         let (card, amount) = (debit.clone(), Some(money(operation.amount)));
         if operation.kind == Kind::TopUp {
             return self
@@ -123,7 +123,7 @@ impl Holder {
         &self,
         operation: &Operation,
         key: &str,
-    ) -> Result<(v1::Posted, String), Heard> {
+    ) -> Result<(v1::Posted, String), AttemptResult> {
         let [merchant, ..] = operation.others;
         let (merchant_account, amount) = (self.account(merchant), Some(money(operation.amount)));
         let idempotency_key = key.to_owned();
@@ -161,7 +161,7 @@ impl Holder {
 
     /// Two codes issued to one payer in the same millisecond are identical and pay only once, so a
     /// duplicate is retried.
-    async fn payment_code(&self, payer: u32, key: &str) -> Result<String, Heard> {
+    async fn payment_code(&self, payer: u32, key: &str) -> Result<String, AttemptResult> {
         if let Some(code) = self.wallets.codes.borrow().by_key.get(key) {
             return Ok(code.clone());
         }
@@ -171,14 +171,14 @@ impl Holder {
         let mut shown = self.wallets.codes.borrow_mut();
         if !shown.all.insert(code.clone()) {
             let code = "SAME_CODE".to_owned();
-            return Err(Heard::Failed { code, unknown: false, retryable: true });
+            return Err(AttemptResult::Failed { code, unknown: false, retryable: true });
         }
         shown.by_key.insert(key.to_owned(), code.clone());
         Ok(code)
     }
 
     /// The merchant's steps after a charge is paid: refund, profit sharing and settlement.
-    async fn settle(&self, operation: &Operation, (key, name): (&str, &str)) -> Result<(), Heard> {
+    async fn settle(&self, operation: &Operation, (key, name): (&str, &str)) -> Result<(), AttemptResult> {
         let keyed = |step: &str| (format!("{key}/{step}"), name.to_owned());
         if operation.refund() > 0 {
             let ((idempotency_key, name), units_minor) =
@@ -208,13 +208,13 @@ impl Holder {
             .await
         {
             // The charge was already settled automatically at the end of its day.
-            Err(Heard::Rejected { code, .. }) if code == "SHARING_FINISHED" => Ok(()),
+            Err(AttemptResult::Rejected { code, .. }) if code == "SHARING_FINISHED" => Ok(()),
             settled => settled.map(drop),
         }
     }
 
     /// Submits a payroll. Returns the first row's result if all rows were paid.
-    async fn pay_all(&self, operation: &Operation, batch: String) -> Result<Heard, Heard> {
+    async fn pay_all(&self, operation: &Operation, batch: String) -> Result<AttemptResult, AttemptResult> {
         let row = |(account, amount): (u32, u64)| v1::PayrollRow {
             id: account.to_string(),
             account: self.account(account),
@@ -227,11 +227,11 @@ impl Holder {
             rows: operation.rows().map(row).into(),
         };
         let BatchAnswer { outcomes } = self.ask(PAYROLL, &payroll).await?;
-        let heard: Vec<Heard> = outcomes.into_iter().map(Heard::from).collect();
-        if let Some(unpaid) = heard.iter().find(|row| !matches!(row, Heard::Posted { .. })) {
-            return Err(doubtful(unpaid.clone()));
+        let heard: Vec<AttemptResult> = outcomes.into_iter().map(AttemptResult::from).collect();
+        if let Some(unpaid) = heard.iter().find(|row| !matches!(row, AttemptResult::Posted { .. })) {
+            return Err(as_unknown(unpaid.clone()));
         }
-        heard.into_iter().next().ok_or_else(Heard::nonsense)
+        heard.into_iter().next().ok_or_else(AttemptResult::nonsense)
     }
 
     fn payment(&self, operation: &Operation, key: &str, payee: String) -> v1::PayRequest {
@@ -252,10 +252,10 @@ impl Holder {
         &self,
         method: &str,
         asked: &impl Message,
-    ) -> Result<A, Heard> {
-        let method = self.methods.get(method).ok_or_else(Heard::nonsense)?;
+    ) -> Result<A, AttemptResult> {
+        let method = self.methods.get(method).ok_or_else(AttemptResult::nonsense)?;
         let answer = self.lane.call(method, encoded(asked)).await;
-        A::decode(answer.map_err(|why| Heard::no_answer(&why))?).map_err(|_| Heard::nonsense())
+        A::decode(answer.map_err(|why| AttemptResult::no_answer(&why))?).map_err(|_| AttemptResult::nonsense())
     }
 }
 
@@ -266,7 +266,7 @@ impl Maker for Holder {
 }
 
 impl Caller for Holder {
-    async fn call(&mut self, transfer: &Transfer) -> Heard {
+    async fn call(&mut self, transfer: &Transfer) -> AttemptResult {
         self.make(transfer).await.heard
     }
 }

@@ -13,7 +13,7 @@ use wire::proto::v1;
 
 use super::operation::{Kind, Move, Operation, Party};
 use super::{Holder, limits};
-use crate::bench::answers::Heard;
+use crate::bench::answers::AttemptResult;
 use crate::bench::cluster::BANK_DATA;
 use crate::bench::events::Expected;
 use crate::bench::flow::again::{self, Again, ending};
@@ -68,9 +68,9 @@ impl Case {
         let intents = judge.load.intents;
         let operation = Operation::of(intents.wanted(n), intents.accounts);
         let end = match made.heard {
-            Heard::Rejected { code, .. } => End::Refused(code),
-            Heard::Posted { .. } if operation.kind == Kind::Payroll => End::Done { on: None },
-            Heard::Posted { .. } | Heard::Failed { .. } => End::Open,
+            AttemptResult::Rejected { code, .. } => End::Refused(code),
+            AttemptResult::Posted { .. } if operation.kind == Kind::Payroll => End::Done { on: None },
+            AttemptResult::Posted { .. } | AttemptResult::Failed { .. } => End::Open,
         };
         Self { n, operation, name: made.name, end, is_funded: false }
     }

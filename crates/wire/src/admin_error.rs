@@ -1,7 +1,7 @@
 //! The errors of administrative operations on the cluster.
 //!
 //! These operations move no money and have no idempotency keys, because repeating one is harmless.
-//! An [`Obstacle`] means that the operation was not done. An unknown outcome is
+//! An [`AdminError`] means that the operation was not done. An unknown outcome is
 //! [`crate::Failure::OutcomeUnknown`], as everywhere else.
 
 use crate::catalogue;
@@ -9,7 +9,7 @@ use crate::catalogue;
 /// Why an administrative operation was not done. Nothing has changed. Each variant's comment is the
 /// remedy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum Obstacle {
+pub enum AdminError {
     /// Retry when the other change has finished.
     #[error("another change of shard {shard} is under way")]
     ChangeUnderWay {
@@ -113,7 +113,7 @@ pub enum Obstacle {
     },
 }
 
-impl Obstacle {
+impl AdminError {
     /// The public error code, which is stable for ever.
     #[must_use]
     pub const fn code(self) -> &'static str {
@@ -174,7 +174,7 @@ impl Obstacle {
     /// Never: a test checks that every variant has an entry.
     #[must_use]
     pub fn entry(self) -> &'static catalogue::Entry {
-        catalogue::find(self.code()).expect("every obstacle is in the catalogue")
+        catalogue::find(self.code()).expect("every admin error is in the catalogue")
     }
 
     /// One of each, for tests of the catalogue.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use consensus::simulated::{Passage, Weather};
+use consensus::simulated::{Passage, FaultProfile};
 
 use crate::rng::Rng;
 use crate::trace::Trace;
@@ -21,7 +21,7 @@ pub(crate) struct Season {
 
 /// Counts of messages, and of the faults applied to them.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Bites {
+pub(crate) struct FaultCounts {
     pub(crate) sent: u64,
     pub(crate) lost: u64,
     pub(crate) doubled: u64,
@@ -31,7 +31,7 @@ pub(crate) struct Bites {
 
 /// A handle to a run's fault profile. Clones share it.
 #[derive(Clone)]
-pub(crate) struct Sky(Arc<Mutex<State>>, Trace);
+pub(crate) struct NetworkFaults(Arc<Mutex<State>>, Trace);
 
 struct State {
     rng: Rng,
@@ -42,13 +42,13 @@ struct State {
     slow: BTreeMap<(u64, u64), Duration>,
     /// Nodes whose ports drop new connections.
     closed: BTreeSet<u64>,
-    bites: Bites,
+    bites: FaultCounts,
 }
 
-impl Sky {
+impl NetworkFaults {
     /// A healthy network.
     pub(crate) fn new(rng: Rng, trace: Trace) -> Self {
-        let (season, cut, bites) = (Season::default(), BTreeSet::new(), Bites::default());
+        let (season, cut, bites) = (Season::default(), BTreeSet::new(), FaultCounts::default());
         Self(
             Arc::new(Mutex::new(State {
                 rng,
@@ -91,7 +91,7 @@ impl Sky {
     }
 
     /// The counts so far.
-    pub(crate) fn bites(&self) -> Bites {
+    pub(crate) fn bites(&self) -> FaultCounts {
         self.lock().bites
     }
 
@@ -132,7 +132,7 @@ impl State {
     }
 }
 
-impl Weather for Sky {
+impl FaultProfile for NetworkFaults {
     fn is_open(&self, from: u64, to: u64) -> bool {
         !self.lock().cut.contains(&(from, to))
     }
