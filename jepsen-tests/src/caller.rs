@@ -52,7 +52,7 @@ const PAGE: u32 = 1_000;
 async fn send_envelope(
     client: &Client,
     book: &RefCell<Book>,
-    (id, from, total, count): (&str, &str, i64, u32),
+    id: &str, from: &str, total: i64, count: u32,
     ttl_ms: Option<u64>,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let new = {
@@ -99,16 +99,16 @@ async fn change(
     call: &Call,
 ) -> anyhow::Result<Option<Result<Posted, Error>>> {
     if let Call::Envelope { id, from, total, count, ttl_ms } = call {
-        return send_envelope(client, book, (id, from, *total, *count), *ttl_ms).await.map(Some);
+        return send_envelope(client, book, id, from, *total, *count, *ttl_ms).await.map(Some);
     }
     if let Call::Repay { id, payer, card, amount } = call {
-        return repayments::repay(client, book, (id, payer, card, *amount)).await.map(Some);
+        return repayments::repay(client, book, id, payer, card, *amount).await.map(Some);
     }
     if let Call::Offer { id, from, to, amount } = call {
-        return offers::send(client, book, (id, from, to, *amount)).await.map(Some);
+        return offers::send(client, book, id, from, to, *amount).await.map(Some);
     }
     if let Call::Spend { id, from, to, amount, is_scanned } = call {
-        return limits::spend(client, book, (id, from, to, *amount), *is_scanned).await.map(Some);
+        return limits::spend(client, book, id, from, to, *amount, *is_scanned).await.map(Some);
     }
     if let Call::Buy { id, borrower, shop, amount } = call {
         return credit::buy(client, book, (id, borrower, shop, *amount)).await.map(Some);

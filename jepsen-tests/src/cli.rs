@@ -161,7 +161,7 @@ fn dispatch(command: &Command) -> anyhow::Result<u8> {
                 [] => all().collect::<anyhow::Result<Vec<Family>>>()?,
                 some => some.to_vec(),
             };
-            in_hub(around, |around, net| matrix((*rounds, *duration), &fault, around, net))
+            in_hub(around, |around, net| matrix(*rounds, *duration, &fault, around, net))
         }
         Command::LeaderKill { times, around } => in_hub(around, |around, net| {
             let wanted = wanted(around, net, "leader-kill")?;
@@ -240,7 +240,7 @@ fn short(around: &Around, net: Option<&Net>) -> anyhow::Result<u8> {
 }
 
 fn matrix(
-    (rounds, duration): (u64, Duration),
+    rounds: u64, duration: Duration,
     families: &[Family],
     around: &Around,
     net: Option<&Net>,

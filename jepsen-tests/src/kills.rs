@@ -76,7 +76,7 @@ pub(crate) async fn run(wanted: &Wanted, times: u64, say: &impl Fn(&str)) -> any
                 tokio::task::spawn_local(load(client.clone(), book.clone(), numbers.clone()));
             for time in 0..times {
                 let shard = u16::try_from(time.checked_rem(4).unwrap_or(0))?;
-                let kill = kill(&cluster, &clients, &book, (shard, &numbers)).await?;
+                let kill = kill(&cluster, &clients, &book, shard, &numbers).await?;
                 say(&format!("{}: {kill:?}", time.saturating_add(1)));
                 each.push(kill);
                 tokio::time::sleep(REST).await;
@@ -107,7 +107,7 @@ async fn kill(
     cluster: &Cluster,
     clients: &[Client],
     book: &RefCell<Book>,
-    (shard, numbers): (u16, &Cell<u64>),
+    shard: u16, numbers: &Cell<u64>,
 ) -> anyhow::Result<Kill> {
     let accounts = book.borrow().accounts_of(shard);
     let (from, to) = (accounts.first(), accounts.get(1));

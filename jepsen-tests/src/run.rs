@@ -239,7 +239,7 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
     let book = RefCell::new(Book::default());
     let first = clients.first().context("the cluster has no gateway")?;
     let meta = wanted.meta(&faults, refused);
-    prepare(first, &book, (&meta, &wanted.workloads)).await?;
+    prepare(first, &book, &meta, &wanted.workloads).await?;
     let generator = Generator::new(&wanted.workloads, wanted.seed).with_payers(&meta);
     let recorder = Recorder::create(&wanted.out.join("history.jsonl"))?;
     recorder.put(Event::Meta(meta.clone()))?;
@@ -267,7 +267,7 @@ pub(crate) async fn run(wanted: &Wanted) -> anyhow::Result<Vec<Event>> {
 async fn prepare(
     first: &Client,
     book: &RefCell<Book>,
-    (meta, workloads): (&Meta, &[Workload]),
+    meta: &Meta, workloads: &[Workload],
 ) -> anyhow::Result<()> {
     let accounts = meta.accounts.iter();
     try_join_all(accounts.map(|(name, opening)| caller::open(first, book, name, *opening))).await?;

@@ -86,7 +86,7 @@ impl BankClient {
     /// Submits a payment, idempotently. `None` means that the outcome is unknown.
     pub(super) async fn pay(&self, payment: &Payment) -> Option<Status> {
         let body = serde_json::to_vec(payment).ok()?;
-        let answer = self.ask((Method::POST, "/payments"), body, (ANSWER_MAX, ANSWER_BYTES_MAX));
+        let answer = self.ask((Method::POST, "/payments"), body, ANSWER_MAX, ANSWER_BYTES_MAX);
         status(&payment.reference, &answer.await?)
     }
 
@@ -94,7 +94,7 @@ impl BankClient {
     pub(super) async fn inquire(&self, reference: &str) -> Option<Status> {
         let path = format!("/payments/{reference}");
         let answer =
-            self.ask((Method::GET, &path), Vec::new(), (ANSWER_MAX, ANSWER_BYTES_MAX)).await?;
+            self.ask((Method::GET, &path), Vec::new(), ANSWER_MAX, ANSWER_BYTES_MAX).await?;
         status(reference, &answer)
     }
 
@@ -103,7 +103,7 @@ impl BankClient {
         let Ok(body) = serde_json::to_vec(&Named { number: number.to_owned() }) else {
             return BankSaid::Nothing;
         };
-        let answer = self.ask((Method::POST, "/cards"), body, (ANSWER_MAX, ANSWER_BYTES_MAX));
+        let answer = self.ask((Method::POST, "/cards"), body, ANSWER_MAX, ANSWER_BYTES_MAX);
         said(answer.await, |token: Token| Some(token.card).filter(|card| card != number))
     }
 
@@ -126,7 +126,7 @@ impl BankClient {
             }
         };
         let Ok(body) = body else { return BankSaid::Nothing };
-        let answer = self.ask((Method::POST, &path), body, (ANSWER_MAX, ANSWER_BYTES_MAX));
+        let answer = self.ask((Method::POST, &path), body, ANSWER_MAX, ANSWER_BYTES_MAX);
         said(answer.await, |verdict| {
             Some(match verdict {
                 Verdict::Match => BankVerdict::Match,
@@ -139,7 +139,7 @@ impl BankClient {
     /// Reads a card's bill.
     pub(super) async fn bill(&self, card: &str) -> BankSaid<CardBill> {
         let path = format!("/bills/{card}");
-        let answer = self.ask((Method::GET, &path), Vec::new(), (ANSWER_MAX, ANSWER_BYTES_MAX));
+        let answer = self.ask((Method::GET, &path), Vec::new(), ANSWER_MAX, ANSWER_BYTES_MAX);
         said(answer.await, |bill: Owed| {
             let Owed { full_minor: full, minimum_minor: minimum, .. } = bill;
             let is_sound = bill.card == card && minimum <= full && full <= ledger::AMOUNT_MAX;
@@ -158,7 +158,7 @@ impl BankClient {
         }
         let path = format!("/files/{date}");
         let (status, body) =
-            self.ask((Method::GET, &path), Vec::new(), (FILE_MAX, FILE_BYTES_MAX)).await?;
+            self.ask((Method::GET, &path), Vec::new(), FILE_MAX, FILE_BYTES_MAX).await?;
         let read = (status == StatusCode::OK).then(|| DayFile::read(&body))?;
         let unreadable = |why: &_| tracing::warn!(date, %why, "a bank's file cannot be read");
         let file = Arc::new(read.inspect_err(unreadable).ok()?);
@@ -170,7 +170,7 @@ impl BankClient {
         &self,
         to: (Method, &str),
         body: Vec<u8>,
-        (within, bytes_max): (Duration, usize),
+        within: Duration, bytes_max: usize,
     ) -> Option<(StatusCode, Bytes)> {
         let asked = tokio::time::timeout(within, self.exchange(to, body, bytes_max)).await;
         let asked = asked.unwrap_or_else(|_| Err(anyhow!("no response within {within:?}")));

@@ -9,7 +9,7 @@ use products::BusinessDate;
 use products::ExternalResult;
 use products::bank::{Fate, Word};
 use products::customer::{self, Card, bills};
-use products::repayment::{Action, Bank, BankCall, errand};
+use products::repayment::{Action, Bank, BankCall, bank_call};
 use wire::card_banks::BankSaid;
 use wire::convert::key;
 
@@ -61,22 +61,22 @@ impl Banks {
         if order.kind() == AccountKind::Customer {
             return self.bills(order).await;
         }
-        let Some(errand) = errand(order) else { return Vec::new() };
-        let Some(bank) = self.0.get(&errand.bank) else {
+        let Some(asked) = bank_call(order) else { return Vec::new() };
+        let Some(bank) = self.0.get(&asked.bank) else {
             tracing::error!(
-                bank = errand.bank,
+                bank = asked.bank,
                 "this bank number is not configured; add its [[banks]] section to the topology"
             );
             return Vec::new();
         };
-        let words = ask(bank, &errand, order.tenant).await;
+        let words = ask(bank, &asked, order.tenant).await;
         let is_certain =
             |word: &Word| matches!(word, Word::Paid | Word::Declined | Word::NotInFile);
-        if !words.iter().any(is_certain) && errand.payment.manual_since(now).is_some() {
-            let repayment = reference(errand.reference, errand.side);
+        if !words.iter().any(is_certain) && asked.payment.manual_since(now).is_some() {
+            let repayment = reference(asked.reference, asked.side);
             tracing::warn!(%repayment, tenant = order.tenant.0, "the bank has not said for days whether it paid; contact the bank, then run `paycore repayment resolve`");
         }
-        words.into_iter().filter_map(|word| heard(&errand, word)).collect()
+        words.into_iter().filter_map(|word| heard(&asked, word)).collect()
     }
 
     /// Fetches the bills of a customer's autopay cards.
@@ -97,17 +97,17 @@ impl Banks {
     }
 }
 
-async fn ask(bank: &BankClient, errand: &BankCall, tenant: TenantId) -> Vec<Word> {
-    let reference = reference(errand.reference, errand.side);
-    let is_open = errand.payment.fate() == Fate::Open;
+async fn ask(bank: &BankClient, asked: &BankCall, tenant: TenantId) -> Vec<Word> {
+    let reference = reference(asked.reference, asked.side);
+    let is_open = asked.payment.fate() == Fate::Open;
     let said = if is_open {
         let payment = Payment {
             reference: reference.clone(),
-            card: errand.card.clone(),
-            amount_minor: errand.amount.minor(),
-            currency: errand.currency.code().to_owned(),
-            valid_until_ms: errand.payment.cut_off().0,
-            is_debit: errand.side == Bank::Payers,
+            card: asked.card.clone(),
+            amount_minor: asked.amount.minor(),
+            currency: asked.currency.code().to_owned(),
+            valid_until_ms: asked.payment.cut_off().0,
+            is_debit: asked.side == Bank::Payers,
             notify_url: bank.notify_url(tenant),
         };
         bank.pay(&payment).await
@@ -119,7 +119,7 @@ async fn ask(bank: &BankClient, errand: &BankCall, tenant: TenantId) -> Vec<Word
         Some(Status::Paid) => vec![Word::Paid],
         Some(Status::Declined) => vec![Word::Declined],
         Some(Status::NotFound) => {
-            let listed = look_up(bank, errand, &reference).await;
+            let listed = look_up(bank, asked, &reference).await;
             std::iter::once(Word::NotFound).chain(listed).collect()
         }
     }
@@ -127,16 +127,16 @@ async fn ask(bank: &BankClient, errand: &BankCall, tenant: TenantId) -> Vec<Word
 
 /// Looks for a payment in the bank's files of the days on which it could have been made. It counts
 /// as missing only if those files are complete up to its cut-off.
-async fn look_up(bank: &BankClient, errand: &BankCall, reference: &str) -> Option<Word> {
-    let (first, cut_off) = (errand.payment.asked_at(), errand.payment.cut_off());
+async fn look_up(bank: &BankClient, asked: &BankCall, reference: &str) -> Option<Word> {
+    let (first, cut_off) = (asked.payment.asked_at(), asked.payment.cut_off());
     let last = BusinessDate::at(Time(cut_off.0.saturating_sub(1)));
     let dates =
         std::iter::successors(Some(BusinessDate::at(first)), |date| Some(date.plus_days(1)));
     for date in dates.take(FILES_MAX).take_while(|date| *date <= last) {
         let file = bank.file(&date.to_string()).await?;
         if let Some(listed) = file.payments.get(reference) {
-            let is_same = listed.amount_minor == errand.amount.minor()
-                && listed.currency == errand.currency.code();
+            let is_same = listed.amount_minor == asked.amount.minor()
+                && listed.currency == asked.currency.code();
             // A different amount is left to an operator. Reconciliation reports it.
             return is_same.then_some(Word::Paid);
         }
@@ -149,8 +149,8 @@ async fn look_up(bank: &BankClient, errand: &BankCall, reference: &str) -> Optio
 
 /// Converts a bank's result into an action. The same result of the same inquiry gets the same
 /// idempotency key.
-fn heard(errand: &BankCall, word: Word) -> Option<ExternalResult> {
-    let BankCall { side, reference, payment, .. } = errand;
+fn heard(asked: &BankCall, word: Word) -> Option<ExternalResult> {
+    let BankCall { side, reference, payment, .. } = asked;
     let name = format!("errand {reference} {side:?} {} {word:?}", payment.inquiries());
     Some(ExternalResult { action: Action::Hear(*side, word).encode(), key: key(&name).ok()? })
 }

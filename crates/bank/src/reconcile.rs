@@ -233,7 +233,7 @@ impl Reconciler {
         let telling = others.into_iter().map(|other| self.tell(other));
         let told = stream::iter(telling).buffer_unordered(AT_ONCE);
         let mut differences: Vec<Difference> = told.try_collect().await?;
-        self.see_whether_booked(&mut differences, (from, &currencies)).await?;
+        self.see_whether_booked(&mut differences, from, &currencies).await?;
         let repeated = file.repeated.iter().filter_map(|name| file.payments.get_key_value(name));
         differences.extend(
             repeated.map(|(name, listed)| difference(name, listed, DifferenceKind::Repeated)),
@@ -242,7 +242,7 @@ impl Reconciler {
         self.correct_all((date, &file), &mut differences).await?;
         differences.sort_by(|one, other| one.reference.cmp(&other.reference));
         let settled =
-            if is_over { self.settle((date, &file), &currencies).await? } else { Vec::new() };
+            if is_over { self.settle(date, &file, &currencies).await? } else { Vec::new() };
 
         let paid = |(reference, listed): (&String, &Listed)| {
             let (id, side) = read_reference(reference)?;
@@ -303,7 +303,7 @@ impl Reconciler {
         for currency in of {
             for shard in 0..self.shards.count() {
                 for side in [Bank::Payers, Bank::Cards] {
-                    booked.extend(self.booked_on((shard, side), since, *currency).await?);
+                    booked.extend(self.booked_on(shard, side, since, *currency).await?);
                 }
             }
         }
@@ -313,7 +313,7 @@ impl Reconciler {
     /// One shard's postings for the bank since a time, on one side: payouts or funding.
     async fn booked_on(
         &self,
-        (shard, side): (u16, Bank),
+        shard: u16, side: Bank,
         since: Time,
         currency: Currency,
     ) -> Result<Booked, Failure> {
@@ -417,7 +417,7 @@ impl Reconciler {
     async fn see_whether_booked(
         &self,
         differences: &mut [Difference],
-        (from, currencies): (Time, &BTreeSet<Currency>),
+        from: Time, currencies: &BTreeSet<Currency>,
     ) -> Result<(), Failure> {
         let is_told = |other: &Difference| {
             matches!(other.what, DifferenceKind::Unheard | DifferenceKind::Late)

@@ -87,9 +87,9 @@ impl Room {
 
 /// Keeps `has_room` up to date until the node stops.
 pub(crate) async fn watch(
-    (dir, options): (PathBuf, SpaceOptions),
+    dir: PathBuf, options: SpaceOptions,
     offload: Offload,
-    (has_room, meter): (watch::Sender<bool>, Meter),
+    has_room: watch::Sender<bool>, meter: Meter,
     mut stop: watch::Receiver<bool>,
 ) {
     while !*stop.borrow() {

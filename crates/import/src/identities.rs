@@ -76,7 +76,7 @@ impl Import {
                 let Some(&payer) = run.accounts.get(&row.payer) else { return Ok(Outcome::Unused) };
                 let outcome = history.outcome(payer, &keys.payment(scheme, row, 1)).await?;
                 if outcome == Outcome::Unused && !self.map.exact_names {
-                    self.check_new_identity(history, keys, (payer, row), has_bookmarks).await?;
+                    self.check_new_identity(history, keys, payer, row, has_bookmarks).await?;
                 }
                 Ok(outcome)
             }))

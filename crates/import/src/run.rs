@@ -126,7 +126,7 @@ impl Import {
                 what: TaskKind::Open { named, account: named, currency, opening },
             })
         });
-        let open = |batch| accounts::open((sink, history), keys, batch, patience);
+        let open = |batch| accounts::open(sink, history, keys, batch, patience);
         recorder.drive(tasks, |_| false, open, progress).await?;
         for (named, account) in derived {
             let opened = recorder.opened.get(named).map(|id| (id, "OPENED"));

@@ -83,7 +83,7 @@ impl Import {
         &self,
         history: &impl History,
         keys: &Keys,
-        (payer, row): (AccountId, &Row),
+        payer: AccountId, row: &Row,
         has_bookmarks: bool,
     ) -> Result<(), Failure> {
         let Some(identity) = &row.identity else { return Ok(()) };

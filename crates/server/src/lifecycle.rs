@@ -111,7 +111,7 @@ impl Lifecycle {
                     if !awaits_first_leader(replica.group(), &status) {
                         waits = waits.or_else(|| lacks(&status, in_touch));
                     }
-                    read_replica(replica, (&status, in_touch), &mut readings);
+                    read_replica(replica, &status, in_touch, &mut readings);
                     read_ledger(replica, &mut readings);
                     read_queues(replica, depth, &mut readings);
                     readings.push(self.read_in_transit(replica));
@@ -183,7 +183,7 @@ fn read_node(vitals: &Vitals, readings: &mut Vec<Reading>) {
 
 fn read_replica(
     replica: &Replica,
-    (status, in_touch): (&ReplicaStatus, bool),
+    status: &ReplicaStatus, in_touch: bool,
     readings: &mut Vec<Reading>,
 ) {
     let of = |name, value| Reading::new(name, value).with("shard", &replica.shard());

@@ -177,7 +177,7 @@ impl<A: AccountActor> LeaderState<A> {
         }
         self.judged_at = self.judged_at.max(now);
         let number = self.frames.begin(frame, count);
-        let admitted = self.sort((number, count), frame, now, books);
+        let admitted = self.sort(number, count, frame, now, books);
         self.queue(admitted);
         self.take_effects()
     }
@@ -342,7 +342,7 @@ impl<A: AccountActor> LeaderState<A> {
     /// once, joined to an original, or left in an account's mailbox.
     fn sort(
         &mut self,
-        (number, count): (FrameNo, usize),
+        number: FrameNo, count: usize,
         frame: &FrameIn,
         now: Time,
         books: &impl GroupBooks,

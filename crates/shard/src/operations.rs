@@ -388,7 +388,7 @@ impl ClusterRpc for Operations {
         let image = state_image(&replica, cut).await;
         let image = image.ok_or_else(|| wire::status::admin_error(AdminError::CutGone { shard }))?;
         let (pieces, stream) = mpsc::channel(PIECES_WAITING_MAX);
-        tokio::task::spawn_blocking(move || send_state(&replica, &image, (&pieces, turn)));
+        tokio::task::spawn_blocking(move || send_state(&replica, &image, &pieces, turn));
         Ok(Response::new(ReceiverStream::new(stream)))
     }
 }
@@ -409,7 +409,7 @@ async fn state_image(replica: &Replica, cut: u64) -> Option<Arc<StateImage>> {
 fn send_state(
     replica: &Replica,
     image: &StateImage,
-    (pieces, _turn): (&mpsc::Sender<Result<StatePiece, Status>>, OwnedSemaphorePermit),
+    pieces: &mpsc::Sender<Result<StatePiece, Status>>, _turn: OwnedSemaphorePermit,
 ) {
     let sent = replica.send_state(image, |piece| {
         pieces.blocking_send(Ok(StatePiece { piece: Some(on_the_wire(piece)) })).is_ok()

@@ -25,7 +25,7 @@ use crate::wires::Wires;
 #[derive(Clone)]
 pub(crate) struct Cluster {
     pub(crate) plan: Plan,
-    pub(crate) sky: NetworkFaults,
+    pub(crate) network_faults: NetworkFaults,
     pub(crate) clock_registry: ClockRegistry,
     /// The gateways' streams to the nodes.
     pub(crate) wires: Wires,
@@ -46,8 +46,8 @@ struct Place {
 impl Cluster {
     /// Creates the machines, without starting any node.
     pub(crate) fn new(seed: u64, draw: &Draw, trace: Trace) -> Self {
-        let sky = NetworkFaults::new(Rng::of(seed, "weather"), trace.clone());
-        let network = SimNetwork::new(Arc::new(sky.clone()));
+        let network_faults = NetworkFaults::new(Rng::of(seed, "weather"), trace.clone());
+        let network = SimNetwork::new(Arc::new(network_faults.clone()));
         let shards = Shards::new(draw.shards).expect("the shard count is valid");
         let (nodes, replicas) = (draw.nodes, draw.replicas);
         let calendar = draw.calendar();
@@ -67,7 +67,7 @@ impl Cluster {
         let (clock_registry, places) = (ClockRegistry::default(), Arc::default());
         let wires = Wires::new(Rng::of(seed, "wires"));
         let cluster =
-            Self { plan, sky, clock_registry, wires, owners: Owners::default(), seed, places };
+            Self { plan, network_faults, clock_registry, wires, owners: Owners::default(), seed, places };
         for id in 1..=nodes {
             cluster.add(id);
         }

@@ -15,7 +15,7 @@ const KIND: OrderKind = OrderKind::Sub(SubKind::Bookmark);
 
 /// The command that makes a debt of `minor` minor units default. `number` must be unique in the
 /// run.
-pub(crate) fn default(record: OrderId, minor: u64, (number, slot): (u64, Slot)) -> Command {
+pub(crate) fn default(record: OrderId, minor: u64, number: u64, slot: Slot) -> Command {
     let mut terms = Vec::new();
     codec::put_hot(&(record, minor), &mut terms);
     let order = OrderId::of_kind(KIND, u128::from(number) << 80, slot);

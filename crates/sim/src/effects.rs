@@ -319,7 +319,7 @@ impl Effects {
                 let action = codec::get_hot(action).expect("a client encoded it");
                 if let customer::Action::Move(wanted) | customer::Action::Repay(wanted, _) = &action
                 {
-                    self.move_with_card((payer, *posted), wanted, bank);
+                    self.move_with_card(payer, *posted, wanted, bank);
                 }
                 if let customer::Action::Pay(payment) = &action
                     && payment.from.is_none()
@@ -332,7 +332,7 @@ impl Effects {
             if let Command::Act { order, action } = command
                 && let Some((terms, (payer, _))) = charges.get(order).zip(payers.get(order))
             {
-                self.change_charge((*order, action), (terms, *payer));
+                self.change_charge(*order, action, terms, *payer);
             }
         }
         self.pay_funded_refunds(&done, &payers, &charges);
@@ -461,8 +461,8 @@ impl Effects {
     /// whatever that does not cover.
     fn change_charge(
         &mut self,
-        (order, action): (OrderId, &[u8]),
-        (terms, payer): (&merchant::Terms, AccountId),
+        order: OrderId, action: &[u8],
+        terms: &merchant::Terms, payer: AccountId,
     ) {
         let has = self.balances.get(&order.payee()).copied().unwrap_or_default();
         let has = u64::try_from(has).unwrap_or_default();

@@ -306,7 +306,7 @@ impl Dial for SimDial {
         let (cluster, id) = (self.cluster.clone(), self.id);
         async move {
             let lost = || Status::unavailable("the link is cut");
-            cluster.wires.connect(&cluster, (id, node)).await.ok_or_else(lost)?;
+            cluster.wires.connect(&cluster, id, node).await.ok_or_else(lost)?;
             let said = answer(&cluster, node, question).await;
             cluster.wires.carry(&cluster, (node, id)).await.ok_or_else(lost)?;
             said
@@ -318,7 +318,7 @@ impl Dial for SimDial {
         let (cluster, oracle, id) = (self.cluster.clone(), self.oracle.clone(), self.id);
         async move {
             let wires = cluster.wires.clone();
-            let ends = wires.open(cluster, (id, node), frames).await?;
+            let ends = wires.open(cluster, id, node, frames).await?;
             let (frames, sent) = mpsc::channel(frames);
             simulated::spawn(record_requests(sent, ends.frames, oracle));
             Some(Wire { node, frames, answers: answers(ends.answers) })

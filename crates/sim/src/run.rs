@@ -85,7 +85,7 @@ async fn live(seed: u64, draw: Draw, prints: bool) -> Report {
         (0..draw.clients).map(|number| client(number, &gateways.ids())).collect();
     let working = join_all(clients.iter_mut().map(|client| client.work(until)));
     if finish(harm(nemesis, &draw, until), working).await {
-        come_to_rest((&cluster, &oracle, &operator), &mut first).await;
+        come_to_rest(&cluster, &oracle, &operator, &mut first).await;
         look_at_nodes(&cluster, &oracle);
     } else {
         oracle.report_violation("liveness: clients still wait for outcomes".to_owned());
@@ -230,7 +230,7 @@ async fn finish(
 
 /// Repeats every request, stops the webhooks, and waits for quiescence.
 async fn come_to_rest(
-    (cluster, oracle, operator): (&Cluster, &Oracle, &Operator),
+    cluster: &Cluster, oracle: &Oracle, operator: &Operator,
     first: &mut Client,
 ) {
     if simulated::timeout(LIVENESS, first.ask_again()).await.is_none() {

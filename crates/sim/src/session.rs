@@ -376,12 +376,12 @@ impl Session {
             records: Bytes::from(records),
             ..Frame::default()
         };
-        let answer = self.exchange(frame, (node, shard)).await?;
+        let answer = self.exchange(frame, node, shard).await?;
         let replies = wire::reply::decode(&answer.answers, requests.len()).ok()?;
         Some((replies.collect::<Result<_, _>>().ok()?, answer.leader))
     }
 
-    async fn exchange(&self, frame: Frame, (node, shard): (u64, u16)) -> Option<FrameAnswer> {
+    async fn exchange(&self, frame: Frame, node: u64, shard: u16) -> Option<FrameAnswer> {
         let stream = SessionId(self.streams.fetch_add(1, Ordering::Relaxed));
         let inbox = self.cluster.inbox(node, shard)?;
         let (out, mut answers) = mpsc::channel(1);
@@ -402,16 +402,16 @@ impl Session {
 
     /// The delays of a request to a node or a gateway, and of its reply. `None` means lost.
     fn ways(&self, node: u64) -> (Option<Duration>, Option<Duration>) {
-        let sky = &self.cluster.sky;
-        let there = sky.passage(CLIENT_ID, node).copies.first().copied();
-        (there, sky.passage(node, CLIENT_ID).copies.first().copied())
+        let network_faults = &self.cluster.network_faults;
+        let there = network_faults.passage(CLIENT_ID, node).copies.first().copied();
+        (there, network_faults.passage(node, CLIENT_ID).copies.first().copied())
     }
 
     /// Reads from the shard's leader, with retries. `None` if every attempt failed.
     pub(crate) async fn read(&mut self, shard: u16, question: Question) -> Option<ReadReply> {
         for _ in 0..READS_MAX {
             let node = self.believed(shard);
-            if let Some(reply) = self.read_once((node, shard), question.clone()).await {
+            if let Some(reply) = self.read_once(node, shard, question.clone()).await {
                 return Some(reply);
             }
             self.doubt(shard, None);
@@ -421,7 +421,7 @@ impl Session {
         None
     }
 
-    async fn read_once(&self, (node, shard): (u64, u16), question: Question) -> Option<ReadReply> {
+    async fn read_once(&self, node: u64, shard: u16, question: Question) -> Option<ReadReply> {
         let host = self.cluster.host(node)?;
         let replica = host.node.replica(shard)?;
         let (there, back) = self.ways(node);

@@ -86,10 +86,10 @@ impl Wires {
     pub(crate) async fn open(
         &self,
         cluster: Cluster,
-        (gateway, node): (u64, u64),
+        gateway: u64, node: u64,
         frames: usize,
     ) -> Option<Ends> {
-        self.connect(&cluster, (gateway, node)).await?;
+        self.connect(&cluster, gateway, node).await?;
         let host = cluster.host(node)?;
         // A paused process accepts no stream.
         host.life.live(std::future::ready(())).await;
@@ -112,8 +112,8 @@ impl Wires {
     }
 
     /// Carries the start of a call. A call to a port that drops connections times out.
-    pub(crate) async fn connect(&self, cluster: &Cluster, (from, to): (u64, u64)) -> Option<()> {
-        if !cluster.sky.accepts(to) {
+    pub(crate) async fn connect(&self, cluster: &Cluster, from: u64, to: u64) -> Option<()> {
+        if !cluster.network_faults.accepts(to) {
             simulated::sleep(SILENCE_MAX).await;
             return None;
         }
@@ -123,7 +123,7 @@ impl Wires {
     /// Carries one message in one direction, with retransmissions. `None` if it never arrives.
     pub(crate) async fn carry(&self, cluster: &Cluster, (from, to): (u64, u64)) -> Option<()> {
         for again_after in AGAIN_AFTER_MS {
-            if let Some(late) = cluster.sky.passage(from, to).copies.first() {
+            if let Some(late) = cluster.network_faults.passage(from, to).copies.first() {
                 simulated::sleep(*late).await;
                 return Some(());
             }
@@ -203,14 +203,14 @@ impl Wire {
             let mut silent = Duration::ZERO;
             while silent < SILENCE_MAX {
                 simulated::sleep(PING_EVERY).await;
-                let sky = &cluster.sky;
+                let network_faults = &cluster.network_faults;
                 let is_there = match cluster.host(node) {
                     // A restarted node does not know this stream.
                     Some(other) if !Arc::ptr_eq(&other, &host) => return,
                     Some(_) => !host.life.is_paused(),
                     None => false,
                 };
-                let hears = is_there && sky.is_open(gateway, node) && sky.is_open(node, gateway);
+                let hears = is_there && network_faults.is_open(gateway, node) && network_faults.is_open(node, gateway);
                 silent = if hears { Duration::ZERO } else { silent.saturating_add(PING_EVERY) };
             }
         }

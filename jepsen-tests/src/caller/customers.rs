@@ -60,7 +60,7 @@ pub(super) async fn change(
 ) -> anyhow::Result<Option<Result<Posted, Error>>> {
     let client = client.clone().with_timeout(REQUEST_MAX);
     if let Call::Move { id, account, route, amount } = call {
-        return move_money(&client, book, (id, account, *amount), *route).await.map(Some);
+        return move_money(&client, book, id, account, *amount, *route).await.map(Some);
     }
     if let Call::Guess { account, is_right } = call {
         let password = if *is_right { RIGHT } else { WRONG };
@@ -68,7 +68,7 @@ pub(super) async fn change(
         return Ok(Some(client.ask_password(&request).await));
     }
     let Call::Collect { id, code, payer, merchant, amount } = call else { return Ok(None) };
-    let text = match shown(&client, book, (code, payer)).await? {
+    let text = match shown(&client, book, code, payer).await? {
         Ok(text) => text,
         Err(why) => return Ok(Some(Err(why))),
     };
@@ -83,7 +83,7 @@ pub(super) async fn change(
 async fn move_money(
     client: &Client,
     book: &RefCell<Book>,
-    (id, name, amount): (&str, &str, i64),
+    id: &str, name: &str, amount: i64,
     route: Route,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let (account, (debit, credit), key) = {
@@ -117,7 +117,7 @@ async fn move_money(
 async fn shown(
     client: &Client,
     book: &RefCell<Book>,
-    (code, payer): (&str, &str),
+    code: &str, payer: &str,
 ) -> anyhow::Result<Result<String, Error>> {
     let payer = book.borrow().account(payer)?;
     loop {

@@ -18,7 +18,7 @@ impl Book {
 pub(super) async fn send(
     client: &Client,
     book: &RefCell<Book>,
-    (id, from, to, amount): (&str, &str, &str, i64),
+    id: &str, from: &str, to: &str, amount: i64,
 ) -> anyhow::Result<Result<Posted, Error>> {
     let new = {
         let mut book = book.borrow_mut();

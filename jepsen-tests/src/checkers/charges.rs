@@ -68,7 +68,7 @@ impl<'a> Story<'a> {
     }
 
     /// Lower and upper bounds on the shared amount during an interval, for one partner or for all.
-    fn shared(&self, whose: Option<&str>, (began, ended): (u64, u64)) -> (i64, i64) {
+    fn shared(&self, whose: Option<&str>, began: u64, ended: u64) -> (i64, i64) {
         let sum = |operations: &mut dyn Iterator<Item = &Operation<'a>>| {
             let its =
                 operations.filter(|operation| whose.is_none_or(|whose| operation.payer == whose));
@@ -104,9 +104,9 @@ pub(super) fn check(history: &History) -> Verdict {
             verdict.found(format!("{charge}: used, but never created"));
             continue;
         };
-        adds_up(charge, (story, made.1), &mut verdict);
+        adds_up(charge, story, made.1, &mut verdict);
         for (operation, code) in &story.refused {
-            verdict.expect(has_reason((story, made.1), (operation, code)), || {
+            verdict.expect(has_reason(story, made.1, operation, code), || {
                 format!(
                     "{charge}: {} was refused for no reason: {code}: {operation:?}",
                     operation.id
@@ -114,7 +114,7 @@ pub(super) fn check(history: &History) -> Verdict {
             });
         }
         for (op, seen) in &story.seen {
-            one((story, made), (op, seen), &mut verdict);
+            one(story, made, op, seen, &mut verdict);
         }
         grows(charge, story, &mut verdict);
     }
@@ -155,7 +155,7 @@ fn tell<'a>(stories: &mut BTreeMap<&'a str, Story<'a>>, id: &'a str, calls: &[&'
 }
 
 /// Checks that the acknowledged requests are consistent with each other.
-fn adds_up(charge: &str, (story, asked): (&Story<'_>, i64), verdict: &mut Verdict) {
+fn adds_up(charge: &str, story: &Story<'_>, asked: i64, verdict: &mut Verdict) {
     let pays: Vec<&Operation<'_>> = story.done(Kind::Pay).collect();
     verdict.expect(pays.len() <= 1 && pays.iter().all(|pay| pay.amount == asked), || {
         format!("{charge}: expected one payment of {asked}, found {pays:?}")
@@ -165,7 +165,7 @@ fn adds_up(charge: &str, (story, asked): (&Story<'_>, i64), verdict: &mut Verdic
     let back = story.done(Kind::Refund).map(|refund| refund.amount).fold(0, i64::saturating_add);
     verdict.expect(back <= asked, || format!("{charge}: {back} refunded of {asked}"));
     for back in story.done(Kind::ReturnShare) {
-        let (_, most) = story.shared(Some(back.payer), (0, back.ended));
+        let (_, most) = story.shared(Some(back.payer), 0, back.ended);
         verdict
             .expect(back.amount <= most, || format!("{charge}: {back:?} exceeds the share of {most}"));
     }
@@ -178,8 +178,8 @@ fn adds_up(charge: &str, (story, asked): (&Story<'_>, i64), verdict: &mut Verdic
 
 /// Whether requests that may have taken effect justify a rejection.
 fn has_reason(
-    (story, asked): (&Story<'_>, i64),
-    (operation, code): (&Operation<'_>, &str),
+    story: &Story<'_>, asked: i64,
+    operation: &Operation<'_>, code: &str,
 ) -> bool {
     let may = |kind| story.possible(kind, operation.ended).next().is_some();
     match (operation.kind, code) {
@@ -191,14 +191,14 @@ fn has_reason(
             !story.was_done(Kind::Pay, operation.began)
         }
         (Kind::Share, "share_cap_exceeded") => {
-            let (_, others) = story.shared(None, (operation.began, operation.ended));
+            let (_, others) = story.shared(None, operation.began, operation.ended);
             let all = others.saturating_add(operation.amount);
             let refunds = story.possible(Kind::Refund, operation.ended).map(|refund| refund.amount);
             all > cap(asked)
                 || refunds.fold(all, i64::saturating_add) > asked.saturating_sub(fee(asked))
         }
         (Kind::ReturnShare, "order_not_payable" | "returned") => {
-            story.shared(Some(operation.payer), (operation.began, operation.ended)).0
+            story.shared(Some(operation.payer), operation.began, operation.ended).0
                 < operation.amount
         }
         (Kind::Refund, "refund_exceeded") => {
@@ -231,8 +231,8 @@ const fn fee(asked: i64) -> i64 {
 
 /// A read must show everything acknowledged before it, and nothing that was not requested.
 fn one(
-    (story, (merchant, asked)): (&Story<'_>, (&str, i64)),
-    (op, seen): (&Op, &ChargeSeen),
+    story: &Story<'_>, (merchant, asked): (&str, i64),
+    op: &Op, seen: &ChargeSeen,
     verdict: &mut Verdict,
 ) {
     let index = op.index;
@@ -269,7 +269,7 @@ fn one(
     verdict.expect((told..=most).contains(&seen.refunded), || {
         format!("line {index}: expected refunds of {told} to {most}, found {seen:?}")
     });
-    let (least, most) = story.shared(None, (op.began, op.ended));
+    let (least, most) = story.shared(None, op.began, op.ended);
     verdict.expect((least..=most).contains(&seen.shared), || {
         format!("line {index}: expected shares of {least} to {most}, found {seen:?}")
     });

@@ -85,7 +85,7 @@ pub(super) fn check(history: &History) -> Verdict {
         date(payer, &mut payments, lines, &mut verdict);
         let days = day(lines.first().map_or(0, |line| line.at_ms))..=day(last.at_ms);
         within(payer, *limits, &payments, &mut verdict);
-        refusals(payer, (*limits, &days), &payments, &mut verdict);
+        refusals(payer, *limits, &days, &payments, &mut verdict);
     }
     verdict
 }
@@ -122,7 +122,7 @@ impl Payment<'_> {
     }
 
     /// Whether it may have counted at some time in an interval.
-    fn may_count(&self, (from, until): (u64, u64)) -> bool {
+    fn may_count(&self, from: u64, until: u64) -> bool {
         match self.fate {
             Fate::Posted(_) | Fate::Unknown => self.began < until,
             Fate::Returned => self.began < until && self.ended > from,
@@ -135,7 +135,7 @@ impl Payment<'_> {
 /// requested.
 fn read(payments: &[Payment<'_>], (op, seen): (&Op, &CustomerSeen), verdict: &mut Verdict) {
     let least = sum(payments, |payment| payment.counts(op.began));
-    let most = sum(payments, |payment| payment.may_count((op.began, op.ended)));
+    let most = sum(payments, |payment| payment.may_count(op.began, op.ended));
     verdict.expect((least..=most).contains(&seen.paid), || {
         format!("line {}: {seen:?}, expected {least} to {most}", op.index)
     });
@@ -172,7 +172,7 @@ fn within(payer: &str, limits: Limits, payments: &[Payment<'_>], verdict: &mut V
 /// A rejected payment must exceed the reported allowance, and that allowance must be possible.
 fn refusals(
     payer: &str,
-    (limits, days): (Limits, &RangeInclusive<u64>),
+    limits: Limits, days: &RangeInclusive<u64>,
     payments: &[Payment<'_>],
     verdict: &mut Verdict,
 ) {
@@ -181,7 +181,7 @@ fn refusals(
         let Fate::Exceeded(told) = refused.fate else { continue };
         let possible = |day: u64| {
             let limits = (limits, is_scanned);
-            let least = left(limits, day, payments, |other| other.may_count((began, ended)));
+            let least = left(limits, day, payments, |other| other.may_count(began, ended));
             least..=left(limits, day, payments, |other| other.counts(began))
         };
         let possible: Vec<RangeInclusive<i64>> = days.clone().map(possible).collect();

@@ -65,7 +65,7 @@ pub(super) fn check(history: &History) -> Verdict {
     for (offer, story) in &stories {
         one(offer, story, &mut verdict);
         for (op, seen) in &story.seen {
-            read(story, (op, seen), &mut verdict);
+            read(story, op, seen, &mut verdict);
         }
     }
     if history.phase("final").is_some() {
@@ -129,7 +129,7 @@ fn one(offer: &str, story: &Story<'_>, verdict: &mut Verdict) {
 }
 
 /// A read must show everything acknowledged before it, and nothing that was not requested.
-fn read(story: &Story<'_>, (op, seen): (&Op, &OfferSeen), verdict: &mut Verdict) {
+fn read(story: &Story<'_>, op: &Op, seen: &OfferSeen, verdict: &mut Verdict) {
     let is = (seen.from.as_str(), seen.to.as_str(), seen.amount);
     let (began, ended) = (op.began, op.ended);
     let fits = match seen.stage {

@@ -72,13 +72,13 @@ const SOUND: &[(&str, Tell)] = &[
             let transfer = story.unanswered_post("p1", "h1", 20);
             story.void("v1", "h1");
             story.read_hold("h1");
-            story.told_of_post(("p1", "h1", 20), &transfer);
+            story.told_of_post("p1", "h1", 20, &transfer);
         },
     ),
     ("an envelope that two users empty, with a repeated claim", |story| {
         story.envelope("e1", "a", 10, 2);
         story.grab("g1", "e1", "b", 4);
-        story.told_of_share(("g2", "e1", "b"), 4);
+        story.told_of_share("g2", "e1", "b", 4);
         story.read_envelope("e1");
         story.picture();
         story.grab("g3", "e1", "a", 6);
@@ -92,7 +92,7 @@ const SOUND: &[(&str, Tell)] = &[
         story.charge("c1", "b", 50);
         story.picture();
         story.pay("c2", "c1", "a", 50);
-        story.not_paid(("c3", "c1", "a"), 50, "returned");
+        story.not_paid("c3", "c1", "a", 50, "returned");
         story.refund("c4", "c1", 20);
         story.read_charge("c1");
         story.picture();
@@ -103,21 +103,21 @@ const SOUND: &[(&str, Tell)] = &[
     ("a charge that is shared, and given back before and after it is settled", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
-        story.share("c3", "c1", ("a", 15));
+        story.share("c3", "c1", "a", 15);
         story.picture();
-        story.return_share("c4", "c1", ("a", 5));
+        story.return_share("c4", "c1", "a", 5);
         story.read_charge("c1");
-        story.not_returned("c5", "c1", ("a", 11));
+        story.not_returned("c5", "c1", "a", 11);
         story.settle("c6", "c1");
-        story.return_share("c7", "c1", ("a", 10));
+        story.return_share("c7", "c1", "a", 10);
         story.picture();
     }),
     ("a charge that was closed, and a payment of the wrong amount", |story| {
         story.charge("c1", "b", 50);
-        story.not_paid(("c2", "c1", "a"), 51, "order_not_payable");
+        story.not_paid("c2", "c1", "a", 51, "order_not_payable");
         story.read_charge("c1");
         story.close("c3", "c1");
-        story.not_paid(("c4", "c1", "a"), 50, "order_not_payable");
+        story.not_paid("c4", "c1", "a", 50, "order_not_payable");
     }),
     ("an offer with racing accepts, and one that is returned", |story| {
         story.offer("o1", "a", "b", 30);
@@ -252,11 +252,11 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
     ("envelopes", "a repeated claim with a different share", |story| {
         story.envelope("e1", "a", 10, 2);
         story.grab("g1", "e1", "b", 4);
-        story.told_of_share(("g2", "e1", "b"), 5);
+        story.told_of_share("g2", "e1", "b", 5);
     }),
     ("envelopes", "an acknowledged share that is missing", |story| {
         story.envelope("e1", "a", 10, 2);
-        story.told_of_share(("g1", "e1", "b"), 4);
+        story.told_of_share("g1", "e1", "b", 4);
     }),
     ("envelopes", "more shares than there were", |story| {
         story.envelope("e1", "a", 10, 1);
@@ -297,26 +297,26 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
     ("charges", "returns beyond the share", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
-        story.share("c3", "c1", ("a", 10));
-        story.return_share("c4", "c1", ("a", 8));
-        story.return_share("c5", "c1", ("a", 3));
+        story.share("c3", "c1", "a", 10);
+        story.return_share("c4", "c1", "a", 8);
+        story.return_share("c5", "c1", "a", 3);
     }),
     ("charges", "a valid return of a share that is refused", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
-        story.share("c3", "c1", ("a", 10));
-        story.not_returned("c4", "c1", ("a", 10));
+        story.share("c3", "c1", "a", 10);
+        story.not_returned("c4", "c1", "a", 10);
     }),
     ("charges", "a share that the charge omits", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
-        story.share("c3", "c1", ("a", 10));
+        story.share("c3", "c1", "a", 10);
         story.change("c1", |seen| seen.shared = 0);
     }),
     ("charges", "a refund to the wrong account", |story| {
         story.charge("c1", "b", 50);
         story.pay("c2", "c1", "a", 50);
-        story.refund_to("c3", "c1", ("b", 20));
+        story.refund_to("c3", "c1", "b", 20);
     }),
     ("charges", "closed, and paid", |story| {
         story.charge("c1", "b", 50);
@@ -325,11 +325,11 @@ const MISTAKES: &[(&str, &str, Tell)] = &[
     }),
     ("charges", "a payment that the charge omits", |story| {
         story.charge("c1", "b", 50);
-        story.told_to_have_paid(("c2", "c1", "a"), 50);
+        story.told_to_have_paid("c2", "c1", "a", 50);
     }),
     ("charges", "a refused payment of an unpaid charge", |story| {
         story.charge("c1", "b", 50);
-        story.not_paid(("c2", "c1", "a"), 50, "order_not_payable");
+        story.not_paid("c2", "c1", "a", 50, "order_not_payable");
     }),
     ("charges", "a valid refund that is refused", |story| {
         story.charge("c1", "b", 50);

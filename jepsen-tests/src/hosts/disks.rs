@@ -220,7 +220,7 @@ fn free(at: &Path) -> anyhow::Result<u64> {
 /// Copies an image atomically.
 fn copy_image(from: &Path, to: &Path) -> anyhow::Result<()> {
     let len = |file: &Path| std::fs::metadata(file).map(|about| about.len());
-    copy(&["cp", "--sparse=always"], (from, to), |part| {
+    copy(&["cp", "--sparse=always"], from, to, |part| {
         let copied = len(part)?;
         anyhow::ensure!(copied == DISK_BYTES, "{copied} bytes of {DISK_BYTES} were copied");
         Ok(())
@@ -229,14 +229,14 @@ fn copy_image(from: &Path, to: &Path) -> anyhow::Result<()> {
 
 /// Copies a directory atomically. An error is a failure of the test bed.
 pub(crate) fn copy_dir(from: &Path, to: &Path) -> anyhow::Result<()> {
-    copy(&["cp", "-aT"], (from, to), |_| Ok(()))
+    copy(&["cp", "-aT"], from, to, |_| Ok(()))
 }
 
 /// Copies with `command` to a temporary name and then renames it, so that a partial copy is never
 /// taken for a disk.
 fn copy(
     command: &[&str],
-    (from, to): (&Path, &Path),
+    from: &Path, to: &Path,
     is_whole: impl FnOnce(&Path) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let part = to.with_extension("part");

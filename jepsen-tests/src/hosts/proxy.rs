@@ -66,7 +66,7 @@ impl Proxies {
             // An accept error may be temporary, so keep listening.
             loop {
                 if let Ok((caller, from)) = listener.accept().await {
-                    tokio::spawn(Arc::clone(&shared).pass_on(caller, from, (node, behind)));
+                    tokio::spawn(Arc::clone(&shared).pass_on(caller, from, node, behind));
                 }
             }
         });
@@ -100,7 +100,7 @@ impl Shared {
         self: Arc<Self>,
         caller: TcpStream,
         from: SocketAddr,
-        (node, behind): (Role, SocketAddr),
+        node: Role, behind: SocketAddr,
     ) {
         let port = caller.local_addr().map_or(0, |address| address.port());
         let who = Arc::clone(&self).who((from.port(), port), Instant::now()).boxed().shared();

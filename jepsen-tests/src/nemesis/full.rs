@@ -78,7 +78,7 @@ impl Nemesis<'_> {
         let began = Instant::now();
         let said = self.cluster.process(Role::Node(node), |process| process.log_len())?;
         let left = disks.fill(node, 0)?;
-        let stopped = self.stopped_by(node, (said, FULL)).await?;
+        let stopped = self.stopped_by(node, said, FULL).await?;
         tokio::time::sleep(stays.saturating_sub(began.elapsed())).await;
         disks.make_room(node)?;
         let pid = self.cluster.process(Role::Node(node), Process::start)??;

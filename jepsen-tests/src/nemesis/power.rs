@@ -96,7 +96,7 @@ impl Nemesis<'_> {
         let disks = self.cluster.disks()?;
         let said = self.cluster.process(Role::Node(node), |process| process.log_len())?;
         fail(disks, node)?;
-        let stopped = self.stopped_by(node, (said, FAILED)).await?;
+        let stopped = self.stopped_by(node, said, FAILED).await?;
         let mut bite = match stopped {
             Some(bite) => bite,
             None => self.went_on(node)?,
@@ -122,7 +122,7 @@ impl Nemesis<'_> {
     pub(super) async fn stopped_by(
         &self,
         node: u64,
-        (said, errors): (usize, &[&str]),
+        said: usize, errors: &[&str],
     ) -> anyhow::Result<Option<FaultEffect>> {
         let role = Role::Node(node);
         let Some(how) = self.until_stopped(role, NOTICE_MAX).await? else { return Ok(None) };

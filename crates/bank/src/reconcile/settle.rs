@@ -30,7 +30,7 @@ impl Reconciler {
     /// reliable total, and is not settled.
     pub(super) async fn settle(
         &self,
-        (day, file): (BusinessDate, &DayFile),
+        day: BusinessDate, file: &DayFile,
         currencies: &BTreeSet<Currency>,
     ) -> Result<Vec<Settled>, Failure> {
         if !file.repeated.is_empty() {
@@ -75,7 +75,7 @@ impl Reconciler {
                 if listed.iter().any(|one| one.is_funding == is_funding && one.currency == code) {
                     continue;
                 }
-                let id = settlement_id((self.number, side), day, *currency);
+                let id = settlement_id(self.number, side, day, *currency);
                 match self.books.repayment(id.into(), Freshness::Linearizable).await {
                     Ok(_) => {
                         let currency = code.to_owned();

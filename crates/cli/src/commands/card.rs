@@ -269,15 +269,15 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         Command::List(args) => list(args, &context),
         Command::Label(args) => {
             let label = |card| CustomerRequest::label(card, &args.label);
-            change("labelled", (&args.account, &args.card), label, (&args.key, &context))
+            change("labelled", (&args.account, &args.card), label, &args.key, &context)
         }
         Command::Unbind(args) => {
             let named = (args.account.as_str(), args.card.as_str());
-            change("unbound", named, CustomerRequest::unbind, (&args.key, &context))
+            change("unbound", named, CustomerRequest::unbind, &args.key, &context)
         }
         Command::StopAutopay(args) => {
             let named = (args.account.as_str(), args.card.as_str());
-            change("stopped", named, CustomerRequest::stop_autopay, (&args.key, &context))
+            change("stopped", named, CustomerRequest::stop_autopay, &args.key, &context)
         }
         Command::Bill(args) => {
             let account = context.account(&args.account)?;
@@ -300,7 +300,7 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
         }
         Command::Remind(Remind { days, one }) => {
             let remind = |card| CustomerRequest::remind(card, *days);
-            change("set", (&one.account, &one.card), remind, (&one.key, &context))
+            change("set", (&one.account, &one.card), remind, &one.key, &context)
         }
         Command::Fee(args) => fee::run(args, &context),
         Command::Autopay(args) => autopay(args, &context),
@@ -351,7 +351,7 @@ fn read_card(args: &Bind, context: &CliContext<'_>) -> Result<NewCard, Failure> 
 fn bind(args: &Bind, context: &CliContext<'_>) -> Result<(), Failure> {
     let new = read_card(args, context)?;
     let bind = async |client: &Client, key: &str| client.bind_card(&new.with_key(key)).await;
-    finish(("bound", None), &args.key, context, bind)
+    finish("bound", None, &args.key, context, bind)
 }
 
 fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
@@ -377,7 +377,7 @@ fn autopay(args: &Autopay, context: &CliContext<'_>) -> Result<(), Failure> {
     let card = plan::resolve(&args.account, &args.card, context)?;
     let (request, password) =
         (CustomerRequest::autopay(card, schedule), args.password.read(context)?);
-    finish(("scheduled", None), &args.key, context, async |client, key| {
+    finish("scheduled", None, &args.key, context, async |client, key| {
         client.with_payment_password(&password).change_customer(&request.with_key(key)).await
     })
 }
@@ -396,7 +396,7 @@ fn move_money(
     let send = async |client: &Client, key: &str| {
         client.change_customer(&request.clone().with_key(key)).await
     };
-    finish((what, Some(currency)), &args.key, context, send)
+    finish(what, Some(currency), &args.key, context, send)
 }
 
 pub(super) fn currency_of(
@@ -442,7 +442,7 @@ fn change(
     what: &'static str,
     (account, card): (&str, &str),
     request: impl FnOnce((AccountId, CardId)) -> CustomerRequest,
-    (key, context): (&KeyArg, &CliContext<'_>),
+    key: &KeyArg, context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     let account = context.account(account)?;
     let card = app::block_on(async { find(&context.connect().await?, account, card).await })?;
@@ -458,7 +458,7 @@ fn send(
     let send = async |client: &Client, key: &str| {
         client.change_customer(&request.clone().with_key(key)).await
     };
-    finish((what, None), key, context, send)
+    finish(what, None, key, context, send)
 }
 
 fn change_card(
@@ -468,12 +468,12 @@ fn change_card(
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     let send = async |client: &Client, key: &str| client.change_card(&request.with_key(key)).await;
-    finish((what, None), key, context, send)
+    finish(what, None, key, context, send)
 }
 
 /// Sends a request and prints the result. `currency` formats the amounts in a rejection.
 fn finish(
-    (what, currency): (&'static str, Option<Currency>),
+    what: &'static str, currency: Option<Currency>,
     key: &KeyArg,
     context: &CliContext<'_>,
     send: impl AsyncFnOnce(&Client, &str) -> Result<Posted, client::Error>,

@@ -94,7 +94,7 @@ pub(super) fn make(
     write(&out.join("ca.key"), &authority.key().serialize_pem(), 0o600)?;
     for holder in holders(topology) {
         let key = KeyPair::generate().map_err(broken)?;
-        let certificate = certificate(&holder, &topology.name, (&key, GOOD_FOR_DAYS), &authority)
+        let certificate = certificate(&holder, &topology.name, &key, GOOD_FOR_DAYS, &authority)
             .map_err(broken)?;
         let (pem, secret) = (format!("{}.pem", holder.file), format!("{}.key", holder.file));
         write(&out.join(&pem), &certificate, 0o644)?;
@@ -155,7 +155,7 @@ fn authority(
 fn certificate(
     holder: &Holder,
     cluster: &str,
-    (key, days): (&KeyPair, u16),
+    key: &KeyPair, days: u16,
     authority: &Issuer<'_, KeyPair>,
 ) -> Result<String, rcgen::Error> {
     let mut names = holder.hosts.clone();

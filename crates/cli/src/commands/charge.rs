@@ -250,34 +250,34 @@ pub fn run(args: &Args, invocation: &Invocation) -> Result<(), Failure> {
             let request = if args.shared { request.shared() } else { request };
             let request = annotated(request, &args.annotation)?;
             let moved = Some((units(money.amount), money.currency));
-            send("collected", (request, moved), &args.key, &context)
+            send("collected", request, moved, &args.key, &context)
         }
         Command::Pay(args) => {
             let payer = context.account(&args.payer)?;
             let money = read_money(&args.amount, &args.currency)?;
             let request = ChargeRequest::pay(args.charge, payer, money);
             let moved = Some((units(money.amount), money.currency));
-            send("paid", (request, moved), &args.key, &context)
+            send("paid", request, moved, &args.key, &context)
         }
         Command::Close(args) => {
-            send("closed", (ChargeRequest::close(args.charge), None), &args.key, &context)
+            send("closed", ChargeRequest::close(args.charge), None, &args.key, &context)
         }
         Command::Settle(args) => {
-            send("settled", (ChargeRequest::settle(args.charge), None), &args.key, &context)
+            send("settled", ChargeRequest::settle(args.charge), None, &args.key, &context)
         }
         Command::Refund(args) => refund(args, &context),
         Command::Share(args) => {
             let shares =
                 args.shares.iter().map(|share| read_share(share, &args.currency, &context));
             let shares = shares.collect::<Result<Vec<_>, Failure>>()?;
-            send("shared", (ChargeRequest::share(args.charge, &shares), None), &args.key, &context)
+            send("shared", ChargeRequest::share(args.charge, &shares), None, &args.key, &context)
         }
         Command::ReturnShare(args) => {
             let partner = context.account(&args.account)?;
             let money = read_money(&args.amount, &args.currency)?;
             let request = ChargeRequest::return_share(args.charge, partner, money);
             let moved = Some((units(money.amount), money.currency));
-            send("returned", (request, moved), &args.key, &context)
+            send("returned", request, moved, &args.key, &context)
         }
         Command::Find(args) => find(args, &context),
         Command::Pending(args) => pending::run(args, &context),
@@ -351,7 +351,7 @@ fn find(args: &Find, context: &CliContext<'_>) -> Result<(), Failure> {
 
 fn send(
     what: &'static str,
-    (request, moved): (ChargeRequest, Option<(i64, Currency)>),
+    request: ChargeRequest, moved: Option<(i64, Currency)>,
     key: &KeyArg,
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {

@@ -552,7 +552,7 @@ async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> R
             operator.finish(&steps)
         }
         Command::MoveReplica { shard, from, to, change } => {
-            operator.move_replica(*shard, (*from, *to), change.yes).await
+            operator.move_replica(*shard, *from, *to, change.yes).await
         }
         Command::TransferLeader { shard, node, change } => {
             operator.transfer_leader(*shard, *node, change.yes).await
@@ -561,7 +561,7 @@ async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> R
         Command::Drain { node, change } => operator.set_drained(*node, true, change.yes).await,
         Command::Undrain { node, change } => operator.set_drained(*node, false, change.yes).await,
         Command::ReplaceNode { dead, node, address, change } => {
-            operator.replace_node(*dead, (*node, address), change.yes).await
+            operator.replace_node(*dead, *node, address, change.yes).await
         }
         Command::Restart { nodes, since, rolling } => {
             let due = Due::Since(since.unwrap_or_else(Timestamp::now));
@@ -569,13 +569,13 @@ async fn dispatch(command: &Command, mut operator: Operator, cluster: &str) -> R
         }
         Command::Upgrade { level, stay, rolling } => {
             let roll = rolling.roll(&[], Due::Below(*level));
-            operator.upgrade((*level, *stay), &roll, rolling.change.yes).await
+            operator.upgrade(*level, *stay, &roll, rolling.change.yes).await
         }
         Command::AcceptClock { change } => operator.accept_clock(change.yes).await,
         Command::RaiseLevel { level, change } => operator.raise_level(*level, change.yes).await,
         #[cfg(next_level)]
         Command::ExtendHold { hold, time, tenant, .. } => {
-            operator.extend_hold(*hold, (*time, *tenant)).await
+            operator.extend_hold(*hold, *time, *tenant).await
         }
         Command::RemoveNode { node, change } => operator.remove_node(*node, change.yes).await,
     }

@@ -169,7 +169,7 @@ impl<'a> CliContext<'a> {
         };
         let made = request.key().to_owned();
         let send = async |client: &Client| client.send(&request).await;
-        self.tell((made, key), currency, send).await
+        self.tell(made, key, currency, send).await
     }
 
     /// Like [`Self::send`], for any other call. `send` receives the key.
@@ -183,12 +183,12 @@ impl<'a> CliContext<'a> {
         let made = made.unwrap_or_else(client::new_key);
         let named = made.clone();
         let send = async |client: &Client| send(client, &named).await;
-        self.tell((made, key), currency.into(), send).await
+        self.tell(made, key, currency.into(), send).await
     }
 
     async fn tell(
         &self,
-        (made, key): (String, &KeyArg),
+        made: String, key: &KeyArg,
         currency: Option<Currency>,
         send: impl AsyncFnOnce(&Client) -> Result<Posted, client::Error>,
     ) -> Result<Sent, Failure> {

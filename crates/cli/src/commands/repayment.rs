@@ -212,13 +212,13 @@ fn send(args: &Send, context: &CliContext<'_>) -> Result<(), Failure> {
             "the amount is missing; pass AMOUNT with --currency, or --full, or --minimum",
         ));
     };
-    pay(args, (payer, read_money(amount, currency)?, args.portion()), None, context)
+    pay(args, payer, read_money(amount, currency)?, args.portion(), None, context)
 }
 
 /// Sends the repayment and prints it, with the bill if that determined the amount.
 fn pay(
     args: &Send,
-    (payer, money, portion): (AccountId, Money, Option<Portion>),
+    payer: AccountId, money: Money, portion: Option<Portion>,
     bill: Option<&Billed>,
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {

@@ -147,7 +147,7 @@ pub(super) fn set(args: &Set, context: &CliContext<'_>) -> Result<(), Failure> {
         }
         None => EndpointRequest::set_for(account, &args.url, filter),
     };
-    change("webhook set", &request, (&args.account, &args.key), context)
+    change("webhook set", &request, &args.account, &args.key, context)
 }
 
 fn read_header(path: &Path) -> Result<String, Failure> {
@@ -159,17 +159,17 @@ fn read_header(path: &Path) -> Result<String, Failure> {
 
 pub(super) fn stop(args: &Change, context: &CliContext<'_>) -> Result<(), Failure> {
     let request = EndpointRequest::stop(context.account(&args.account)?);
-    change("webhook stopped", &request, (&args.account, &args.key), context)
+    change("webhook stopped", &request, &args.account, &args.key, context)
 }
 
 pub(super) fn rotate(args: &Change, context: &CliContext<'_>) -> Result<(), Failure> {
     let request = EndpointRequest::rotate(context.account(&args.account)?);
-    change("keys rotated", &request, (&args.account, &args.key), context)
+    change("keys rotated", &request, &args.account, &args.key, context)
 }
 
 pub(super) fn replay(args: &Replay, context: &CliContext<'_>) -> Result<(), Failure> {
     let request = EndpointRequest::replay(context.account(&args.account)?, args.after);
-    change("replay scheduled", &request, (&args.account, &args.key), context)
+    change("replay scheduled", &request, &args.account, &args.key, context)
 }
 
 pub(super) fn show(args: &Read, context: &CliContext<'_>) -> Result<(), Failure> {
@@ -195,7 +195,7 @@ pub(super) fn secret(args: &Read, context: &CliContext<'_>) -> Result<(), Failur
 fn change(
     what: &'static str,
     request: &EndpointRequest,
-    (account, key): (&str, &KeyArg),
+    account: &str, key: &KeyArg,
     context: &CliContext<'_>,
 ) -> Result<(), Failure> {
     app::block_on(async {

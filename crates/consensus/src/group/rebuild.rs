@@ -120,7 +120,7 @@ impl Rebuild {
         &self,
         from: u64,
         kind: Kind,
-        (head, body): (&[u8], Option<&Bytes>),
+        head: &[u8], body: Option<&Bytes>,
     ) -> Result<Bytes, Refusal> {
         let mut receiver = self.receiver.lock().await;
         let is_last = kind == Kind::Install;
@@ -129,7 +129,7 @@ impl Rebuild {
             progress.installs = is_last;
         });
         if is_last {
-            let installed = self.install((from, head), &mut receiver).await;
+            let installed = self.install(from, head, &mut receiver).await;
             self.progress.send_modify(|progress| {
                 progress.installs = false;
                 progress.is_done |= installed.is_ok();
@@ -140,14 +140,14 @@ impl Rebuild {
             Some(body) if kind == Kind::Piece => {
                 receiver.piece(&self.state, from, (head, body)).await
             }
-            Some(_) | None => receiver.offered(&self.state, (from, head)).await,
+            Some(_) | None => receiver.offered(&self.state, from, head).await,
         };
         received(&self.state, taken)
     }
 
     async fn install(
         &self,
-        (from, head): (u64, &[u8]),
+        from: u64, head: &[u8],
         receiver: &mut Receiver,
     ) -> Result<Bytes, Refusal> {
         if self.progress.borrow().is_done {

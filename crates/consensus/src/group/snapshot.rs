@@ -227,14 +227,14 @@ impl Transfer<'_> {
         let opened = opened.map_err(|error| streaming_error(&error))?;
         let offered = opened.offers.encode();
         let offer = OfferId::of(&offered);
-        let mut next: Next = self.ask(Kind::Offer, (offered, Vec::new()), PIECE_TIMEOUT).await?;
+        let mut next: Next = self.ask(Kind::Offer, offered, Vec::new(), PIECE_TIMEOUT).await?;
         while let Next(Some((file, offset, len))) = next {
             let source = Arc::clone(&opened);
             let read = move || source.piece(file, offset, len);
             let chunk = self.offload.run(read).await.map_err(|error| streaming_error(&error))?;
             let Chunk { offset, bytes, crc, .. } = chunk;
             let head = codec::encode(&PieceHead { offer, file, offset, crc });
-            next = self.ask(Kind::Piece, (head, vec![bytes.into()]), PIECE_TIMEOUT).await?;
+            next = self.ask(Kind::Piece, head, vec![bytes.into()], PIECE_TIMEOUT).await?;
         }
         self.install(InstallRequest { vote, offer }).await
     }
@@ -268,7 +268,7 @@ impl Transfer<'_> {
     async fn ask<A: DeserializeOwned>(
         &self,
         kind: Kind,
-        (head, bodies): (Bytes, Vec<Bytes>),
+        head: Bytes, bodies: Vec<Bytes>,
         within: Duration,
     ) -> Result<A, StreamingError<Types>> {
         read_answer(self.call(kind, (head, bodies), within).await)
@@ -356,7 +356,7 @@ impl Receiver {
     pub(crate) async fn offered(
         &mut self,
         state: &GroupState,
-        (from, offer): (u64, &[u8]),
+        from: u64, offer: &[u8],
     ) -> Result<Next, StoreError> {
         let (id, offers) = (OfferId::of(offer), Offers::decode(state.id, offer)?);
         self.answered = None;

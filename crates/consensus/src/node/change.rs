@@ -203,7 +203,7 @@ impl Site {
         let now = Now::of(host)?;
         match change {
             Change::AddLearner { node, address } => {
-                self.add_learner(host, &now, (node, address)).await
+                self.add_learner(host, &now, node, address).await
             }
             Change::Voters { add, remove } => self.change_voters(host, &now, add, remove).await,
             Change::Remove { node } => remove(host, &now, node).await,
@@ -216,7 +216,7 @@ impl Site {
         &self,
         host: &Group,
         now: &Now,
-        (node, address): (u64, String),
+        node: u64, address: String,
     ) -> Result<Changed, ChangeError> {
         if now.members.contains_key(&node) {
             return self.is_same(node).map(|()| WAS_SO);

@@ -61,7 +61,7 @@ fn begin(site: &Site, peer: u64) -> watch::Sender<bool> {
     let link = site.peers.link(peer);
     for lane in Lane::ALL {
         let roster = Arc::clone(&site.peers.roster);
-        runtime::spawn(site.roads.keep_up((Arc::clone(&link), lane), roster, stop.subscribe()));
+        runtime::spawn(site.roads.keep_up(Arc::clone(&link), lane, roster, stop.subscribe()));
     }
     runtime::spawn(failover::watch_peer(
         Arc::clone(&site.responder),

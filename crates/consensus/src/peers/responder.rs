@@ -201,10 +201,10 @@ impl Responder {
         asker: Requester,
         group: GroupId,
         kind: Kind,
-        (head, bodies): (Bytes, Vec<Bytes>),
+        head: Bytes, bodies: Vec<Bytes>,
     ) -> Result<Bytes, Refusal> {
         match kind {
-            Kind::NodeHeartbeat => self.beat(asker, &head),
+            Kind::NodeHeartbeat => self.node_heartbeat(asker, &head),
             Kind::Recall => Ok(codec::encode(&self.recall(asker))),
             Kind::Heartbeat => self.heartbeat(group, &head, bodies).await,
             Kind::Vote => self.vote(asker, group, &head).await,
@@ -225,7 +225,7 @@ impl Responder {
             }
             Kind::Offer | Kind::Piece | Kind::Install if self.rebuilds.get(group).is_some() => {
                 let rebuild = self.rebuilds.get(group).ok_or(Refusal::NotRunning)?;
-                rebuild.answer(asker.node, kind, (&head, bodies.first())).await
+                rebuild.answer(asker.node, kind, &head, bodies.first()).await
             }
             Kind::OfferLead => {
                 let offers: Vec<LeadOffer> = read(&head)?;
@@ -240,7 +240,7 @@ impl Responder {
             Kind::Offer => {
                 let host = takes_snapshots(self.running_or_called(group)?)?;
                 let offered =
-                    host.receiver.lock().await.offered(&host.state, (asker.node, &head)).await;
+                    host.receiver.lock().await.offered(&host.state, asker.node, &head).await;
                 Operation::SnapshotOffered.reached();
                 received(&host.state, offered)
             }
@@ -328,22 +328,22 @@ impl Responder {
         }
     }
 
-    fn beat(&self, asker: Requester, head: &[u8]) -> Result<Bytes, Refusal> {
-        let beat: NodeHeartbeat = read(head)?;
+    fn node_heartbeat(&self, asker: Requester, head: &[u8]) -> Result<Bytes, Refusal> {
+        let heartbeat: NodeHeartbeat = read(head)?;
         self.peers.link(asker.node).unheard.end();
-        for (group, node, promise) in &beat.promises {
+        for (group, node, promise) in &heartbeat.promises {
             if *node != self.roster.node && self.roster.has_group(*group) {
                 self.witness.note(*group, *node, promise);
             }
         }
-        self.roster.hear(beat.nodes);
-        for (group, digests) in &beat.digests {
+        self.roster.hear(heartbeat.nodes);
+        for (group, digests) in &heartbeat.digests {
             self.note_established(*group);
             if let Some(host) = self.host(*group) {
                 self.compare(&host.state, asker.node, digests);
             }
         }
-        self.heed(&beat.foreign);
+        self.heed(&heartbeat.foreign);
         let may_lead = self.may_campaign() && self.has_room();
         let wall_ms = self.clock.reading().wall_ms;
         Ok(codec::encode(&HeartbeatAnswer {

@@ -71,7 +71,7 @@ impl Replica {
             Direction::OldestFirst => {
                 cold.scan((&lower, &upper), LogIndex(first.place.index), (sought, limit))
             }
-            Direction::NewestFirst => cold.scan_rev((&upper, &lower), Some(sought), limit),
+            Direction::NewestFirst => cold.scan_rev(&upper, &lower, Some(sought), limit),
         });
         let records = scanned.await.map_err(|error| self.failed(error))?;
         let older = window.slice(read(&records).map_err(|error| self.corrupt(error))?);

@@ -86,7 +86,7 @@ pub(crate) fn look_up(
         let sought = filter_of_name(&name);
         let value = if let ColdName::Newest(parent) = name {
             let (lower, upper) = ChildScan::newest(parent).key_range();
-            cold.last((&upper, &lower), sought)?
+            cold.last(&upper, &lower, sought)?
         } else {
             cold.get(&name.key(), sought)?
         };

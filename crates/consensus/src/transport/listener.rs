@@ -104,7 +104,7 @@ async fn answer(
     let answer = match Kind::from_number(question.kind) {
         Some(kind) => {
             responder
-                .answer(asker, GroupId::from_bits(group), kind, (question.head, question.bodies))
+                .answer(asker, GroupId::from_bits(group), kind, question.head, question.bodies)
                 .await
         }
         None => Err(Refusal::Unreadable),

@@ -158,14 +158,14 @@ impl SimNetwork {
         tokio::select! {
             biased;
             () = broken.notified() => {}
-            () = self.carry((from, to), queue, Way::Ask(asks)) => {}
-            () = self.carry((to, from), answered, Way::Answer(waiting)) => {}
+            () = self.carry(from, to, queue, Way::Ask(asks)) => {}
+            () = self.carry(to, from, answered, Way::Answer(waiting)) => {}
         }
         lock(&self.0.lanes).remove(&(from, to, lane));
     }
 
     /// Delivers a queue's messages until the queue closes.
-    async fn carry(&self, (from, to): (u64, u64), mut queue: mpsc::Receiver<Message>, way: Way) {
+    async fn carry(&self, from: u64, to: u64, mut queue: mpsc::Receiver<Message>, way: Way) {
         let mut last = elapsed();
         while let Some(message) = queue.recv().await {
             let Passage { copies, overtakes } = self.0.faults.passage(from, to);

@@ -284,14 +284,14 @@ async fn nodes_that_share_no_group_write_to_each_other() {
     cluster.join(4).await.unwrap();
     cluster.add_voter(1, 4).await;
     for node in [1, 4] {
-        let mailbox: BatchHandler = Arc::new(|_, letter| Box::pin(std::future::ready(letter)));
+        let mailbox: BatchHandler = Arc::new(|_, payload| Box::pin(std::future::ready(payload)));
         cluster.nodes[&node].node.handle_batches(mailbox);
     }
     for (from, to, shard) in [(1, 4, 1), (4, 1, 0)] {
         let lane = cluster.nodes[&from].node.shard_lane();
         holds("a batch is answered", async || {
-            let letter = Bytes::from_static(b"letter");
-            lane.send(to, shard, letter.clone(), Duration::from_secs(1)).await == Ok(letter)
+            let payload = Bytes::from_static(b"payload");
+            lane.send(to, shard, payload.clone(), Duration::from_secs(1)).await == Ok(payload)
         })
         .await;
     }

@@ -90,6 +90,6 @@ impl Reads {
         let (account, _) = self.account_by_id(context.tenant, merchant, options).await?;
         let asking =
             merchant.all_buckets().map(|bucket| self.bucket(context.tenant, bucket, options));
-        Ok(convert::pending_balance((merchant, account.currency), try_join_all(asking).await?))
+        Ok(convert::pending_balance(merchant, account.currency, try_join_all(asking).await?))
     }
 }

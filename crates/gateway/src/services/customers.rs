@@ -123,7 +123,7 @@ impl Api {
         let currency = self.currency_of(grant, account, caller).await?;
         let key = convert::key(key).map_err(refused)?;
         let id = named_account("account", account, grant.context()).map_err(refused)?;
-        let make = customer_intent((key, grant.context().tenant), id, currency);
+        let make = customer_intent(key, grant.context().tenant, id, currency);
         ignore_existing(self.carry_out(Ok(make), caller.deadline).await)
     }
 
@@ -157,7 +157,7 @@ impl Api {
         let said = in_time(asked, caller.deadline).await;
         let CardBill { bill, currency } = known_card(said, "name")?;
         let now = self.now(caller.deadline).await?;
-        Ok(convert::bill(named, (bill, currency), &*self.reads.known(grant.context())?, now))
+        Ok(convert::bill(named, bill, currency, &*self.reads.known(grant.context())?, now))
     }
 }
 

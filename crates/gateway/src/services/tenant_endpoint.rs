@@ -133,7 +133,7 @@ impl TenantEndpoint<'_> {
     }
 
     fn intent(&self, slot: Slot, key: Option<&str>, action: &Action) -> Result<Intent, Status> {
-        convert::act((self.grant.tenant, slot), key, action).map_err(refused)
+        convert::act(self.grant.tenant, slot, key, action).map_err(refused)
     }
 
     async fn send(&self, intent: Intent) -> Result<v1::Posted, Status> {

@@ -156,8 +156,8 @@ pub(super) struct Victim {
 pub(super) async fn strike(
     plan: &Plan,
     cluster: Option<&Cluster>,
-    (load, seen): (&SharedLoad, &RefCell<Seen>),
-    (over, asked): (&Notify, &Notify),
+    load: &SharedLoad, seen: &RefCell<Seen>,
+    over: &Notify, asked: &Notify,
 ) -> anyhow::Result<Vec<InjectedFault>> {
     let Some(cluster) = cluster else { return Ok(Vec::new()) };
     let clock = load.borrow().clock;

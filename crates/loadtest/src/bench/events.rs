@@ -82,15 +82,15 @@ impl Expected {
 
     /// Requires exactly one such event.
     pub(super) fn once(&mut self, account: u32, order: &str, word: &str) {
-        self.note(account, (order, word), true);
+        self.note(account, order, word, true);
     }
 
     /// Allows at most one such event.
     pub(super) fn perhaps(&mut self, account: u32, order: &str, word: &str) {
-        self.note(account, (order, word), false);
+        self.note(account, order, word, false);
     }
 
-    fn note(&mut self, account: u32, (order, word): (&str, &str), must: bool) {
+    fn note(&mut self, account: u32, order: &str, word: &str, must: bool) {
         if account < self.first {
             self.accounts.entry(account).or_default().insert(change(order, word), must);
         }
@@ -114,7 +114,7 @@ pub(super) async fn check_repaid(reader: &Reader, customers: &[AccountId], verdi
 /// Checks that the posting events of a run's first accounts add up to their balances.
 pub(super) async fn check_some(
     reader: &Reader,
-    (intents, requests): (Intents, u64),
+    intents: Intents, requests: u64,
     verdict: &mut Verdict,
 ) {
     if verdict.is_violated() || verdict.undecided > 0 {

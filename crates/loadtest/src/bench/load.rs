@@ -161,7 +161,7 @@ pub(super) type SharedLoad = Rc<RefCell<Load>>;
 
 impl Load {
     pub(super) fn new(
-        (intents, envelopes): (Intents, Envelopes),
+        intents: Intents, envelopes: Envelopes,
         keys: Keys,
         pace: Pace,
         calls: Calls,
@@ -557,7 +557,7 @@ mod tests {
         let intents = Intents { seed: 1, accounts: 10, ..Intents::default() };
         let keys = Keys::new(KeyOrder::Ordered, intents);
         Load::new(
-            (intents, Envelopes::none()),
+            intents, Envelopes::none(),
             keys,
             Pace { until, rhythm: rate.map(RateSchedule::steady), retries: true },
             Calls::up_to(0),

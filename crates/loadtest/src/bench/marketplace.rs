@@ -50,13 +50,13 @@ impl Buyer {
 
 impl Caller for Buyer {
     async fn call(&mut self, transfer: &Transfer) -> AttemptResult {
-        buy((&self.lane, &self.method), self.intents, transfer).await
+        buy(&self.lane, &self.method, self.intents, transfer).await
     }
 }
 
 /// Sends the purchase that begins with a transfer, under that transfer's key.
 pub(super) async fn buy(
-    (lane, method): (&Lane, &MethodHead),
+    lane: &Lane, method: &MethodHead,
     intents: Intents,
     transfer: &Transfer,
 ) -> AttemptResult {

@@ -156,7 +156,7 @@ impl Asker<'_> {
         if self.load.intents.is_marketplace {
             let calls = open.iter().map(|(n, _)| async {
                 let transfer = self.load.transfer(*n);
-                marketplace::buy((self.lane, &self.method), self.load.intents, &transfer).await
+                marketplace::buy(self.lane, &self.method, self.load.intents, &transfer).await
             });
             return Some(join_all(calls).await);
         }

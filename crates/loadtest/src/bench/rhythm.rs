@@ -115,7 +115,7 @@ impl RateSchedule {
 
     /// The remaining schedule from time `from`, at which request `first` starts, at `percent` of
     /// the planned rates.
-    pub(super) fn rest(&self, (mut first, from): (u64, u64), percent: u64) -> Self {
+    pub(super) fn rest(&self, mut first: u64, from: u64, percent: u64) -> Self {
         let mut rest: Vec<Part> = Vec::new();
         for part in self.0.iter().skip(self.part_at(from)) {
             let begins = part.begins.max(from);
@@ -198,7 +198,7 @@ mod tests {
         assert_eq!(worst.as_secs(), 45 + 8);
 
         // Double the rate from five seconds before the long tail.
-        let rest = rhythm.rest((7, 65_000_000_000), 200);
+        let rest = rhythm.rest(7, 65_000_000_000, 200);
         let starts = [7, 8, 10_007, 10_008].map(|n| rest.start(n) / 1_000);
         assert_eq!(starts, [65_000_000, 65_000_500, 70_000_000, 70_002_000]);
     }

@@ -96,7 +96,7 @@ impl Stage<'_> {
 
         self.screen.say(format_args!("reading the ledger's record …"));
         let mut gap = scene.gap;
-        let mut verdict = match self.judge_flow(&load, &scene, (cluster.as_ref(), wallets)).await? {
+        let mut verdict = match self.judge_flow(&load, &scene, cluster.as_ref(), wallets).await? {
             Some(judged) => {
                 summary = summary.of_flow(judged.ended);
                 gap = judged.gap;
@@ -115,7 +115,7 @@ impl Stage<'_> {
             }
         };
         if cluster.is_some() {
-            events::check_some(&scene.reader, (load.intents, load.count()), &mut verdict).await;
+            events::check_some(&scene.reader, load.intents, load.count(), &mut verdict).await;
         }
         if let Some(midnight) = &midnight {
             midnight.reported(&scene.reader, &mut verdict).await;
@@ -234,7 +234,7 @@ impl Stage<'_> {
         let intents = self.intents()?;
         let wallets = self.open_accounts(gate, cluster, intents).await?;
         let sender =
-            intents.rush.map(|rush| Sender::to(gate, (intents, rush), self.plan.count_max()));
+            intents.rush.map(|rush| Sender::to(gate, intents, rush, self.plan.count_max()));
         let sender = sender.transpose()?;
         let envelopes = match &sender {
             Some(sender) => sender.first().await.context("sending the first envelopes")?,
@@ -253,10 +253,10 @@ impl Stage<'_> {
         let Plan { until, retries, .. } = *self.plan;
         let pace = Pace { until, rhythm: self.plan.rhythm(), retries };
         let calls = Calls::up_to(self.plan.calls_max);
-        let load = Rc::new(RefCell::new(Load::new((intents, envelopes), keys, pace, calls, clock)));
+        let load = Rc::new(RefCell::new(Load::new(intents, envelopes, keys, pace, calls, clock)));
         let (over, asked) = (Notify::new(), Notify::new());
 
-        let mut workers = self.workers(&load, gate, (cluster, wallets.as_ref()))?;
+        let mut workers = self.workers(&load, gate, cluster, wallets.as_ref())?;
         if let Some((sender, rush)) = sender.zip(intents.rush) {
             workers.extend(self.others_in_rush(&load, gate, sender, rush)?);
         }
@@ -264,7 +264,7 @@ impl Stage<'_> {
             join_all(workers).await;
             over.notify_one();
         };
-        let strike = chaos::strike(self.plan, cluster, (&load, &seen), (&over, &asked));
+        let strike = chaos::strike(self.plan, cluster, &load, &seen, &over, &asked);
         let is_live = self.plan.is_festival() && self.screen.progress_is_live();
         let nodes = watch::nodes(cluster, self.plan.shards, clock, &seen, is_live);
         let auditor = self.plan.is_festival().then(|| Reader::to(gate)).transpose()?;
@@ -328,7 +328,7 @@ impl Stage<'_> {
         &self,
         load: &SharedLoad,
         gate: &GatewayAddress,
-        (cluster, wallets): (Option<&Cluster>, Option<&Rc<Wallets>>),
+        cluster: Option<&Cluster>, wallets: Option<&Rc<Wallets>>,
     ) -> anyhow::Result<Vec<Worker>> {
         let mut workers: Vec<Worker> = Vec::new();
         let method = Rc::new(MethodHead::new(gate, unary::PATH)?);

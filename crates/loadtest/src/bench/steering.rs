@@ -70,7 +70,7 @@ impl Steering {
         let rate_percent = self.rate_percent();
         if rate_percent != before {
             let from = now.saturating_add(LOOK_AFTER_NS);
-            self.rhythm = Some(planned.rest((next, from), self.percent));
+            self.rhythm = Some(planned.rest(next, from, self.percent));
         }
         self.steered.push(Steered { at_ms: now / 1_000_000, press, rate_percent });
     }

@@ -65,12 +65,12 @@ impl<'a> Shares<'a> {
         let number = u32::try_from(self.emptied.len()).expect("fewer than four billion envelopes");
         let account = self.intents.accounts.saturating_add(number);
         let sender = rush.sender(number, self.intents.accounts);
-        move_money(balances, (sender, account), rush.total());
+        move_money(balances, sender, account, rush.total());
 
         let mut rest = rush.total();
         for (receiver, amount) in envelope.shares.iter().copied() {
             rest = rest.saturating_sub(amount);
-            move_money(balances, (account, receiver), amount);
+            move_money(balances, account, receiver, amount);
             self.share(Claim { envelope: number, receiver }, amount);
         }
         self.whole.looked_at(1);
@@ -151,7 +151,7 @@ impl<'a> Shares<'a> {
     }
 }
 
-fn move_money(balances: &mut Balances, (debit, credit): (u32, u32), amount: u64) {
+fn move_money(balances: &mut Balances, debit: u32, credit: u32, amount: u64) {
     balances.moved(&Line { account: debit, counter: credit, amount, is_debit: true });
     balances.moved(&Line { account: credit, counter: debit, amount, is_debit: false });
 }

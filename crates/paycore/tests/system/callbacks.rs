@@ -150,7 +150,7 @@ fn each_event_is_delivered_and_streamed_once() {
         &cluster,
         shop.merchant,
         &arrived[0],
-        (&secret.signing[0], &secret.sealing[0]),
+        &secret.signing[0], &secret.sealing[0],
     );
     a_posting_alone_is_sent_unless_they_are_left_out(&shop);
 }
@@ -265,7 +265,7 @@ fn opened_by_others(
     cluster: &Cluster,
     account: AccountId,
     message: &Message,
-    (signing, sealing): (&str, &str),
+    signing: &str, sealing: &str,
 ) {
     let Some(python) = std::env::var_os("PAYCORE_TEST_PYTHON") else {
         eprintln!(

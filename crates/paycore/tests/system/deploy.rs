@@ -314,7 +314,7 @@ fn kubernetes_uses_existing_commands_and_flags() {
     let gateways = object("Deployment", "paycore-gateway");
     for (workload, name) in [(set, "paycore-node"), (gateways, "paycore-gateway")] {
         let (service, budget) = (object("Service", name), object("PodDisruptionBudget", name));
-        check_workload(&workload, (&service, &topology));
+        check_workload(&workload, &service, &topology);
         assert_eq!(budget["spec"]["maxUnavailable"], 1, "{name}");
         assert_eq!(
             budget["spec"]["selector"]["matchLabels"], service["spec"]["selector"],
@@ -334,7 +334,7 @@ fn kubernetes_uses_existing_commands_and_flags() {
 }
 
 /// Checks a workload's flags, settings, ports and probes, and that it has minimal privileges.
-fn check_workload(workload: &Value, (service, topology): (&Value, &toml::Table)) {
+fn check_workload(workload: &Value, service: &Value, topology: &toml::Table) {
     let name = workload["metadata"]["name"].as_str().unwrap();
     let template = &workload["spec"]["template"];
     let labels = template["metadata"]["labels"].as_object().unwrap();

@@ -88,7 +88,7 @@ impl Scene {
         let mut stage = Stage { bank: &mut self.bank, home, away };
         let plan = stage.plan(operation);
         self.flush_channels(home, away);
-        let first = self.ask_while_one_dies(number, step, (home, away), &plan.request);
+        let first = self.ask_while_one_dies(number, step, home, away, &plan.request);
         let again = self.bank.ask(&plan.request);
         assert_eq!(said(&first), said(&again), "one outcome");
         assert!(is_replayed(&again), "the second time: {again:?}");
@@ -136,7 +136,7 @@ impl Scene {
         &mut self,
         number: usize,
         step: Step,
-        (home, away): (u16, u16),
+        home: u16, away: u16,
         request: &Request,
     ) -> Result<Posted, Error> {
         let (bank, cluster) = (&self.bank, &mut self.cluster);

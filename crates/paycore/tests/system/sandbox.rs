@@ -46,7 +46,7 @@ impl Drop for Python {
 }
 
 /// Runs against the example receiver, after a replacement in its source.
-fn run_example((old, new): (&str, &str), flags: &str, failing: &[u64]) -> Value {
+fn run_example(old: &str, new: &str, flags: &str, failing: &[u64]) -> Value {
     let home = tempfile::tempdir().unwrap();
     let keys = String::from_utf8(sandbox(home.path(), "keys").stdout).unwrap();
     let source = include_str!("../../../../examples/receiver.py").replacen(old, new, 1);
@@ -76,7 +76,7 @@ fn a_receiver_that_accepts_everything_fails_five_scenarios() {
 #[test]
 #[ignore = "needs Python with standardwebhooks and cryptography; run by `make ignored`"]
 fn the_example_receiver_passes_all_scenarios_and_the_gate() {
-    let report = run_example(("", ""), "", &[]);
+    let report = run_example("", "", "", &[]);
     assert_eq!(report["summary"]["passed"], 30);
 
     let cluster = Cluster::builder().start();
@@ -94,6 +94,6 @@ fn the_example_receiver_passes_all_scenarios_and_the_gate() {
 #[test]
 #[ignore = "needs Python with standardwebhooks and cryptography; run by `make ignored`"]
 fn each_missing_check_fails_its_own_scenarios() {
-    run_example((" PRIMARY KEY", ""), SENSITIVE, &[3, 7, 28]);
-    run_example(("webhook.verify(body, dict(self.headers))", "pass"), SENSITIVE, &[6, 8]);
+    run_example(" PRIMARY KEY", "", SENSITIVE, &[3, 7, 28]);
+    run_example("webhook.verify(body, dict(self.headers))", "pass", SENSITIVE, &[6, 8]);
 }

@@ -59,7 +59,7 @@ fn settled_charges_leave_memory_and_can_still_be_refunded() {
 
     let tills = [(); 2].map(|()| Till::open(&cluster));
     let [small, large] = [(0, few), (few, many)].map(|(before, total)| {
-        settle(&cluster, &tills, (before, total));
+        settle(&cluster, &tills, before, total);
         shorten_log_tail(&mut cluster, total);
         measure(&mut cluster, total)
     });
@@ -113,7 +113,7 @@ impl EarlyCharge {
 }
 
 /// Settles the charges `from..to`. One till prepares its next frames while the other waits.
-fn settle(cluster: &Cluster, tills: &[Till; 2], (from, to): (u64, u64)) {
+fn settle(cluster: &Cluster, tills: &[Till; 2], from: u64, to: u64) {
     let (began, node, middle) = (Instant::now(), &cluster.address(1), from.midpoint(to));
     std::thread::scope(|scope| {
         scope.spawn(|| tills[0].settle(node, from..middle));

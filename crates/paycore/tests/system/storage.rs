@@ -98,7 +98,7 @@ fn any_corruption_is_found_reported_and_repaired() {
     let mut ends: BTreeMap<&str, u32> = BTreeMap::new();
     for (number, case) in rounds.iter().enumerate() {
         let ended = (1..=TRIES_MAX).find_map(|time| {
-            damage_one(&mut cluster, *case, (&format!("{number}.{time}"), &old), &mut dice)
+            damage_one(&mut cluster, *case, &format!("{number}.{time}"), &old, &mut dice)
         });
         let ended = ended.unwrap_or_else(|| panic!("{case:?}: never anything that was needed"));
         *ends.entry(ended).or_default() += 1;
@@ -111,11 +111,11 @@ fn any_corruption_is_found_reported_and_repaired() {
 fn damage_one(
     cluster: &mut Cluster,
     (which, damage, expected): Case,
-    (name, old): (&str, &Path),
+    name: &str, old: &Path,
     dice: &mut Dice,
 ) -> Option<&'static str> {
     let victim = 1 + dice.below(3);
-    grow(cluster, (victim, which), old, name);
+    grow(cluster, victim, which, old, name);
     let load_name = format!("load-{name}");
     let load = cluster.begin_load("--count 1500", &load_name);
     let before = applied(cluster, victim);
@@ -123,7 +123,7 @@ fn damage_one(
     cluster.kill_node(victim);
     let kept = cluster.home.path().join("kept");
     copy(&cluster.data(victim), &kept);
-    let struck = strike(&cluster.data(victim), (which, damage), old, dice);
+    let struck = strike(&cluster.data(victim), which, damage, old, dice);
     // Ignore the log of earlier runs.
     let from = cluster.log_of(&format!("n{victim}")).len();
     cluster.start_node(victim);
@@ -253,7 +253,7 @@ fn grow_until(
 
 /// Makes transfers until a node has this kind of file, and the old copy of its shard is behind the
 /// purged log. `name` must be unique.
-fn grow(cluster: &Cluster, (node, which): (u64, Which), old: &Path, name: &str) {
+fn grow(cluster: &Cluster, node: u64, which: Which, old: &Path, name: &str) {
     let data = cluster.data(node);
     let shard = data.join("shard-00");
     let is_there = || match which {
@@ -289,7 +289,7 @@ fn the_scrubber_finds_corruption_while_a_node_runs() {
     let cases = [(1, Which::Volume), (2, Which::OldGeneration), (3, Which::OldSegment)];
     for (victim, which) in sample::choose(2, cases) {
         let old = cluster.data(victim).join("shard-00");
-        grow(&cluster, (victim, which), &old, &format!("{which:?}"));
+        grow(&cluster, victim, which, &old, &format!("{which:?}"));
         let passes = cluster.settled();
         let data = cluster.data(victim);
         let reports_damage = |cluster: &Cluster| {
@@ -297,7 +297,7 @@ fn the_scrubber_finds_corruption_while_a_node_runs() {
             !page.contains("paycore_disk_damage_timestamp_seconds 0\n")
         };
         assert!(!reports_damage(&cluster));
-        let struck = strike(&data, (which, Damage::Flip), &data, &mut dice).unwrap();
+        let struck = strike(&data, which, Damage::Flip, &data, &mut dice).unwrap();
         if which == Which::OldSegment {
             until("the node has stopped", || data.join("DAMAGE_FOUND").exists().then_some(()));
             assert!(reports_damage(&cluster), "it waits for a scrape, since it cannot start again");

@@ -316,9 +316,9 @@ impl Run {
         }
         let after = self.shards[usize::from(to)].ledger.inbox(from);
         let acked = self.shards[usize::from(from)].ledger.inbox(to);
-        let mail: Vec<_> = self.shards[usize::from(from)].ledger.outbox(to, after).collect();
+        let messages: Vec<_> = self.shards[usize::from(from)].ledger.outbox(to, after).collect();
         let books = AccountId::in_slot(0, Slot::new(to * 1_366).unwrap());
-        for numbered in mail {
+        for numbered in messages {
             let message = Some((numbered.number, numbered.message));
             let deliver = Command::Deliver { books, from, acked, message };
             let decided = self.shards[usize::from(to)].decide(vec![request(0, deliver)]);

@@ -132,7 +132,7 @@ impl Sender {
     ) -> Result<Response, DeliveryFailure> {
         let message = serialize(&event, &target.keys).ok_or(DeliveryFailure::Internal)?;
         let (id, time) = (id.to_string(), real_time_s());
-        let signature = sign(&target.keys, (&id, time), &message);
+        let signature = sign(&target.keys, &id, time, &message);
         let mut headers = target.headers.clone();
         headers.insert("webhook-timestamp", time.into());
         for (name, value) in [("webhook-id", id), ("webhook-signature", signature)] {
@@ -169,7 +169,7 @@ fn serialize(event: &v1::Event, keys: &[EndpointKeys]) -> Option<Vec<u8>> {
 }
 
 /// The signatures of a message, as Standard Webhooks writes them.
-fn sign(keys: &[EndpointKeys], (id, time): (&str, u64), message: &[u8]) -> String {
+fn sign(keys: &[EndpointKeys], id: &str, time: u64, message: &[u8]) -> String {
     let time = i64::try_from(time).unwrap_or(i64::MAX);
     let sign = |keys: &EndpointKeys| {
         Webhook::from_bytes(keys.signing.to_vec()).ok()?.sign(id, time, message).ok()

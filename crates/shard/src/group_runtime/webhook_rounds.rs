@@ -34,7 +34,7 @@ pub(super) async fn find(
     };
     let found = match body.part() {
         Some(part) => {
-            tenant_webhooks::find(replica, endpoint.tenant, (&body, part), &wanted).await?
+            tenant_webhooks::find(replica, endpoint.tenant, &body, part, &wanted).await?
         }
         None => Found::Events(account_events(replica, endpoint, &wanted).await?),
     };

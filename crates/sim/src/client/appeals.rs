@@ -19,7 +19,7 @@ impl Client {
         let order = self.open_score(visit.customer).await;
         let ask = |action: Action| Command::Act { order, action: action.encode() };
         let [first, second] = [(); 2]
-            .map(|()| debts::default(order, DEBT, (self.fresh_number(), self.account().slot())));
+            .map(|()| debts::default(order, DEBT, self.fresh_number(), self.account().slot()));
         self.must(first).await;
         self.await_incident(order, 1).await;
 

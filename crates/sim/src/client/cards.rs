@@ -25,7 +25,7 @@ impl Client {
         }
         let account = self.account();
         let card = self.bind_debit_card(account).await;
-        self.move_money(account, (Kind::TopUp, card, None), OPENING / 5).await;
+        self.move_money(account, Kind::TopUp, card, None, OPENING / 5).await;
     }
 
     /// Withdraws from an account to its card, for the minimum fee or a percentage.
@@ -35,7 +35,7 @@ impl Client {
         }
         let account = self.account();
         let card = self.bind_debit_card(account).await;
-        self.move_money(account, (Kind::Withdrawal, card, None), OPENING / 5).await;
+        self.move_money(account, Kind::Withdrawal, card, None, OPENING / 5).await;
     }
 
     /// Repays a credit card from a debit card, for a fee. Either of the two payments may fail.
@@ -47,7 +47,7 @@ impl Client {
         let from = self.bind_debit_card(account).await;
         let to = self.bank_card("tok_1".to_owned());
         let card = self.bind(account, CardId(1), to).await;
-        self.move_money(account, (Kind::Repayment, card, Some(from)), REPAID_MAX).await;
+        self.move_money(account, Kind::Repayment, card, Some(from), REPAID_MAX).await;
     }
 
     /// Sets up autopay of a card's bill, in the same minute as [`Self::autopay`]. The wallet covers
@@ -82,7 +82,7 @@ impl Client {
     async fn move_money(
         &mut self,
         account: AccountId,
-        (kind, card, from): (Kind, CardId, Option<CardId>),
+        kind: Kind, card: CardId, from: Option<CardId>,
         most: u64,
     ) {
         let order = customer_of(TenantId(0), account);

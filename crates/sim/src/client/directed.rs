@@ -29,7 +29,7 @@ impl Client {
         let each = named.iter().map(|(&receiver, &amount)| Share { receiver, amount }).collect();
         let terms = Terms { sender, total, shares, split: Split::Directed(each) }.encode();
         let order = self.order(AccountKind::Envelope, slot);
-        if !self.make_and_pay((order, terms), (sender, total)).await {
+        if !self.make_and_pay(order, terms, sender, total).await {
             return;
         }
         let one_stays_away = self.session.rng.happens(500);

@@ -32,7 +32,7 @@ impl Client {
         let (order, terms) = self.lucky_envelope();
         let ttl_ms = self.session.rng.between(BRIEF_MS.0, BRIEF_MS.1);
         let encoded = terms.encode_lasting(ttl_ms);
-        if !self.make_and_pay((order, encoded), (terms.sender, terms.total)).await {
+        if !self.make_and_pay(order, encoded, terms.sender, terms.total).await {
             return;
         }
         let claims = (0..terms.shares).map(|_| {
@@ -105,7 +105,7 @@ impl Client {
         let total = Amount::from_minor(UNCLAIMED).expect("the amount is positive");
         let terms = Terms { sender, total, shares: 1, split: Split::Even }.encode();
         let envelope = self.order(AccountKind::Envelope, slot);
-        if !self.make_and_pay((envelope, terms), (sender, total)).await {
+        if !self.make_and_pay(envelope, terms, sender, total).await {
             return;
         }
         let claim = self.claim_for(envelope, account);

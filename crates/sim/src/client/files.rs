@@ -147,12 +147,12 @@ impl Client {
         };
         let now = Time(self.draw.calendar().honest_ms());
         let date = BusinessDate::at(now.minus_ms(number.saturating_mul(DAY_MS)));
-        let settle = settlement((flow, date), minor, now);
+        let settle = settlement(flow, date, minor, now);
         if let Command::Make { order, .. } = &settle {
             self.bank().announce(*order);
         }
         self.tell(&settle).await;
-        self.ask(settlement((flow, date), minor.saturating_add(1), now)).await;
+        self.ask(settlement(flow, date, minor.saturating_add(1), now)).await;
     }
 
     /// Sends a command under several keys at once, and then under one more.
@@ -183,7 +183,7 @@ impl Client {
 }
 
 /// The command that a gateway builds to settle one direction of a bank day.
-fn settlement((flow, date): (Flow, BusinessDate), minor: u64, now: Time) -> Command {
+fn settlement(flow: Flow, date: BusinessDate, minor: u64, now: Time) -> Command {
     let asked = v1::SettleBankDayRequest {
         idempotency_key: NO_KEY.to_owned(),
         bank: BANK.to_owned(),

@@ -92,8 +92,8 @@ impl Client {
     /// Creates an order and pays it. Returns whether both succeeded.
     pub(super) async fn make_and_pay(
         &mut self,
-        (order, terms): (OrderId, Vec<u8>),
-        (debit, amount): (AccountId, Amount),
+        order: OrderId, terms: Vec<u8>,
+        debit: AccountId, amount: Amount,
     ) -> bool {
         if !self.make(order, terms).await {
             return false;
@@ -112,7 +112,7 @@ impl Client {
         let (receiver, amount) = (self.other_than(sender), self.amount(OPENING / 20));
         let terms = offer::Terms { sender, receiver, amount }.encode();
         let order = self.order(AccountKind::Offer, receiver.slot());
-        if !self.make_and_pay((order, terms), (sender, amount)).await {
+        if !self.make_and_pay(order, terms, sender, amount).await {
             return;
         }
         let words = self.session.rng.below(5);
@@ -153,11 +153,11 @@ impl Client {
         // Card-paid charges are not settled here, so no fee would be taken.
         if fee == Rate::ZERO && self.session.rng.happens(200) {
             if self.make(order, terms).await {
-                self.pay_by_card(order, (payer, amount)).await;
+                self.pay_by_card(order, payer, amount).await;
             }
             return;
         }
-        if !self.make_and_pay((order, terms), (payer, amount)).await {
+        if !self.make_and_pay(order, terms, payer, amount).await {
             return;
         }
         let (mut actions, mut shares) = (vec![merchant::Action::Settle], Vec::new());
@@ -193,7 +193,7 @@ impl Client {
 
     /// Pays a charge by card while the merchant refunds parts of it. The merchant then closes it,
     /// which shows for certain whether it was paid.
-    async fn pay_by_card(&mut self, order: OrderId, (payer, amount): (AccountId, Amount)) {
+    async fn pay_by_card(&mut self, order: OrderId, payer: AccountId, amount: Amount) {
         let card = self.bank_card(bank::paying_token_of(payer));
         let from = Some(self.bind(payer, CardId(3), card).await);
         let (payee, currency) = (order.payee(), Currency::CNY);
@@ -251,7 +251,7 @@ impl Client {
             repayment::Terms { kind, account: payer, amount, fee, from, to, payee, counted }
                 .encode();
         let order = self.order(AccountKind::Repayment, slot);
-        let _remembered = self.make_and_pay((order, terms), (payer, amount)).await;
+        let _remembered = self.make_and_pay(order, terms, payer, amount).await;
     }
 
     /// Sets up autopay for the one minute that begins during the fault phase.

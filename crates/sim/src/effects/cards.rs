@@ -22,7 +22,7 @@ impl Effects {
     /// Money that no card receives goes to the account, including the fee.
     pub(super) fn move_with_card(
         &mut self,
-        (account, posted): (AccountId, Posted),
+        account: AccountId, posted: Posted,
         wanted: &Wanted,
         bank: &Bank,
     ) {
@@ -30,7 +30,7 @@ impl Effects {
         let (work, amount) = (work_of(wanted), wanted.amount.minor());
         let taken = bank.made(order, Flow::FromCard);
         let fee = if work == Work::CardRepayment {
-            self.repayment_fee((account, posted.at), amount, taken)
+            self.repayment_fee(account, posted.at, amount, taken)
         } else if work == Work::Withdrawal {
             card_fee(amount)
         } else {
@@ -102,7 +102,7 @@ impl Effects {
     /// bound. Within them, it is what the bank was asked to debit beyond the amount.
     fn repayment_fee(
         &mut self,
-        (account, at): (AccountId, Time),
+        account: AccountId, at: Time,
         amount: u64,
         taken: Option<u64>,
     ) -> u64 {

@@ -50,17 +50,17 @@ impl Effects {
 /// The part of a charge's fee that corresponds to `minor` of its amount.
 fn charge_fee(terms: &merchant::Terms, minor: u64) -> u64 {
     let paid = terms.amount.minor();
-    part_of(part_of(paid, (terms.fee.ppm().into(), PPM)), (minor, paid))
+    part_of(part_of(paid, terms.fee.ppm().into(), PPM), minor, paid)
 }
 
 /// The fee for moving `minor` to a card: 0.1 %, at least the minimum, and zero for a zero amount.
 pub(super) fn card_fee(minor: u64) -> u64 {
-    if minor == 0 { 0 } else { part_of(minor, (1, 1_000)).max(CARD_FEE_MIN) }
+    if minor == 0 { 0 } else { part_of(minor, 1, 1_000).max(CARD_FEE_MIN) }
 }
 
 /// A fraction of an amount, rounded half up to a minor unit. A run's amounts are far too small to
 /// overflow.
-fn part_of(minor: u64, (parts, whole): (u64, u64)) -> u64 {
+fn part_of(minor: u64, parts: u64, whole: u64) -> u64 {
     let twice = minor.saturating_mul(parts).saturating_mul(2);
     twice.saturating_add(whole).checked_div(whole.saturating_mul(2)).unwrap_or(0)
 }

@@ -25,7 +25,7 @@ impl Effects {
             }
             let clearing = clearing_id(surprise.booked_by);
             for (_, command) in done {
-                self.clear((clearing, surprise), command);
+                self.clear(clearing, surprise, command);
             }
             if !self.cleared.contains_key(&clearing) {
                 self.in_suspense.push(surprise);
@@ -38,7 +38,7 @@ impl Effects {
     }
 
     /// Applies a successful command, if it cleared this payment.
-    fn clear(&mut self, (clearing, surprise): (OrderId, Surprise), command: &Command) {
+    fn clear(&mut self, clearing: OrderId, surprise: Surprise, command: &Command) {
         if let Command::Act { order, action } = command
             && *order == clearing
             && let Ok(Action::Release(receiver)) = codec::get_hot(action)

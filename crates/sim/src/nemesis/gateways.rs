@@ -82,10 +82,10 @@ impl Nemesis {
             if is_from_all || self.rng.happens(500) {
                 self.note(format_args!("gateway {id} is cut off from node {node}"));
                 if there {
-                    self.cluster.sky.cut(id, node);
+                    self.cluster.network_faults.cut(id, node);
                 }
                 if back {
-                    self.cluster.sky.cut(node, id);
+                    self.cluster.network_faults.cut(node, id);
                 }
             }
         }

@@ -29,11 +29,11 @@ impl Nemesis {
             Lasting::Minority => self.harm_minority().await,
         }
         simulated::sleep(PROBES_FAIL_AFTER).await;
-        let sky = self.cluster.sky.clone();
+        let network_faults = self.cluster.network_faults.clone();
         self.cluster
             .plan
             .network
-            .break_lanes(|from, to| !sky.is_open(from, to) || !sky.is_open(to, from));
+            .break_lanes(|from, to| !network_faults.is_open(from, to) || !network_faults.is_open(to, from));
         simulated::sleep(until.saturating_sub(simulated::elapsed())).await;
 
         for id in self.cluster.ids() {
@@ -48,7 +48,7 @@ impl Nemesis {
 
     fn cut_for_good(&self, from: u64, to: u64) {
         self.note(format_args!("nothing goes from {from} to {to}"));
-        self.cluster.sky.cut(from, to);
+        self.cluster.network_faults.cut(from, to);
     }
 
     async fn set_drained(&self, id: u64, is_drained: bool) {
@@ -90,7 +90,7 @@ impl Nemesis {
             }
             if self.rng.happens(EACH_FAULT) {
                 self.note(format_args!("the port of node {id} drops connections"));
-                self.cluster.sky.close_port(id);
+                self.cluster.network_faults.close_port(id);
                 self.cluster.plan.network.break_lanes(|_, to| to == id);
                 self.cluster.wires.break_all(|_, node| node == id);
             }

@@ -144,7 +144,7 @@ impl Nemesis {
     }
 
     async fn heal(&mut self, drifting: Option<u64>) {
-        self.cluster.sky.clear_up();
+        self.cluster.network_faults.clear_up();
         self.check_drift(drifting);
         for id in self.cluster.ids() {
             self.start(id).await;

@@ -59,7 +59,7 @@ impl Nemesis {
     async fn cut_one_way(&mut self) {
         let (from, to) = (self.victim(), self.victim());
         self.note(format_args!("nothing goes from node {from} to node {to}"));
-        self.cluster.sky.cut(from, to);
+        self.cluster.network_faults.cut(from, to);
         self.until_over(Fault::OneWay, false).await;
     }
 
@@ -74,18 +74,18 @@ impl Nemesis {
         let delay_ms = self.rng.between(1_000, 3_500);
         for other in &others {
             let its_ms = delay_ms.saturating_add(self.rng.below(100));
-            self.cluster.sky.slow_down(*other, leader, Duration::from_millis(its_ms));
+            self.cluster.network_faults.slow_down(*other, leader, Duration::from_millis(its_ms));
         }
         simulated::sleep(self.rng.time(20, 200)).await;
         for other in &others {
-            self.cluster.sky.cut(leader, *other);
+            self.cluster.network_faults.cut(leader, *other);
         }
         let until = simulated::elapsed().saturating_add(Duration::from_millis(delay_ms));
         while simulated::elapsed() < until {
             simulated::timeout(READ_MAX, self.read_at(leader)).await;
             simulated::sleep(READ_EVERY).await;
         }
-        self.cluster.sky.clear_up();
+        self.cluster.network_faults.clear_up();
         self.bites.bit(Fault::SlowLink);
     }
 
@@ -116,8 +116,8 @@ impl Nemesis {
         let ids = self.cluster.ids();
         for one in &ids {
             for other in ids.iter().filter(|other| *other != one && is_cut(*one, **other)) {
-                self.cluster.sky.cut(*one, *other);
-                self.cluster.sky.cut(*other, *one);
+                self.cluster.network_faults.cut(*one, *other);
+                self.cluster.network_faults.cut(*other, *one);
             }
         }
         let broken = self.cluster.plan.network.break_lanes(&is_cut);
@@ -127,11 +127,11 @@ impl Nemesis {
     /// Waits, and then heals the network. The fault counts if lanes broke or a message hit a cut
     /// link.
     pub(super) async fn until_over(&mut self, fault: Fault, has_broken: bool) {
-        let before = self.cluster.sky.bites().cut;
+        let before = self.cluster.network_faults.bites().cut;
         let long = self.rng.time(400, 2_800);
         simulated::sleep(long).await;
-        self.cluster.sky.clear_up();
-        if has_broken || self.cluster.sky.bites().cut > before {
+        self.cluster.network_faults.clear_up();
+        if has_broken || self.cluster.network_faults.bites().cut > before {
             self.bites.bit(fault);
         }
     }
@@ -145,12 +145,12 @@ impl Nemesis {
             late_ms: rng.below(150),
         };
         self.cluster.plan.trace.note(format_args!("{season:?}"));
-        let before = self.cluster.sky.bites();
-        self.cluster.sky.set(season);
+        let before = self.cluster.network_faults.bites();
+        self.cluster.network_faults.set(season);
         let long = self.rng.time(400, 2_500);
         simulated::sleep(long).await;
-        self.cluster.sky.clear_up();
-        let after = self.cluster.sky.bites();
+        self.cluster.network_faults.clear_up();
+        let after = self.cluster.network_faults.bites();
         if after.lost > before.lost
             || after.doubled > before.doubled
             || after.overtaken > before.overtaken

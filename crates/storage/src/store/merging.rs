@@ -76,7 +76,7 @@ impl Checkpoints {
         let number = self.state().take_number();
         let files = &*self.parts.files;
         let pace: &mut Pace<'_> = &mut |bytes| !self.is_closed() && pace(bytes);
-        let facts = volume::merge(files, &self.dir, run, (number, self.parts.filter_of), pace)?;
+        let facts = volume::merge(files, &self.dir, run, number, self.parts.filter_of, pace)?;
         files.sync_dir(&self.dir)?;
         Volume::open(files, &self.dir, &facts, self.parts.runs)
     }

@@ -9,7 +9,7 @@ use crate::proto::v1;
 /// The API's view of a merchant's unsettled funds.
 #[must_use]
 pub fn pending_balance(
-    (merchant, currency): (AccountId, Currency),
+    merchant: AccountId, currency: Currency,
     buckets: Vec<(PendingBucket, v1::Position)>,
 ) -> v1::PendingBalance {
     let money =

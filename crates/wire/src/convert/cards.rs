@@ -115,7 +115,7 @@ fn owner(card: &str, context: TenantContext<'_>) -> Option<AccountId> {
 impl ToIntent for v1::SetRepaymentPlanRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let context: TenantContext<'_> = context.into();
-        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
+        ask_card(&self.idempotency_key, &self.name, context, |fields, card| {
             let from = fields.own_card("from_card", &self.from_card, owner(&self.name, context));
             if from == Some(Some(card)) {
                 fields.wrong("from_card", "is the card to be repaid; use another card, or omit it");
@@ -166,7 +166,7 @@ fn read_entries(
 
 impl ToIntent for v1::CancelRepaymentPlanRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), context, |_, card| {
+        ask_card(&self.idempotency_key, &self.name, context, |_, card| {
             Some(Action::Card(CardAction::CancelPlan(card)))
         })
     }
@@ -175,7 +175,7 @@ impl ToIntent for v1::CancelRepaymentPlanRequest {
 impl ToIntent for v1::ShareCardReminderRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let context: TenantContext<'_> = context.into();
-        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
+        ask_card(&self.idempotency_key, &self.name, context, |fields, card| {
             if self.accounts.len() > SHARED_ACCOUNTS_MAX {
                 fields.wrong("accounts", invalid::list(self.accounts.len(), SHARED_ACCOUNTS_MAX));
                 return None;

@@ -58,10 +58,10 @@ impl AccessChange {
             (CredentialKind::Session, None) => Some(Some(SESSION_MS_DEFAULT)),
             (CredentialKind::MerchantKey, None) => Some(None),
             (CredentialKind::Session, life) => {
-                ttl(&mut fields, life, (SESSION_MS_MAX, "24 hours")).map(Some)
+                ttl(&mut fields, life, SESSION_MS_MAX, "24 hours").map(Some)
             }
             (CredentialKind::MerchantKey, life) => {
-                ttl(&mut fields, life, (KEY_MS_MAX, "3,660 days")).map(Some)
+                ttl(&mut fields, life, KEY_MS_MAX, "3,660 days").map(Some)
             }
         };
         let label = text(&mut fields, "label", new.label, NAME_BYTES_MAX);

@@ -173,7 +173,7 @@ impl NewCard {
         let id = card.id;
         let (order, action) = (customer_of(tenant, account), Action::Bind(card).encode());
         let bind = intent(key, tenant, Command::Act { order, action });
-        let make = customer_intent((key, tenant), account, currency);
+        let make = customer_intent(key, tenant, account, currency);
         BoundCard { make, bind: Intent { made: Some(Made::Card(account, id)), ..bind } }
     }
 }
@@ -181,7 +181,7 @@ impl NewCard {
 /// The request that creates an account's customer record.
 #[must_use]
 pub fn customer_intent(
-    (key, tenant): (Key, TenantId),
+    key: Key, tenant: TenantId,
     account: AccountId,
     currency: Currency,
 ) -> Intent {
@@ -200,7 +200,7 @@ pub fn owner_intents(
     let key = Key::from_digest(order.to_u128().to_be_bytes());
     let action = Action::Own(products::customer::Owner(record.owner)).encode();
     let own = intent(key, tenant, Command::Act { order, action });
-    (customer_intent((key, tenant), account, record.currency), own)
+    (customer_intent(key, tenant, account, record.currency), own)
 }
 
 /// A card's id is derived from its bank's token, so binding a card twice gives one card.
@@ -216,7 +216,7 @@ fn card_id(bank: u16, token: &str) -> CardId {
 
 /// Parses an action on a bound card, for the customer record that has it.
 pub(super) fn ask_card<'a>(
-    (idempotency_key, name): (&str, &str),
+    idempotency_key: &str, name: &str,
     context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>, CardId) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
@@ -235,7 +235,7 @@ pub(super) fn ask_card<'a>(
 
 impl ToIntent for v1::LabelCardRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
+        ask_card(&self.idempotency_key, &self.name, context, |fields, card| {
             read_label(fields, &self.label).map(|label| Action::Label { card, label })
         })
     }
@@ -243,13 +243,13 @@ impl ToIntent for v1::LabelCardRequest {
 
 impl ToIntent for v1::UnbindCardRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), context, |_, card| Some(Action::Unbind(card)))
+        ask_card(&self.idempotency_key, &self.name, context, |_, card| Some(Action::Unbind(card)))
     }
 }
 
 impl ToIntent for v1::StopAutopayRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), context, |_, card| {
+        ask_card(&self.idempotency_key, &self.name, context, |_, card| {
             Some(Action::Autopay(card, None))
         })
     }
@@ -257,7 +257,7 @@ impl ToIntent for v1::StopAutopayRequest {
 
 impl ToIntent for v1::SetCardReminderRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
+        ask_card(&self.idempotency_key, &self.name, context, |fields, card| {
             let days = u8::try_from(self.remind_days).ok().filter(|days| *days <= REMIND_DAYS_MAX);
             if days.is_none() {
                 fields.wrong("remind_days", invalid::number(self.remind_days, "0 to 25"));
@@ -269,7 +269,7 @@ impl ToIntent for v1::SetCardReminderRequest {
 
 impl ToIntent for v1::SetAutopayRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask_card((&self.idempotency_key, &self.name), context, |fields, card| {
+        ask_card(&self.idempotency_key, &self.name, context, |fields, card| {
             let schedule = read_schedule(fields, self)?;
             Some(Action::Autopay(card, Some(schedule)))
         })
@@ -312,7 +312,7 @@ fn read_schedule(fields: &mut Fields<'_>, asked: &v1::SetAutopayRequest) -> Opti
 
 /// Parses an action on an account's customer record.
 fn ask_customer<'a>(
-    (idempotency_key, account): (&str, &str),
+    idempotency_key: &str, account: &str,
     context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
@@ -329,7 +329,7 @@ fn ask_customer<'a>(
 
 impl ToIntent for v1::SetCustomerLevelRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask_customer((&self.idempotency_key, &self.account), context, |fields| {
+        ask_customer(&self.idempotency_key, &self.account, context, |fields| {
             let level = u8::try_from(self.level).ok();
             let level = level.filter(|level| (1..=DAY_MAX.len()).contains(&usize::from(*level)));
             if level.is_none() {
@@ -343,7 +343,7 @@ impl ToIntent for v1::SetCustomerLevelRequest {
 impl ToIntent for v1::SetCustomerIdentityRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
         let context: TenantContext<'_> = context.into();
-        ask_customer((&self.idempotency_key, &self.account), context, |fields| {
+        ask_customer(&self.idempotency_key, &self.account, context, |fields| {
             let Self { is_name_checked, is_face_checked, .. } = *self;
             let class = u8::try_from(self.class).unwrap_or(0);
             let identity = Identity { class, is_name_checked, is_face_checked };
@@ -374,7 +374,7 @@ impl ToIntent for v1::SetCustomerIdentityRequest {
 
 impl ToIntent for v1::SetCustomerLimitRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask_customer((&self.idempotency_key, &self.account), context, |fields| {
+        ask_customer(&self.idempotency_key, &self.account, context, |fields| {
             let Some(minor) = self.day_max_minor else { return Some(Action::Limit(None)) };
             fields.amount("day_max_minor", minor).map(|max| Action::Limit(Some(max.minor())))
         })
@@ -414,7 +414,7 @@ pub fn customer(
             fingerprint: card.fingerprint.map(|mac| format!("{mac:032x}")).unwrap_or_default(),
             label: card.label.clone(),
             is_others: card.is_others,
-            autopay: autopay.map(|autopay| shown(autopay, (body.account, order.currency))),
+            autopay: autopay.map(|autopay| shown(autopay, body.account, order.currency)),
             remind_days: body.remind_days(card.id).into(),
             is_verified: body.is_verified(card.id),
             plan: cards::plan(&body, card.id, order.currency),
@@ -446,7 +446,7 @@ fn payable(table: &Payments, class: u8) -> (u64, Count) {
     }
 }
 
-fn shown(autopay: &Autopay, (account, currency): (AccountId, Currency)) -> v1::Autopay {
+fn shown(autopay: &Autopay, account: AccountId, currency: Currency) -> v1::Autopay {
     let Schedule { day, minute, part, or_card } = autopay.schedule;
     let (part, amount) = match part {
         Part::Full => (v1::AutopayPart::Full, None),
@@ -503,7 +503,7 @@ pub fn new_customer(account: v1::Account) -> v1::Customer {
 #[must_use]
 pub fn bill(
     (account, card): (AccountId, CardId),
-    (bill, currency): (Bill, Currency),
+    bill: Bill, currency: Currency,
     directory: &Directory,
     now: Time,
 ) -> v1::CardBill {

@@ -60,7 +60,7 @@ pub fn derived_envelope(tenant: TenantId, key: Key, sender: AccountId) -> OrderI
 pub fn derived_offer(
     tenant: TenantId,
     key: Key,
-    (sender, receiver): (AccountId, AccountId),
+    sender: AccountId, receiver: AccountId,
 ) -> OrderId {
     let scope = [key.to_u128().to_be_bytes(), sender.to_u128().to_be_bytes()].concat();
     OrderId::new(AccountKind::Offer, hash(b"paycore/offr", tenant, &scope), receiver.slot())
@@ -116,7 +116,7 @@ pub fn clearing_id(booked: OrderId) -> OrderId {
 /// The one order that settles a side of a bank's day in a currency. All are in slot 0, so each
 /// reserve is one account.
 #[must_use]
-pub fn settlement_id((bank, side): (u16, Bank), date: BusinessDate, currency: Currency) -> OrderId {
+pub fn settlement_id(bank: u16, side: Bank, date: BusinessDate, currency: Currency) -> OrderId {
     let scope = format!("{bank} {} {date} {}", side == Bank::Payers, currency.code());
     let hash = hash(b"paycore/stle", TenantId(0), scope.as_bytes());
     OrderId::new(AccountKind::Repayment, hash, Slot::of(0))

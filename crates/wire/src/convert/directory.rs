@@ -295,7 +295,7 @@ pub fn directory(directory: &Directory) -> v1::GetDirectoryResponse {
     let mut changes: Vec<_> = directory.changes(0).collect();
     changes.sort_unstable_by_key(|(_, name, _)| *name);
     for (version, name, record) in changes {
-        show(&mut all, directory, (version, name), record);
+        show(&mut all, directory, version, name, record);
     }
     all
 }
@@ -303,7 +303,7 @@ pub fn directory(directory: &Directory) -> v1::GetDirectoryResponse {
 fn show(
     all: &mut v1::GetDirectoryResponse,
     directory: &Directory,
-    (version, name): (u64, &Name),
+    version: u64, name: &Name,
     record: &Record,
 ) {
     match (name, record) {

@@ -134,7 +134,7 @@ impl NewEndpoint {
 
 /// Parses an action on an account's endpoint.
 fn ask<'a>(
-    (idempotency_key, account): (&str, &str),
+    idempotency_key: &str, account: &str,
     context: impl Into<TenantContext<'a>>,
     read: impl FnOnce(&mut Fields<'a>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
@@ -151,19 +151,19 @@ fn ask<'a>(
 
 impl ToIntent for v1::StopEndpointRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.account), context, |_| Some(Action::Stop))
+        ask(&self.idempotency_key, &self.account, context, |_| Some(Action::Stop))
     }
 }
 
 impl ToIntent for v1::RotateEndpointSecretRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.account), context, |_| Some(Action::Rotate))
+        ask(&self.idempotency_key, &self.account, context, |_| Some(Action::Rotate))
     }
 }
 
 impl ToIntent for v1::ReplayEventsRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        ask((&self.idempotency_key, &self.account), context, |fields| {
+        ask(&self.idempotency_key, &self.account, context, |fields| {
             fields.event("after", &self.after).map(|event| Action::Replay(event.place))
         })
     }

@@ -59,7 +59,7 @@ pub fn new_envelope<'a>(
     let pay = if from.is_some() || asked.is_within_limits {
         let (payee, way, is_confirmed, until) = (credit, Way::Online, false, None);
         let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
-        pays((key, tenant), sender, payment)
+        pays(key, tenant, sender, payment)
     } else {
         intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
     };

@@ -77,7 +77,7 @@ pub fn event(
     };
     let shown =
         v1::Event { r#type: format!("paycore.{}.v1", word(&event_kind)), out_trade_no, ..shown };
-    let shown = with_details(shown, event_kind, (account, currency));
+    let shown = with_details(shown, event_kind, account, currency);
     let Some(details) = details else { return shown };
     let name = |transfer| refund_name(RefundId::new(event.order.into(), transfer));
     let is_refund = matches!(event_kind, EventKind::ChargeRefunded { .. });
@@ -95,7 +95,7 @@ pub fn event(
 fn with_details(
     shown: v1::Event,
     event_kind: EventKind,
-    (account, currency): (AccountId, Currency),
+    account: AccountId, currency: Currency,
 ) -> v1::Event {
     let money = |minor| Some(money(currency, minor));
     match event_kind {
@@ -167,7 +167,7 @@ fn with_details(
             ..shown
         },
         EventKind::SharedCardOwes { owner, card, full, minimum, due } => {
-            with_details(shown, EventKind::CardOwes { card, full, minimum, due }, (owner, currency))
+            with_details(shown, EventKind::CardOwes { card, full, minimum, due }, owner, currency)
         }
         EventKind::PlanMissed { card, at, amount } => v1::Event {
             subject: card_name(account, card),

@@ -29,7 +29,7 @@ pub fn new_offer<'a>(
     let money = fields.money(asked.amount.as_ref());
     let ((sender, receiver), (amount, currency)) = fields.done(sender.zip(receiver).zip(money))?;
 
-    let order = derived_offer(tenant, key, (sender, receiver));
+    let order = derived_offer(tenant, key, sender, receiver);
     let terms = Terms { sender, receiver, amount }.encode();
     // An offer needs no random seed.
     let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
@@ -37,7 +37,7 @@ pub fn new_offer<'a>(
     let pay = if asked.is_within_limits {
         let (payee, way, is_confirmed, from, until) = (credit, Way::Online, false, None, None);
         let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
-        pays((key, tenant), sender, payment)
+        pays(key, tenant, sender, payment)
     } else {
         intent(key, tenant, Command::Transfer { debit, credit, amount, currency })
     };

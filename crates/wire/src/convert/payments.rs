@@ -39,7 +39,7 @@ enum Payee {
 }
 
 /// The request that makes a payment through a customer record.
-pub(super) fn pays((key, tenant): (Key, TenantId), account: AccountId, payment: Payment) -> Intent {
+pub(super) fn pays(key: Key, tenant: TenantId, account: AccountId, payment: Payment) -> Intent {
     let (order, action) = (customer_of(tenant, account), Action::Pay(payment).encode());
     let pays = intent(key, tenant, Command::Act { order, action });
     let made = payment.from.map(|_| Made::RepaymentIn(account.slot()));
@@ -75,7 +75,7 @@ pub fn new_payment<'a>(
     };
     let (is_confirmed, until) = (asked.is_confirmed, None);
     let payment = Payment { payee, amount, currency, way, is_confirmed, from, until };
-    let pay = pays((key, tenant), payer, payment);
+    let pay = pays(key, tenant, payer, payment);
     let made = pay.made.or_else(|| make.as_ref().and_then(|make| make.made));
     Ok(NewPayment { payer, payment, order: NewOrder { make, pay: Intent { made, ..pay } } })
 }

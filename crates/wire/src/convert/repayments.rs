@@ -190,7 +190,7 @@ fn moves(
 /// Parses a top-up or a withdrawal.
 fn own<'a>(
     kind: Kind,
-    (idempotency_key, card, amount): (&str, &str, Option<&v1::Money>),
+    idempotency_key: &str, card: &str, amount: Option<&v1::Money>,
     context: impl Into<TenantContext<'a>>,
 ) -> Result<Intent, Refusal> {
     let context = context.into();
@@ -205,13 +205,13 @@ fn own<'a>(
 
 impl ToIntent for v1::CreateTopUpRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        own(Kind::TopUp, (&self.idempotency_key, &self.card, self.amount.as_ref()), context)
+        own(Kind::TopUp, &self.idempotency_key, &self.card, self.amount.as_ref(), context)
     }
 }
 
 impl ToIntent for v1::CreateWithdrawalRequest {
     fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-        own(Kind::Withdrawal, (&self.idempotency_key, &self.card, self.amount.as_ref()), context)
+        own(Kind::Withdrawal, &self.idempotency_key, &self.card, self.amount.as_ref(), context)
     }
 }
 

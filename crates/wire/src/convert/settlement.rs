@@ -41,7 +41,7 @@ pub fn bank_settlement(
     let ((bank, date), (amount, currency)) = fields.done(bank.zip(date).zip(money))?;
 
     let side = if asked.is_funding { Bank::Payers } else { Bank::Cards };
-    let order = settlement_id((bank.number, side), date, currency);
+    let order = settlement_id(bank.number, side, date, currency);
     let terms = settlement(order, bank.number, side, date, amount).encode();
     let make = intent(key, tenant, Command::Make { order, currency, terms, seed: [0; 32] });
     Ok(Intent { made: Some(Made::Repayment(order.into())), ..make })

@@ -60,7 +60,7 @@ pub fn create(tenant: TenantId, slot: Slot, url: String) -> Intent {
 /// # Errors
 /// When the key is malformed.
 pub fn act(
-    (tenant, slot): (TenantId, Slot),
+    tenant: TenantId, slot: Slot,
     idempotency_key: Option<&str>,
     action: &Action,
 ) -> Result<Intent, Refusal> {

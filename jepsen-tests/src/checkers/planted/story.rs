@@ -333,7 +333,7 @@ impl Story {
     }
 
     /// Acknowledges a post, not marked as replayed.
-    pub(super) fn told_of_post(&mut self, (id, hold, amount): (&str, &str, i64), transfer: &str) {
+    pub(super) fn told_of_post(&mut self, id: &str, hold: &str, amount: i64, transfer: &str) {
         let (id, hold, transfer) = (id.to_owned(), hold.to_owned(), transfer.to_owned());
         let process = self.begin(Call::Post { id, hold, amount, release: false });
         self.ok(process, Answer::Post(Done { transfer, replayed: false }));

@@ -58,7 +58,7 @@ pub(super) fn set(args: &Plan, context: &CliContext<'_>) -> Result<(), Failure> 
     });
     let request = CardRequest::plan((account, card), entries.collect::<Result<Vec<_>, _>>()?, from);
     let password = args.password.read(context)?;
-    super::finish(("planned", Some(currency)), &args.one.key, context, async |client, key| {
+    super::finish("planned", Some(currency), &args.one.key, context, async |client, key| {
         client.with_payment_password(&password).change_card(&request.with_key(key)).await
     })
 }

@@ -65,7 +65,7 @@ pub(in crate::commands) fn run(args: &Args, invocation: &Invocation) -> Result<(
     let (pem_path, key_path) = (dir.join(format!("{name}.pem")), dir.join(format!("{name}.key")));
     let is_key_new = !key_path.exists();
     let key = if is_key_new { KeyPair::generate().map_err(broken)? } else { read_key(&key_path)? };
-    let pem = certificate(holder, &topology.name, (&key, *days), &issuer).map_err(broken)?;
+    let pem = certificate(holder, &topology.name, &key, *days, &issuer).map_err(broken)?;
     if is_key_new {
         write(&key_path, &key.serialize_pem(), 0o600)?;
     }

@@ -132,7 +132,7 @@ impl Operator {
     pub(super) async fn move_replica(
         &mut self,
         shard: u16,
-        (from, to): (u64, u64),
+        from: u64, to: u64,
         yes: bool,
     ) -> Result<(), Failure> {
         let view = self.once_up(to).await?;

@@ -16,7 +16,7 @@ impl Operator {
     /// `stay` is set.
     pub(super) async fn upgrade(
         &mut self,
-        (level, stay): (u32, bool),
+        level: u32, stay: bool,
         roll: &Roll,
         yes: bool,
     ) -> Result<(), Failure> {
@@ -132,7 +132,7 @@ impl Operator {
     pub(super) async fn extend_hold(
         &mut self,
         hold: ledger::HoldId,
-        (timeout, tenant): (std::time::Duration, u32),
+        timeout: std::time::Duration, tenant: u32,
     ) -> Result<(), Failure> {
         let view = self.led().await?;
         let count = view.meta.and_then(ledger::Shards::new);

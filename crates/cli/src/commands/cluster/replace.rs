@@ -11,7 +11,7 @@ impl Operator {
     pub(super) async fn replace_node(
         &mut self,
         dead: u64,
-        (heir, address): (u64, &str),
+        heir: u64, address: &str,
         yes: bool,
     ) -> Result<(), Failure> {
         if dead == heir {

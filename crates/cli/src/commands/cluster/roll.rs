@@ -159,7 +159,7 @@ impl Operator {
                 Turn::Done => return Ok(()),
                 Turn::Wait(why) => self.pause(&why).await?,
                 turn @ (Turn::Drain | Turn::End | Turn::Undrain) => {
-                    self.do_turn(&view, (node, turn), roll, &mut begun).await?;
+                    self.do_turn(&view, node, turn, roll, &mut begun).await?;
                 }
             }
         }
@@ -176,7 +176,7 @@ impl Operator {
     async fn do_turn(
         &self,
         view: &View,
-        (node, turn): (u64, Turn),
+        node: u64, turn: Turn,
         roll: &Roll,
         begun: &mut Begun,
     ) -> Result<(), Failure> {

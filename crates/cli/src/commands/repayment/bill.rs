@@ -56,7 +56,7 @@ pub(super) fn repay(
         context.screen().say(format_args!(
             "this idempotency key already repaid {money}; nothing more is repaid"
         ));
-        pay(args, (payer, money, portion), None, context)
+        pay(args, payer, money, portion, None, context)
     };
     if let Some(before) = repaid_before(args, payer, context)? {
         return again(before);
@@ -74,7 +74,7 @@ pub(super) fn repay(
         return context.screen().show(&Repaid { done: None, bill: Some(&billed) });
     }
     let Err(failure) =
-        pay(args, (payer, money_of(minor, bill.currency)?, args.portion()), Some(&billed), context)
+        pay(args, payer, money_of(minor, bill.currency)?, args.portion(), Some(&billed), context)
     else {
         return Ok(());
     };

@@ -73,8 +73,8 @@ async fn a_transfer_resumes_and_damaged_pieces_are_requested_again() {
     let mut receiver = Receiver::default();
     let head = codec::encode(&PieceHead { offer: id, file: FileId::default(), offset: 0, crc: 0 });
     assert!(receiver.piece(&to, 1, (&head, b"x")).await.is_err(), "a piece of no offer");
-    assert!(receiver.offered(&to, (1, &offer[1..])).await.is_err(), "an offer that is damaged");
-    let first = receiver.offered(&to, (1, &offer)).await.unwrap();
+    assert!(receiver.offered(&to, 1, &offer[1..]).await.is_err(), "an offer that is damaged");
+    let first = receiver.offered(&to, 1, &offer).await.unwrap();
     let (head, mut body) = piece(&source, first);
     body[3] ^= 1;
     assert_eq!(receiver.piece(&to, 1, (&head, &body)).await.unwrap(), first, "damaged in transit");
@@ -91,7 +91,7 @@ async fn a_transfer_resumes_and_damaged_pieces_are_requested_again() {
 
     // A new attempt, even by another process, resumes where this one ended.
     let mut receiver = Receiver::default();
-    assert_eq!(receiver.offered(&to, (1, &offer)).await.unwrap(), second);
+    assert_eq!(receiver.offered(&to, 1, &offer).await.unwrap(), second);
     let mut next = second;
     while next.0.is_some() {
         let (head, body) = piece(&source, next);
@@ -113,7 +113,7 @@ async fn a_transfer_resumes_and_damaged_pieces_are_requested_again() {
     receiver.set_answered(asked(2), vote(3));
     assert_eq!(receiver.answered(asked(2)), Some(vote(3)));
     assert_eq!(receiver.answered(asked(1)), None, "another request");
-    receiver.offered(&to, (1, &offer)).await.unwrap();
+    receiver.offered(&to, 1, &offer).await.unwrap();
     assert_eq!(receiver.answered(asked(2)), None);
 }
 
@@ -129,8 +129,8 @@ async fn two_checkpoints_of_one_sender_are_not_mixed() {
     let (older_offer, newer_offer) = (older.offers.encode(), newer.offers.encode());
 
     let mut receiver = Receiver::default();
-    let wanted = receiver.offered(&to, (1, &older_offer)).await.unwrap();
-    let mut next = receiver.offered(&to, (1, &newer_offer)).await.unwrap();
+    let wanted = receiver.offered(&to, 1, &older_offer).await.unwrap();
+    let mut next = receiver.offered(&to, 1, &newer_offer).await.unwrap();
     let (head, body) = piece(&older, wanted);
     assert!(
         receiver.piece(&to, 1, (&head, &body)).await.is_err(),

@@ -34,7 +34,7 @@ fn content(dir: &Path) -> BTreeMap<std::path::PathBuf, Vec<u8>> {
 }
 
 /// Writes a checkpoint at feature level `level`.
-fn write_at(dir: &Path, (index, level): (u64, u32)) {
+fn write_at(dir: &Path, index: u64, level: u32) {
     let (checkpoints, opened) = open(dir, parts(), books()).unwrap();
     let mut ledger = opened.image.map_or_else(|| Ledger::new(books()), |(_, ledger)| ledger);
     let image = ledger.freeze();
@@ -56,8 +56,8 @@ fn write_at(dir: &Path, (index, level): (u64, u32)) {
 fn the_state_of_a_newer_release_is_not_taken_for_a_bad_one() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("shard-00");
-    write_at(&dir, (3, LEVEL_MAX));
-    write_at(&dir, (5, LEVEL_MAX + 1));
+    write_at(&dir, 3, LEVEL_MAX);
+    write_at(&dir, 5, LEVEL_MAX + 1);
     let before = content(&dir);
     let refused = open(&dir, parts(), books()).map(drop).unwrap_err();
     assert!(

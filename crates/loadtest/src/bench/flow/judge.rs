@@ -110,7 +110,7 @@ pub(in crate::bench) async fn judge(
     let again = again::ask(load, &judge.maker).await;
     let (same, answered) = again::compare(load, &again);
     let ends = judge.ends(flow, &again).await;
-    let tale = Reported::of(load, (&again, &ends), flow)?;
+    let tale = Reported::of(load, &again, &ends, flow)?;
 
     // While any order is open, the expected balances are unknown, so the accounts count as unread.
     let is_decided = answered.violations == 0 && tale.ended.violations == 0;
@@ -121,7 +121,7 @@ pub(in crate::bench) async fn judge(
     let mut last = history::last(&told(&tale.known), books)?;
     let reconciled = match flow {
         Flow::Repayment if is_decided => {
-            Some(judge.compare_bank((&again, &ends), &mut last).await?)
+            Some(judge.compare_bank(&again, &ends, &mut last).await?)
         }
         Flow::Repayment | Flow::Checkout | Flow::Offer => None,
     };
@@ -143,12 +143,12 @@ pub(in crate::bench) async fn judge(
         ended.insert("paid_late", late.count);
         gap = Some(late.declined);
     }
-    reported(load, (&again, &ends), flow).check(judge.reader, &mut verdict).await;
+    reported(load, &again, &ends, flow).check(judge.reader, &mut verdict).await;
     Ok(Judged { verdict, ended, gap })
 }
 
 /// The events that the requests' final states imply.
-fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: Flow) -> Expected {
+fn reported(load: &Load, again: &[Again], ends: &BTreeMap<u64, End>, flow: Flow) -> Expected {
     let mut expected = Expected::among(load.intents, ends.len().saturating_mul(5));
     for Again { n, made } in again {
         let is_back = match ends.get(n) {
@@ -191,7 +191,7 @@ fn reported(load: &Load, (again, ends): (&[Again], &BTreeMap<u64, End>), flow: F
 impl Reported {
     fn of(
         load: &Load,
-        (again, ends): (&[Again], &BTreeMap<u64, End>),
+        again: &[Again], ends: &BTreeMap<u64, End>,
         flow: Flow,
     ) -> anyhow::Result<Self> {
         let (endings, mut codes) = (load.told().to_vec(), load.codes.clone());
@@ -364,7 +364,7 @@ impl Judge<'_, Customer> {
     /// that check, and the payments that the bank made although the payer was refunded.
     async fn compare_bank(
         &self,
-        (again, ends): (&[Again], &BTreeMap<u64, End>),
+        again: &[Again], ends: &BTreeMap<u64, End>,
         last: &mut Event,
     ) -> anyhow::Result<(Check, Late)> {
         let (mut agree, paid) = self.reconcile().await?;

@@ -33,7 +33,7 @@ impl Stage<'_> {
         &self,
         load: &Load,
         scene: &Scene<'_>,
-        (cluster, wallets): (Option<&Cluster>, Option<Rc<Wallets>>),
+        cluster: Option<&Cluster>, wallets: Option<Rc<Wallets>>,
     ) -> anyhow::Result<Option<flow::Judged>> {
         let Intents { flow, is_wallet, .. } = load.intents;
         let Some(cluster) = cluster.filter(|_| flow.is_some() || is_wallet) else {
@@ -88,7 +88,7 @@ impl Stage<'_> {
             self.keep_rush(rush, load, &kept, &record)?;
             summary.share_sizes = rush::sizes(&record);
             summary.share_sizes_expected = rush::sizes_expected(rush, &record);
-            let mut events = rush::reported((load.intents, rush), &load.envelopes, &record);
+            let mut events = rush::reported(load.intents, rush, &load.envelopes, &record);
             if self.plan.is_festival() {
                 self.screen.say(format_args!("expiry: waiting for the last envelopes to expire …"));
                 let api = (scene.gate, &scene.reader);

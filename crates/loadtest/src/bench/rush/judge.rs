@@ -63,7 +63,7 @@ pub(in crate::bench) async fn check(
 
 /// The events that the record implies.
 pub(in crate::bench) fn reported(
-    (intents, rush): (Intents, Rush),
+    intents: Intents, rush: Rush,
     envelopes: &Envelopes,
     record: &RushRecord,
 ) -> Expected {

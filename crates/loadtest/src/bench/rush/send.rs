@@ -40,7 +40,7 @@ pub(in crate::bench) struct Sender {
 impl Sender {
     pub(in crate::bench) fn to(
         gate: &GatewayAddress,
-        (intents, rush): (Intents, Rush),
+        intents: Intents, rush: Rush,
         claims_max: u64,
     ) -> anyhow::Result<Self> {
         let lane = Lane::to(gate);

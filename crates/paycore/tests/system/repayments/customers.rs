@@ -76,7 +76,7 @@ fn customers_repayments_end_once_and_match_the_banks_records() {
     }
     judge_repayments(&ended, &book);
     for &(account, ..) in &customers {
-        judge_customer(&bank, account, (&ended, &book), began);
+        judge_customer(&bank, account, &ended, &book, began);
     }
     let audit = until("the audit answers", || bank.runtime.block_on(bank.client.audit()).ok());
     assert_eq!(audit.discrepancies, [""; 0]);
@@ -181,7 +181,7 @@ fn judge_repayments(ended: &[Repayment], book: &BTreeMap<String, Booked>) {
 fn judge_customer(
     bank: &Bank,
     account: AccountId,
-    (ended, book): (&[Repayment], &BTreeMap<String, Booked>),
+    ended: &[Repayment], book: &BTreeMap<String, Booked>,
     began: BusinessDate,
 ) {
     let his = || ended.iter().filter(|one| one.payer == Some(account));

@@ -69,7 +69,7 @@ impl Struck {
 /// unreferenced ones.
 pub(crate) fn strike(
     data: &Path,
-    (which, damage): (Which, Damage),
+    which: Which, damage: Damage,
     old: &Path,
     dice: &mut Dice,
 ) -> Option<Struck> {

@@ -36,7 +36,7 @@ fn a_page_takes_at_most_twice_as_long_in_a_longer_history() {
 
     let [before, after] = [short, long - short].map(|count| {
         let middle = load(&cluster, &large, count);
-        medians((&large, &small), middle, samples)
+        medians(&large, &small, middle, samples)
     });
     println!("{:<16}{short:>12}{long:>12}   ratio", "page");
     for ((name, before), (_, after)) in before.iter().zip(&after) {
@@ -64,7 +64,7 @@ fn load(cluster: &Cluster, tenant: &Tenant, count: u64) -> Time {
 }
 
 fn medians(
-    (large, small): (&Tenant, &Tenant),
+    large: &Tenant, small: &Tenant,
     middle: Time,
     samples: usize,
 ) -> Vec<(&'static str, Duration)> {

@@ -386,16 +386,16 @@ fn a_statement_runs_backwards_over_all_volumes() {
         let mut expected: Vec<_> = all.range(lower.clone()..upper.clone()).collect();
         expected.reverse();
         for limit in [0, 1, 5, 1000] {
-            let found = cold.scan_rev((&upper, &lower), None, limit).expect("readable");
+            let found = cold.scan_rev(&upper, &lower, None, limit).expect("readable");
             let expected = expected.iter().take(limit);
             assert!(found.iter().map(|(k, v)| (k, v)).eq(expected.copied()), "{limit}");
         }
     }
     let (newest, _) = all.last_key_value().expect("there are some");
     let above = [newest.as_slice(), &[0]].concat();
-    let found = |sought| cold.scan_rev((&above, newest), Some(sought), 1).expect("readable").len();
+    let found = |sought| cold.scan_rev(&above, newest, Some(sought), 1).expect("readable").len();
     assert_eq!((found(item(newest)), found(item(&key(99, 1)))), (1, 0), "filters are asked");
-    let refused = cold.scan_rev((&key(9, 0), &key(0, 0)), None, 1000);
+    let refused = cold.scan_rev(&key(9, 0), &key(0, 0), None, 1000);
     assert!(matches!(refused, Err(StoreError::Unsorted { .. })), "two accounts are no statement");
 }
 

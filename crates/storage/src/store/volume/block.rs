@@ -110,7 +110,7 @@ impl Entries {
     pub(super) fn unpack(&mut self, runs: Runs, mut each: impl FnMut(&[u8], &[u8])) -> Option<()> {
         let mut block = Vec::with_capacity(self.block.len());
         (runs.records)(&self.first, self.value(), &mut |key, value| {
-            put_record(&mut block, 0, (key, value));
+            put_record(&mut block, 0, key, value);
             each(key, value);
         })?;
         block.extend_from_slice(self.block.get(self.value.end..)?);
@@ -122,13 +122,13 @@ impl Entries {
 /// Appends a run whose first key shares `shared` bytes with the previous key.
 pub(super) fn put_run(block: &mut Vec<u8>, shared: usize, run: Run<'_>) {
     block.extend_from_slice(&RUN_MARK);
-    put_record(block, shared, (run.first, &run.records.to_le_bytes()));
-    put_record(block, encoding::shared_len(run.first, run.last), (run.last, run.packed));
+    put_record(block, shared, run.first, &run.records.to_le_bytes());
+    put_record(block, encoding::shared_len(run.first, run.last), run.last, run.packed);
 }
 
 /// Appends a record whose key shares `shared` bytes with the previous key.
 #[inline]
-pub(super) fn put_record(block: &mut Vec<u8>, shared: usize, (key, value): (&[u8], &[u8])) {
+pub(super) fn put_record(block: &mut Vec<u8>, shared: usize, key: &[u8], value: &[u8]) {
     let rest = key.get(shared..).unwrap_or_default();
     let lens = [shared, rest.len(), value.len()];
     if shared | rest.len() | value.len() < 0x80 {

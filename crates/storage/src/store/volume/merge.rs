@@ -90,7 +90,7 @@ pub(in crate::store) fn merge(
     files: &dyn Files,
     dir: &Path,
     run: &[Arc<Volume>],
-    (number, filter_of): (u64, FilterOf),
+    number: u64, filter_of: FilterOf,
     pace: &mut Pace<'_>,
 ) -> Result<VolumeFacts, StoreError> {
     let facts = || run.iter().map(|volume| *volume.facts());

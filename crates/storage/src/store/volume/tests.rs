@@ -83,7 +83,7 @@ fn a_merge_compresses_packed_volumes_only() {
     let (files, model) = (SimFiles::default(), ledger_like(3_000));
     let (plain, packed) = (write(&files, 1, &model), write_packed(&files, 2, &model, 0));
     let [plain, packed] = [plain, packed].map(|facts| {
-        merge(&files, dir(), &[open(&files, &facts)], (9, whole_key), &mut at_once).unwrap()
+        merge(&files, dir(), &[open(&files, &facts)], 9, whole_key, &mut at_once).unwrap()
     });
     assert!(packed.len * 4 < plain.len * 3, "{} of {} bytes", packed.len, plain.len);
     assert_eq!(up(&open(&files, &packed), &[], &[9]), Vec::from_iter(model));
@@ -164,7 +164,7 @@ proptest! {
             write_packed(&files, 3, &parts[2], 7),
         ];
         let volumes = facts.map(|facts| open(&files, &facts));
-        let merged = open(&files, &merge(&files, dir(), &volumes, (9, whole_key), &mut at_once).unwrap());
+        let merged = open(&files, &merge(&files, dir(), &volumes, 9, whole_key, &mut at_once).unwrap());
         prop_assert!(model.keys().all(|key| merged.may_contain(item(key))));
         prop_assert_eq!(up(&merged, &[], &[0xff; 10]), Vec::from_iter(model));
     }
@@ -180,7 +180,7 @@ proptest! {
         let run: Vec<_> = (1..).zip(&models)
             .map(|(number, model)| open(&files, &write(&files, number, model)))
             .collect();
-        let facts = merge(&files, dir(), &run, (99, whole_key), &mut at_once).expect("mergeable");
+        let facts = merge(&files, dir(), &run, 99, whole_key, &mut at_once).expect("mergeable");
         let merged = open(&files, &facts);
         prop_assert_eq!(facts.records, model.len() as u64);
         prop_assert_eq!(facts.digest, (1..=parts as u128).sum());
@@ -261,7 +261,7 @@ fn keys_that_do_not_rise_are_refused() {
     }
     let one = open(&files, &write(&files, 2, &ledger_like(10)));
     let same = open(&files, &write(&files, 3, &ledger_like(10)));
-    let refused = merge(&files, dir(), &[one, same], (4, whole_key), &mut at_once);
+    let refused = merge(&files, dir(), &[one, same], 4, whole_key, &mut at_once);
     assert!(matches!(refused, Err(StoreError::Unsorted { .. })), "the same key in two volumes");
 }
 
@@ -430,7 +430,7 @@ fn many_stretches_at_once_are_found_as_each_alone() {
         };
         let stretches: Vec<_> = (0..400).step_by(step).map(stretch).collect();
         let alone =
-            |it: &Stretch| cold.scan_rev((&it.upper, &it.lower), None, limit).expect("readable");
+            |it: &Stretch| cold.scan_rev(&it.upper, &it.lower, None, limit).expect("readable");
         let expected: Vec<_> = stretches.iter().map(alone).collect();
         assert_eq!(expected.iter().map(Vec::len).max(), Some(limit.min(750)));
         assert!(cold.scan_rev_each(&stretches).expect("readable") == expected, "{step} {limit}");

@@ -93,7 +93,7 @@ impl VolumeWriter {
     /// Adds a record. Its key must be greater than the previous one.
     pub fn add(&mut self, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
         let alone = Run { first: key, last: key, records: 1, packed: value };
-        self.add_entry(alone, |to, shared| block::put_record(to, shared, (key, value)))?;
+        self.add_entry(alone, |to, shared| block::put_record(to, shared, key, value))?;
         self.add_to_filter(key, value);
         Ok(())
     }

@@ -96,7 +96,7 @@ macro_rules! actions {
     ($($request:ident: $read:expr;)*) => {$(
         impl ToIntent for v1::$request {
             fn to_intent<'a>(&self, context: impl Into<TenantContext<'a>>) -> Result<Intent, Refusal> {
-                act(self, (&self.idempotency_key, &self.name), context.into(), $read)
+                act(self, &self.idempotency_key, &self.name, context.into(), $read)
             }
         }
     )*};
@@ -131,7 +131,7 @@ actions! {
 
 fn act<R>(
     asked: &R,
-    (idempotency_key, name): (&str, &str),
+    idempotency_key: &str, name: &str,
     context: TenantContext<'_>,
     read: impl FnOnce(&R, &mut Fields<'_>) -> Option<Action>,
 ) -> Result<Intent, Refusal> {
@@ -165,7 +165,7 @@ pub fn authorize_service(
         fields.amount("day_max.units_minor", money.units_minor)
     });
     let life = asked.ttl.as_ref();
-    let ttl_ms = life.and_then(|life| ttl(&mut fields, Some(life), (GRANT_MS_MAX, "3,660 days")));
+    let ttl_ms = life.and_then(|life| ttl(&mut fields, Some(life), GRANT_MS_MAX, "3,660 days"));
     let bounds = Bounds { day_max, ttl_ms };
     let action = if bounds == Bounds::default() {
         ServiceAction::Authorize { service, merchant, code }

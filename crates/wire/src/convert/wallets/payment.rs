@@ -27,7 +27,7 @@ pub(super) fn read(
     (context, payer): (TenantContext<'_>, AccountId),
     banks: &Banks,
 ) -> Result<Payment, Refusal> {
-    let payment = without_credit(asked, (context, payer), banks)?;
+    let payment = without_credit(asked, context, payer, banks)?;
     if asked.credit_line.is_empty() && asked.instalments.is_none() {
         return Ok(payment);
     }
@@ -57,7 +57,7 @@ pub(super) fn own_line(
 
 fn without_credit(
     asked: &v1::AuthorizedPayment,
-    (context, payer): (TenantContext<'_>, AccountId),
+    context: TenantContext<'_>, payer: AccountId,
     banks: &Banks,
 ) -> Result<Payment, Refusal> {
     let mut fields = Fields::of(context);
@@ -71,7 +71,7 @@ fn without_credit(
             fields.wrong("order_key", why);
         }
         let money = fields.done(money)?;
-        let (order, make) = future_order(asked, (context, payer), banks)?;
+        let (order, make) = future_order(asked, context, payer, banks)?;
         return Ok(Payment { payee: Payee::of(order), money, make });
     }
     if !asked.order_key.is_empty() {
@@ -133,7 +133,7 @@ fn existing(
 
 fn future_order(
     asked: &v1::AuthorizedPayment,
-    (context, payer): (TenantContext<'_>, AccountId),
+    context: TenantContext<'_>, payer: AccountId,
     banks: &Banks,
 ) -> Result<(AccountId, Option<Intent>), Refusal> {
     let v1::AuthorizedPayment { payee, amount, order_key: idempotency_key, .. } = asked.clone();

@@ -46,7 +46,7 @@ impl NewAuthorization {
             if !(1..=AUTHORIZED_MAX).contains(&asked.payments.len()) {
                 fields.wrong("payments", invalid::list(asked.payments.len(), AUTHORIZED_MAX));
             }
-            let ttl_ms = ttl(fields, asked.ttl.as_ref(), (AUTHORIZED_MS_MAX, "5 minutes"));
+            let ttl_ms = ttl(fields, asked.ttl.as_ref(), AUTHORIZED_MS_MAX, "5 minutes");
             verification(fields, asked).zip(ttl_ms)
         })?;
         let (mut orders, mut payments, mut currency) = (Vec::new(), Vec::new(), Currency::CNY);
@@ -146,7 +146,7 @@ impl NewStanding {
         let about = (asked.idempotency_key.as_str(), asked.account.as_str());
         let (owner, ((password, ttl_ms), (mut terms, currency))) =
             read(about, context, |fields| {
-                let ttl_ms = ttl(fields, asked.ttl.as_ref(), (STANDING_MS_MAX, "366 days"));
+                let ttl_ms = ttl(fields, asked.ttl.as_ref(), STANDING_MS_MAX, "366 days");
                 password(fields, "password", &asked.password).zip(ttl_ms).zip(terms(fields, asked))
             })?;
         if !asked.credit_line.is_empty() {
@@ -212,7 +212,7 @@ fn terms(
 pub(in crate::convert) fn ttl(
     fields: &mut Fields<'_>,
     ttl: Option<&Duration>,
-    (max, words): (u64, &str),
+    max: u64, words: &str,
 ) -> Option<u64> {
     ttl.map_or(Some(max), whole_ms).filter(|ms| (1..=max).contains(ms)).or_else(|| {
         fields.wrong("ttl", invalid::ttl(ttl, words));

@@ -36,13 +36,13 @@ impl Story {
         self.change(charge, |seen| {
             (seen.stage, seen.payer) = (ChargeStage::Paid, Some(payer.to_owned()));
         });
-        self.told_to_have_paid((id, charge, payer), amount);
+        self.told_to_have_paid(id, charge, payer, amount);
     }
 
     /// Acknowledges a payment without changing the charge.
     pub(in super::super) fn told_to_have_paid(
         &mut self,
-        (id, charge, payer): (&str, &str, &str),
+        id: &str, charge: &str, payer: &str,
         amount: i64,
     ) {
         self.done(pay(id, charge, payer, amount), Answer::Pay);
@@ -51,7 +51,7 @@ impl Story {
     /// A rejected payment.
     pub(in super::super) fn not_paid(
         &mut self,
-        (id, charge, payer): (&str, &str, &str),
+        id: &str, charge: &str, payer: &str,
         amount: i64,
         code: &str,
     ) {
@@ -72,7 +72,7 @@ impl Story {
     /// Refunds the payer, from the charge or from its merchant.
     pub(in super::super) fn refund(&mut self, id: &str, charge: &str, amount: i64) {
         let Some(seen) = self.charges.get(charge).cloned() else { return };
-        self.refund_to(id, charge, (seen.payer.as_deref().unwrap_or("nobody"), amount));
+        self.refund_to(id, charge, seen.payer.as_deref().unwrap_or("nobody"), amount);
     }
 
     /// Refunds to any account.
@@ -80,7 +80,7 @@ impl Story {
         &mut self,
         id: &str,
         charge: &str,
-        (payer, amount): (&str, i64),
+        payer: &str, amount: i64,
     ) {
         let Some(seen) = self.charges.get(charge).cloned() else { return };
         let name = self.name();
@@ -103,7 +103,7 @@ impl Story {
         &mut self,
         id: &str,
         charge: &str,
-        (partner, amount): (&str, i64),
+        partner: &str, amount: i64,
     ) {
         let name = self.name();
         self.line((partner, "charges"), &name, amount, LineKind::Order);
@@ -117,7 +117,7 @@ impl Story {
         &mut self,
         id: &str,
         charge: &str,
-        (partner, amount): (&str, i64),
+        partner: &str, amount: i64,
     ) {
         let Some(seen) = self.charges.get(charge).cloned() else { return };
         let name = self.name();
@@ -134,7 +134,7 @@ impl Story {
         &mut self,
         id: &str,
         charge: &str,
-        (partner, amount): (&str, i64),
+        partner: &str, amount: i64,
     ) {
         let process = self.begin(return_share(id, charge, partner, amount));
         self.fail(process, true, "order_not_payable");

@@ -6,7 +6,7 @@ use crate::history::{Answer, Call, Done, EnvelopeSeen, LineKind, Share};
 impl Story {
     /// Sends an envelope.
     pub(in super::super) fn envelope(&mut self, id: &str, from: &str, total: i64, count: u32) {
-        self.send_envelope((id, from, total, count), None);
+        self.send_envelope(id, from, total, count, None);
     }
 
     /// Sends an envelope that expires after one second.
@@ -17,12 +17,12 @@ impl Story {
         total: i64,
         count: u32,
     ) {
-        self.send_envelope((id, from, total, count), Some(1_000));
+        self.send_envelope(id, from, total, count, Some(1_000));
     }
 
     fn send_envelope(
         &mut self,
-        (id, from, total, count): (&str, &str, i64, u32),
+        id: &str, from: &str, total: i64, count: u32,
         ttl_ms: Option<u64>,
     ) {
         let (envelope, from) = (id.to_owned(), from.to_owned());
@@ -50,13 +50,13 @@ impl Story {
         }
         let transfer = self.name();
         self.line((user, "envelopes"), &transfer, amount, LineKind::Order);
-        self.told_of_share((id, env, user), amount);
+        self.told_of_share(id, env, user, amount);
     }
 
     /// Acknowledges a claim without changing the envelope.
     pub(in super::super) fn told_of_share(
         &mut self,
-        (id, env, user): (&str, &str, &str),
+        id: &str, env: &str, user: &str,
         amount: i64,
     ) {
         let process = self.begin(grab(id, env, user));

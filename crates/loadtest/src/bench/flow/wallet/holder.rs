@@ -81,7 +81,7 @@ impl Holder {
             return Ok(Made { heard: heard(&paid), name: paid.resource });
         }
         let (paid, name) = self.pay_merchant(&operation, &key).await?;
-        self.settle(&operation, (&key, &name)).await.map_err(as_unknown)?;
+        self.settle(&operation, &key, &name).await.map_err(as_unknown)?;
         Ok(Made { heard: heard(&paid), name })
     }
 
@@ -178,7 +178,7 @@ impl Holder {
     }
 
     /// The merchant's steps after a charge is paid: refund, profit sharing and settlement.
-    async fn settle(&self, operation: &Operation, (key, name): (&str, &str)) -> Result<(), AttemptResult> {
+    async fn settle(&self, operation: &Operation, key: &str, name: &str) -> Result<(), AttemptResult> {
         let keyed = |step: &str| (format!("{key}/{step}"), name.to_owned());
         if operation.refund() > 0 {
             let ((idempotency_key, name), units_minor) =

@@ -110,7 +110,7 @@ pub(in crate::bench) async fn judge(judge: Judge<'_, Holder>) -> anyhow::Result<
         let (mut agree, _) = judge.reconcile().await?;
         let payments = sim::paid(&judge.files.dir().join(BANK_DATA))?;
         let (late, late_minor) = compare_bank(&mut cases, &payments, &mut agree);
-        has = read_balances(&judge, &cases, (&payments, late_minor)).await?;
+        has = read_balances(&judge, &cases, &payments, late_minor).await?;
         counts.insert("paid_late", late);
         let fees = cases.iter().filter(|case| case.is_done()).map(|case| case.operation.fee());
         gap = Some(late_minor.saturating_sub(i64::try_from(fees.sum::<u64>())?));
@@ -237,7 +237,7 @@ fn compare_bank(cases: &mut [Case], payments: &Payments, agree: &mut Check) -> (
 async fn read_balances(
     judge: &Judge<'_, Holder>,
     cases: &[Case],
-    (payments, late_minor): (&Payments, i64),
+    payments: &Payments, late_minor: i64,
 ) -> anyhow::Result<BTreeMap<String, i64>> {
     let intents = judge.load.intents;
     let mut expected = vec![i64::try_from(OPENING)?; usize::try_from(intents.accounts)?];
@@ -292,7 +292,7 @@ fn write_history(
     let books = Event::Final { balances, journal };
     history::write_parts(
         &judge.files.history(),
-        (&judge.load.calls, &parts),
+        &judge.load.calls, &parts,
         accounts.collect(),
         &books,
     )
